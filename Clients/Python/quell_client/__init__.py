@@ -1,0 +1,9 @@
+"""Asks Quell whether a message may still be sent; anything but a fresh yes is a no."""
+
+from .answers import Answer, Answers
+from .client import AsyncClient, Link, QuellError, Suppression
+from .feed import Change
+from .threads import Client
+
+__all__ = [
+    "Answer", "Answers", "AsyncClient", "Change", "Client", "Link", "QuellError", "Suppression"]

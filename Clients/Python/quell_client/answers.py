@@ -1,0 +1,172 @@
+"""What a check answers, as types that cannot be taken for a yes by mistake.
+
+A sender's program is wrong in one of two ways: it reads "not denied" as allowed, or it goes on
+believing an answer that has grown old. So an answer has no truth value and equals no text, and
+`may_send` is true for a fresh `allow` alone.
+"""
+
+import json
+import time
+from datetime import datetime
+from typing import Any, Callable, List, NoReturn, Optional, Sequence, Tuple
+
+
+def boot_seconds() -> float:
+    """Seconds since the machine started. An answer grows old while the machine sleeps, too, and
+    `time.monotonic` stands still then on Linux."""
+    if hasattr(time, "CLOCK_BOOTTIME"):
+        return time.clock_gettime(time.CLOCK_BOOTTIME)
+    return time.monotonic()
+
+
+class Unusable(Exception):
+    """A reply that answers nothing; the text says why and names no address."""
+
+
+class Answer:
+    """Whether a message may be sent to one address now.
+
+    Three cases, to be asked for in this order: `may_send`; else `ask_again`, where the message
+    stays in its queue; else the person is not to get it.
+    """
+
+    __slots__ = ("_address", "_decision", "_reason", "_not_before", "_fresh_until")
+
+    def __init__(
+            self, address: str, decision: str, reason: str = "",
+            not_before: Optional[datetime] = None, fresh_until: float = 0.0) -> None:
+        self._address, self._decision, self._reason = address, decision, reason
+        self._not_before, self._fresh_until = not_before, fresh_until
+
+    @classmethod
+    def allow(cls, address: str, fresh_for: float = 60.0) -> "Answer":
+        """An answer that says yes for so many seconds, for tests of your own."""
+        return cls(address, "allow", fresh_until=boot_seconds() + fresh_for)
+
+    @classmethod
+    def deny(
+            cls, address: str, reason: str, not_before: Optional[datetime] = None) -> "Answer":
+        """An answer that says no; with `not_before` only until then."""
+        return cls(address, "deny", reason, not_before)
+
+    @classmethod
+    def unknown(cls, address: str, cause: str) -> "Answer":
+        """An answer of which nobody knows what it would be."""
+        return cls(address, "unknown", cause)
+
+    @property
+    def address(self) -> str:
+        """Whom it is about, as it was asked."""
+        return self._address
+
+    @property
+    def may_send(self) -> bool:
+        """True for an `allow` that is still fresh, and for nothing else."""
+        return self._decision == "allow" and boot_seconds() < self._fresh_until
+
+    @property
+    def ask_again(self) -> bool:
+        """True when a later answer may be another one: keep the message in its queue."""
+        if self._decision == "deny":
+            return self._not_before is not None
+        return not self.may_send
+
+    @property
+    def is_unknown(self) -> bool:
+        """True when nobody could say, as `reason` tells: worth an alert when it lasts."""
+        return self._decision == "unknown"
+
+    @property
+    def reason(self) -> str:
+        """Why not; empty only while `may_send` is true.
+
+        Of a no, the reason of the mark (`unsubscribe`, `complaint`, ...), `invalid` for what is no
+        address, or `function` where a deployed function said it. Else what went wrong, and where.
+        """
+        if self._decision == "allow" and not self.may_send:
+            return "the answer has grown old"
+        return self._reason
+
+    @property
+    def not_before(self) -> Optional[datetime]:
+        """When to ask again, where a deployed function holds the message back until then."""
+        return self._not_before
+
+    def __bool__(self) -> NoReturn:
+        raise TypeError("an answer is neither true nor false; ask for `may_send`")
+
+    def __eq__(self, other: object) -> bool:
+        if not isinstance(other, Answer):
+            raise TypeError("an answer equals nothing else; ask for `may_send`")
+        return self is other
+
+    __hash__ = object.__hash__
+
+    def __reduce__(self) -> Tuple[object, ...]:
+        """A yes that is carried to another process, or stored, has grown old there."""
+        return Answer, (self._address, self._decision, self._reason, self._not_before)
+
+    def __repr__(self) -> str:
+        """For logs, so without the address."""
+        if self.may_send:
+            return "<Answer: send>"
+        return f"<Answer: {'ask again' if self.ask_again else 'do not send'}: {self.reason}>"
+
+
+class Answers(Tuple[Answer, ...]):
+    """The answers about several addresses, in the order asked."""
+
+    __slots__ = ()
+
+    def __bool__(self) -> NoReturn:
+        raise TypeError("answers are neither true nor false; ask each one for `may_send`")
+
+
+def document(body: bytes, member: str) -> List[Any]:
+    """The list that a reply has under this name."""
+    try:
+        found = json.loads(body)
+    except (ValueError, RecursionError):
+        raise Unusable("the answer is no JSON") from None
+    listed = found.get(member) if isinstance(found, dict) else None
+    if not isinstance(listed, list):
+        raise Unusable(f"the answer has no list `{member}`")
+    return listed
+
+
+def reader_of_checks(
+        addresses: Sequence[str], fresh_until: float) -> Callable[[bytes], List[Answer]]:
+    """Reads the reply to a check of these addresses; all of it has to fit, or none of it counts."""
+    def read(body: bytes) -> List[Answer]:
+        results = document(body, "results")
+        if len(results) != len(addresses):
+            raise Unusable(f"{len(results)} answers to {len(addresses)} questions")
+        return [judged(*pair, fresh_until) for pair in zip(results, addresses)]
+    return read
+
+
+def judged(result: Any, address: str, fresh_until: float) -> Answer:
+    """One result of a reply."""
+    if not isinstance(result, dict) or result.get("address") != address:
+        raise Unusable("an answer is about somebody else")
+    decision, reason = result.get("decision"), result.get("reason")
+    held = result.get("not_before")
+    not_before = None if held is None else moment(held)
+    if decision == "allow" and not_before is None:
+        return Answer(address, "allow", fresh_until=fresh_until)
+    if decision == "deny" or decision == "allow":
+        return Answer.deny(address, reason if isinstance(reason, str) else "function", not_before)
+    if decision == "unknown":
+        return Answer.unknown(address, "the node cannot prove that it knows the latest")
+    raise Unusable("an answer is none of allow, deny and unknown")
+
+
+def moment(text: Any) -> datetime:
+    """A time as RFC 3339 writes it."""
+    try:
+        found = datetime.fromisoformat(text.replace("Z", "+00:00"))
+    except (AttributeError, ValueError):
+        found = None
+    if found is None or found.tzinfo is None:
+        raise Unusable("an answer has a time that cannot be read")
+    return found

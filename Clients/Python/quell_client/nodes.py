@@ -1,0 +1,199 @@
+"""Several nodes as one: who is asked, who is asked next, and whose answer counts.
+
+Every node with a majority behind it gives the same answer, so the first usable one wins. The next
+node is asked as soon as one fails, and also when one is slow: a process that stands still takes
+connections and never answers. All of it ends at one deadline.
+"""
+
+import asyncio
+import http.client
+import itertools
+import json
+import ssl
+import time
+import urllib.parse
+from typing import Callable, Dict, List, NamedTuple, Optional, Tuple, TypeVar, Union
+
+from .answers import Unusable
+from .connection import Broken, Connection, Reply
+
+# A node closes a connection after 30 s of silence; until shortly before it is used again.
+IDLE_SECONDS = 25.0
+# Connections kept open to each node while nobody asks.
+IDLE_CONNECTIONS = 32
+# How long a node that failed or was slow is asked last.
+REST_SECONDS = 3.0
+
+Read = TypeVar("Read")
+
+
+class Request(NamedTuple):
+    """What is posted; the same bytes to each node, so that a repetition is known as one."""
+
+    path: str
+    body: bytes
+    idempotency_key: Optional[str] = None
+
+
+class Node:
+    """One node, with the connections that wait for the next question."""
+
+    def __init__(self, url: str, key: str, tls: Optional[ssl.SSLContext]) -> None:
+        parts = urllib.parse.urlsplit(url if "//" in url else "http://" + url)
+        if parts.scheme not in ("http", "https") or not parts.hostname or parts.username:
+            raise ValueError("a node is given as http://HOST:PORT or https://HOST")
+        self._host, self.path = parts.hostname, parts.path.rstrip("/")
+        self._tls = (tls or ssl.create_default_context()) if parts.scheme == "https" else None
+        self._port = parts.port or (443 if self._tls else 80)
+        self.name = parts.netloc
+        self.fields = {"Host": parts.netloc, "Authorization": f"Bearer {key}"}
+        self._head = "".join(f"{name}: {value}\r\n" for name, value in self.fields.items())
+        self._idle: List[Connection] = []
+        self.rests_until = 0.0
+
+    def connection(self, timeout: float) -> http.client.HTTPConnection:
+        """One that blocks, for an answer without an end."""
+        if self._tls:
+            return http.client.HTTPSConnection(
+                self._host, self._port, timeout=timeout, context=self._tls)
+        return http.client.HTTPConnection(self._host, self._port, timeout=timeout)
+
+    async def ask(self, request: Request) -> Reply:
+        """The node's answer, over a connection that is open already if there is one."""
+        head = f"POST {self.path}{request.path} HTTP/1.1\r\n{self._head}"
+        head += f"Content-Type: application/json\r\nContent-Length: {len(request.body)}\r\n"
+        if request.idempotency_key is not None:
+            head += f"Idempotency-Key: {request.idempotency_key}\r\n"
+        message = (head + "\r\n").encode("ascii") + request.body
+        loop = asyncio.get_running_loop()
+        while self._idle:
+            connection = self._idle.pop()
+            if connection.loop is not loop:
+                continue  # That one has ended, as `asyncio.run` does, and nobody hears it.
+            if time.monotonic() - connection.idle_since > IDLE_SECONDS:
+                connection.end()
+            elif connection.is_open:
+                try:
+                    return await self._over(connection, message)
+                except Broken:
+                    continue  # The node had closed it, or has been started again since.
+        _, connection = await loop.create_connection(
+            Connection, self._host, self._port, ssl=self._tls)
+        return await self._over(connection, message)
+
+    async def _over(self, connection: Connection, message: bytes) -> Reply:
+        reply = await connection.ask(message)
+        if connection.is_open:
+            if len(self._idle) < IDLE_CONNECTIONS:
+                self._idle.append(connection)
+            else:
+                connection.end()
+        return reply
+
+    def close(self) -> None:
+        """Ends the connections that wait."""
+        while self._idle:
+            self._idle.pop().end()
+
+
+class Failure(NamedTuple):
+    """Why there is no usable answer; `status` is None where no node sent one."""
+
+    cause: str
+    status: Optional[int] = None
+
+    @staticmethod
+    def of(failures: List[Tuple[Node, "Failure"]]) -> "Failure":
+        """What several nodes say, each cause once."""
+        causes: Dict[str, List[str]] = {}
+        for node, failure in failures:
+            causes.setdefault(failure.cause, []).append(node.name)
+        status = next((one.status for _, one in failures if one.status is not None), None)
+        said = (f"{', '.join(names)}: {cause}" for cause, names in causes.items())
+        return Failure("; ".join(said) or "no time was left", status)
+
+
+class Nodes:
+    """All nodes that may be asked."""
+
+    def __init__(self, nodes: List[Node]) -> None:
+        if not nodes:
+            raise ValueError("no node is given")
+        self._nodes = nodes
+        self._first = itertools.cycle(range(len(nodes)))
+
+    def order(self) -> List[Node]:
+        """All nodes, each question beginning at another one; who failed lately comes last."""
+        first, now = next(self._first), time.monotonic()
+        turned = self._nodes[first:] + self._nodes[:first]
+        return sorted(turned, key=lambda node: node.rests_until > now)
+
+    def close(self) -> None:
+        """Ends what waits for a next question."""
+        for node in self._nodes:
+            node.close()
+
+
+async def first_usable(
+        waiting: List[Node], request: Request, read: Callable[[bytes], Read], deadline: float,
+        patience: float) -> Union[Tuple[Node, Read], Failure]:
+    """The first answer that can be read; takes those that were asked out of `waiting`.
+
+    The next node is asked when one fails, or after `patience` seconds without an answer.
+    """
+    asked: Dict["asyncio.Task[Union[Read, Failure]]", Node] = {}
+    failures: List[Tuple[Node, Failure]] = []
+    try:
+        while waiting or asked:
+            left = deadline - time.monotonic()
+            if left <= 0:
+                break
+            if waiting:
+                node = waiting.pop(0)
+                asked[asyncio.ensure_future(attempt(node, request, read))] = node
+            done, _ = await asyncio.wait(
+                asked, timeout=min(left, patience) if waiting else left,
+                return_when=asyncio.FIRST_COMPLETED)
+            for task in done:
+                node, result = asked.pop(task), task.result()
+                if not isinstance(result, Failure):
+                    return node, result
+                rest(node)
+                failures.append((node, result))
+        failures += [(node, Failure("no answer in time")) for node in asked.values()]
+        return Failure.of(failures)
+    finally:
+        # Whoever has not answered by now was slower than another one, or too slow.
+        for task, node in asked.items():
+            if task.cancel():
+                rest(node)
+
+
+def rest(node: Node) -> None:
+    """Others are asked before this node for a while."""
+    node.rests_until = time.monotonic() + REST_SECONDS
+
+
+async def attempt(
+        node: Node, request: Request, read: Callable[[bytes], Read]) -> Union[Read, Failure]:
+    """What one node answers; every fault is a value, as others may still answer."""
+    try:
+        reply = await node.ask(request)
+        if reply.status == 200:
+            return read(reply.body)
+        return Failure(f"{reply.status} {detail(reply.body)}".rstrip(), reply.status)
+    except (Broken, Unusable) as error:
+        return Failure(str(error))
+    except OSError as error:
+        return Failure(error.strerror or type(error).__name__)
+    except UnicodeError:
+        return Failure("this is no name of a host")
+
+
+def detail(body: bytes) -> str:
+    """What an error document says; nothing where it is none."""
+    try:
+        said = json.loads(body)["detail"]
+    except (ValueError, RecursionError, KeyError, TypeError):
+        return ""
+    return said[:200] if isinstance(said, str) else ""
