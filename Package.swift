@@ -16,6 +16,11 @@ let commit = Context.environment["QUELL_COMMIT"] ?? ""
 
 let package = Package(
     name: "quell",
+    products: [
+        .executable(name: "quell", targets: ["quell"]),
+        // For programs of others; Docs/workers.md has one.
+        .library(name: "QuellClient", targets: ["QuellClient"]),
+    ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser.git", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-crypto.git", exact: "4.5.2"),
@@ -36,8 +41,12 @@ let package = Package(
             providers: [.apt(["libidn2-dev", "libunistring-dev"])]
         ),
         .systemLibrary(name: "CDigest", providers: [.apt(["libssl-dev"])]),
+        .systemLibrary(name: "CTLS", providers: [.apt(["libssl-dev"])]),
+        .systemLibrary(name: "CCertificate", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
+        .target(name: "CGMime"),
         .target(name: "CLLHTTP", path: "Runtime/CLLHTTP"),
+        .target(name: "CConsole", path: "Runtime/CConsole", exclude: ["page"]),
         .target(name: "CWasmtime", path: "Runtime/CWasmtime", exclude: ["requirements.txt"]),
         .target(name: "Suppression", swiftSettings: strict),
         .target(
@@ -65,7 +74,10 @@ let package = Package(
         ),
         .target(
             name: "Token",
-            dependencies: ["Suppression", .product(name: "Crypto", package: "swift-crypto")],
+            dependencies: [
+                "CCertificate", "CZlib", "Suppression",
+                .product(name: "Crypto", package: "swift-crypto"),
+            ],
             swiftSettings: strict
         ),
         .testTarget(
@@ -98,6 +110,12 @@ let package = Package(
             swiftSettings: strict
         ),
         .target(
+            name: "CapFunction",
+            dependencies: ["FunctionKit", "Suppression"],
+            path: "Functions/cap/Sources",
+            swiftSettings: strict
+        ),
+        .target(
             name: "WebhookFunction",
             dependencies: ["FunctionKit", "Suppression"],
             path: "Functions/webhook/Sources",
@@ -106,7 +124,7 @@ let package = Package(
         .testTarget(
             name: "FunctionTests",
             dependencies: [
-                "CheckFunction", "FunctionKit", "PreferencesFunction", "Suppression",
+                "CapFunction", "CheckFunction", "FunctionKit", "PreferencesFunction", "Suppression",
                 "UnsubscribeFunction", "WebhookFunction",
             ],
             swiftSettings: strict
@@ -174,6 +192,12 @@ let package = Package(
             dependencies: ["CZlib", "Lists", "Suppression", "Wire"],
             swiftSettings: strict
         ),
+        .target(name: "Mail", dependencies: ["CGMime", "Suppression"], swiftSettings: strict),
+        .testTarget(
+            name: "MailTests",
+            dependencies: ["Mail", "Suppression"],
+            swiftSettings: strict
+        ),
         .target(
             name: "EventLoop",
             dependencies: ["CUV"],
@@ -191,7 +215,14 @@ let package = Package(
         ),
         .target(
             name: "Client",
-            dependencies: ["Address", "Lists", "Suppression", "Wire", "CLLHTTP"],
+            dependencies: ["Address", "Lists", "Suppression", "Wire", "CLLHTTP", "CTLS"],
+            swiftSettings: strict
+        ),
+        .target(name: "QuellClient", dependencies: ["Client"], swiftSettings: strict),
+        .executableTarget(
+            name: "worker",
+            dependencies: ["QuellClient"],
+            path: "Clients/Swift",
             swiftSettings: strict
         ),
         .executableTarget(
@@ -205,9 +236,9 @@ let package = Package(
         .target(
             name: "Node",
             dependencies: [
-                "Address", "CheckFunction", "Cluster", "EventLoop", "FunctionHost", "FunctionKit",
-                "Lists", "PreferencesFunction", "Servers", "Storage", "Suppression", "Token",
-                "UnsubscribeFunction", "Wire",
+                "Address", "CConsole", "CheckFunction", "Cluster", "EventLoop", "FunctionHost",
+                "FunctionKit", "Lists", "Mail", "PreferencesFunction", "Servers", "Storage",
+                "Suppression", "Token", "UnsubscribeFunction", "Wire",
                 .product(name: "Logging", package: "swift-log"), "Yams",
             ],
             path: "Runtime/Node",
@@ -216,14 +247,14 @@ let package = Package(
         .testTarget(
             name: "NodeTests",
             dependencies: [
-                "Cluster", "EventLoop", "FunctionHost", "FunctionKit", "Node", "Storage",
-                "Suppression",
+                "Cluster", "EventLoop", "FunctionHost", "FunctionKit", "Lists", "Node", "Servers",
+                "Storage", "Suppression", "Token",
             ],
             swiftSettings: strict
         ),
         .testTarget(
             name: "ClientTests",
-            dependencies: ["Client", "Suppression"],
+            dependencies: ["Client", "QuellClient", "Suppression"],
             swiftSettings: strict
         ),
         .testTarget(
@@ -257,8 +288,8 @@ let package = Package(
         .testTarget(
             name: "FuzzTests",
             dependencies: [
-                "Address", "Cluster", "FunctionHost", "FunctionKit", "Lists", "Servers",
-                "Suppression", "Token", "Wire",
+                "Address", "Cluster", "FunctionHost", "FunctionKit", "Lists", "Mail", "Servers",
+                "Storage", "Suppression", "Token", "Wire",
             ],
             path: "Tests/Fuzz",
             exclude: ["Entry", "Seeds"],

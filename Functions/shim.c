@@ -1,16 +1,21 @@
-/* What a guest needs beneath Embedded Swift: a window, an arena and four functions of memory.
+/* What a guest needs beneath Embedded Swift: a window, an arena, four functions of memory, and what
+ * `print`, `Set` and products of 64 bits call. What a guest does not use is not linked.
  *
  * One 64 KiB page holds all of it: stack (8 KiB, first, so that overflow traps), constants, the
  * window and the arena up to the page's end. The arena only grows during a call and is reset before
  * the next one; free does nothing. That is sound because handlers keep nothing between calls: they
  * have no stored globals that own memory (Words.swift says why its strings are computed).
- * The sizes are those of Sources/FunctionKit/Limits.swift.
+ * The sizes are those of Sources/FunctionKit/Limits.swift, or what a manifest asks for on top.
  */
 typedef unsigned char byte;
 typedef unsigned long size;
 
+#ifndef IN_BYTES
 #define IN_BYTES 17408
+#endif
+#ifndef OUT_BYTES
 #define OUT_BYTES 16384
+#endif
 
 extern byte __heap_base;
 
@@ -36,6 +41,7 @@ __attribute__((export_name("quell_io"))) int quell_io(void) {
 
 byte *quell_window(void) { return window_in; }
 byte *quell_window_out(void) { return window_out; }
+int quell_window_out_bytes(void) { return OUT_BYTES; }
 void quell_arena_reset(void) { arena_next = &__heap_base; }
 
 /* A full arena traps: the host sees it, discards the instance and falls back. */
@@ -83,9 +89,39 @@ int memcmp(const void *a, const void *b, size count) {
     return 0;
 }
 
-/* Hash seeds: nothing may be hashed in a guest, answers must not depend on chance. */
-void arc4random_buf(void *to, size count) {
-    (void)to;
-    (void)count;
-    __builtin_trap();
+/* The host's own; only guests that log import it. */
+__attribute__((import_module("quell1"), import_name("log"))) int host_log(int, const byte *, int);
+int quell_log(int level, const byte *text, int count) { return host_log(level, text, count); }
+
+/* `print` writes lines of the function's log, a long one in parts. */
+int putchar(int character) {
+    static byte line[256];
+    static int count;
+    if (character != '\n') line[count++] = (byte)character;
+    if (character == '\n' || count == sizeof line) {
+        host_log(1, line, count);
+        count = 0;
+    }
+    return character;
+}
+
+/* Seeds of Set and Dictionary: the same in every call, so that no answer depends on chance. Whoever
+ * sends keys that collide has a call of his own run into its deadline. */
+void arc4random_buf(void *to, size count) { memset(to, 0x51, count); }
+
+/* Products of 128 bits, with which 64-bit ones are checked for overflow: in four parts, as a
+ * compiler turns anything simpler into a call of this function. */
+typedef unsigned long long word;
+typedef union { __int128 whole; struct { word low, high; } half; } wide;
+
+__int128 __multi3(__int128 a, __int128 b) {
+    wide x = {a}, y = {b}, product;
+    word x0 = x.half.low & 0xffffffff, x1 = x.half.low >> 32;
+    word y0 = y.half.low & 0xffffffff, y1 = y.half.low >> 32;
+    word middle = x1 * y0 + (x0 * y0 >> 32);
+    word other = x0 * y1 + (middle & 0xffffffff);
+    product.half.low = x.half.low * y.half.low;
+    product.half.high = x1 * y1 + (middle >> 32) + (other >> 32)
+        + x.half.high * y.half.low + x.half.low * y.half.high;
+    return product.whole;
 }

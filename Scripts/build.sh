@@ -8,7 +8,10 @@ export QUELL_COMMIT
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 echo 'build: swift build -c release --product quell (the first time takes some minutes)'
-if ! swift build -c release --product quell >"$log" 2>&1; then
+# Swift's library is linked in, so that the program runs where no Swift is. Debian's libraries come
+# from Debian, or from the tarball of Scripts/package.sh, which has them in lib/quell.
+if ! swift build -c release --product quell --static-swift-stdlib \
+    -Xlinker "-rpath=\$ORIGIN/../lib/quell" >"$log" 2>&1; then
     cat "$log" >&2
     echo 'build: failed, see above' >&2
     exit 1

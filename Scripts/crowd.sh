@@ -15,9 +15,10 @@ flags=(-O -wmo -enable-testing -swift-version 6 -I "$built"
     -enable-upcoming-feature ExistentialAny -enable-upcoming-feature MemberImportVisibility
     -enable-upcoming-feature InternalImportsByDefault)
 for module in Suppression Cluster; do
+    mapfile -t sources < <(find "Sources/$module" -name '*.swift' | sort)
     swiftc "${flags[@]}" -parse-as-library -module-name "$module" -emit-module \
         -emit-module-path "$built/$module.swiftmodule" -c -o "$built/$module.o" \
-        "Sources/$module"/*.swift
+        "${sources[@]}"
 done
 mapfile -t sources < <(find Tests/Crowd -name '*.swift' ! -name '*Tests.swift' | sort)
 swiftc "${flags[@]}" -module-name crowd "${sources[@]}" "$built/Suppression.o" \

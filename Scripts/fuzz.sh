@@ -14,7 +14,8 @@ set -uo pipefail
 cd "$(dirname "$0")/.."
 
 seconds=${1:-60}
-targets=(resp http token link form csv ndjson qfn address peer register member h11)
+targets=(resp http token link form csv ndjson qfn address mail peer register member log cache state
+    h11)
 [[ $# -ge 2 ]] && targets=("$2")
 scratch=.build-fuzz
 built=$scratch/release
@@ -25,30 +26,33 @@ fail() { printf 'fuzz: %s\n' "$1" >&2; exit 1; }
 
 build() {
     local log=$scratch/build.log module
+    [[ -x $program && -z $(find Package.swift Sources Runtime Tests/Fuzz -name Seeds -prune -o \
+        -type f -newer "$program" -print -quit) ]] && return
     echo 'fuzz: building the instrumented modules (the first time takes some minutes)'
     : >"$log"
-    for module in Address Cluster FunctionHost FunctionKit Lists Servers Token; do
+    for module in Address Cluster FunctionHost FunctionKit Lists Mail Servers Storage Token; do
         swift build -c release --sanitize fuzzer --scratch-path "$scratch" \
             -Xswiftc -enable-testing --target "$module" >>"$log" 2>&1 ||
             { cat "$log" >&2; fail 'the build failed, see above'; }
     done
-    local objects=() parts=(Suppression Cluster Wire Lists Address FunctionKit FunctionHost
-        CWasmtime Token EventLoop Servers CLLHTTP Crypto CryptoBoringWrapper CCryptoBoringSSL
-        CCryptoBoringSSLShims CXKCP CXKCPShims)
+    local objects=() parts=(Suppression Cluster Wire Lists CGMime Mail Address FunctionKit
+        FunctionHost CWasmtime Token EventLoop Servers Storage CLLHTTP Crypto CryptoBoringWrapper
+        CCryptoBoringSSL CCryptoBoringSSLShims CXKCP CXKCPShims)
     for module in "${parts[@]}"; do
         [[ -d $built/$module.build ]] || continue
         mapfile -t -O "${#objects[@]}" objects < <(find "$built/$module.build" -name '*.o')
     done
     local maps=() map
     for map in Sources/*/module.modulemap Runtime/*/module.modulemap \
-        "$built/CLLHTTP.build/module.modulemap" "$built/CWasmtime.build/module.modulemap"; do
+        "$built"/{CGMime,CLLHTTP,CWasmtime}.build/module.modulemap; do
         [[ -f $map ]] && maps+=(-Xcc "-fmodule-map-file=$map")
     done
     swiftc -O -swift-version 6 -parse-as-library -sanitize=fuzzer -I "$built/Modules" \
-        -I Runtime/CLLHTTP/include -I Runtime/CWasmtime/include "${maps[@]}" \
+        -I Runtime/CLLHTTP/include -I Runtime/CWasmtime/include -I Sources/CGMime/include \
+        "${maps[@]}" \
         -enable-upcoming-feature MemberImportVisibility \
         Tests/Fuzz/Targets/*.swift Tests/Fuzz/Entry/*.swift "${objects[@]}" \
-        -luv -lz -lidn2 -lunistring -lcrypto -lstdc++ -o "$program" >"$log" 2>&1 ||
+        -luv -llmdb -lz -lidn2 -lunistring -lcrypto -lstdc++ -o "$program" >"$log" 2>&1 ||
         { cat "$log" >&2; fail 'the harness does not link, see above'; }
 }
 

@@ -6,7 +6,8 @@
 #     PREFIX/bin/quell
 #     PREFIX/lib/quell/functions/*.wasm       the shipped functions
 #     PREFIX/lib/quell/wasmtime/              the engine, when Scripts/setup.sh has fetched it
-#     PREFIX/share/quell/kit/                 FunctionKit, for `quell fn build` from any folder
+#     PREFIX/share/quell/kit/                 FunctionKit, for `quell fn build` from any folder, and
+#                                             the shipped functions, for `quell fn new --like`
 set -eu
 cd "$(dirname "$0")/.."
 prefix=${1:-/usr/local}
@@ -30,4 +31,11 @@ else
 fi
 rm -rf "$prefix/share/quell/kit/Suppression" "$prefix/share/quell/kit/FunctionKit"
 cp -R Sources/Suppression Sources/FunctionKit Functions/shim.c "$prefix/share/quell/kit/"
+for manifest in Functions/*/function.yaml; do
+    folder=$(dirname "$manifest")
+    target=$prefix/share/quell/kit/$(basename "$folder")
+    rm -rf "$target"
+    mkdir "$target"
+    cp -R "$manifest" "$folder/Sources" "$folder/fixtures" "$target/"
+done
 echo "install: $prefix/bin/quell"

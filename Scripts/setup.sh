@@ -8,14 +8,18 @@
 set -euo pipefail
 
 # Libraries that the server links; the versions are Debian 12's (DESIGN section 12).
-build=(libuv1-dev liblmdb-dev node-llhttp libssl-dev libidn2-dev libunistring-dev pkg-config)
+build=(libuv1-dev liblmdb-dev node-llhttp libssl-dev libidn2-dev libunistring-dev pkg-config
+    libgmime-3.0-0)
 # What SwiftPM and clang themselves need to fetch and link packages.
-toolchain=(git ca-certificates make binutils libc6-dev libstdc++-12-dev zlib1g-dev)
+toolchain=(git ca-certificates make binutils dpkg-dev libc6-dev libstdc++-12-dev zlib1g-dev)
 # What the black-box tests drive and inspect with.
 tests=(curl redis-tools python3 python3-pytest python3-h11 python3-redis python3-lmdb python3-yaml
-    python3-pip e2fsprogs prometheus iproute2 nftables util-linux wrk)
+    python3-pip e2fsprogs prometheus iproute2 nftables util-linux wrk nginx haproxy openssl
+    python3-cryptography shellcheck systemd debootstrap prometheus-alertmanager
+    php-cli php-curl node-redis libjackson2-databind-java postfix swaks redis-server nats-server
+    chromium chromium-driver python3-selenium)
 # What `make bench` measures beside Quell.
-references=(redis-server nginx postgresql-15 serf)
+references=(postgresql-15 serf)
 
 fail() { printf 'setup: %s\n' "$1" >&2; exit 1; }
 
@@ -38,10 +42,11 @@ for package in "${wanted[@]}"; do
     [[ $installed == *" $package=installed "* ]] || missing+=("$package")
 done
 # What comes from PyPI lies in folders of its own, stamped with the pins that it came from: the
-# wasm engine, which the node finds there, and what tests need.
+# wasm engine, which the node finds there, what tests need, and what checks the repository itself.
 here=$(dirname "$0")/..
 wheels=("$here/Runtime/CWasmtime/requirements.txt:$here/.build/wasmtime"
-    "$here/Tests/requirements.txt:$here/.build/python")
+    "$here/Tests/requirements.txt:$here/.build/python"
+    "$here/Scripts/requirements.txt:$here/.build/tools")
 add_wheels() {
     local wheel pins target
     for wheel in "${wheels[@]}"; do
@@ -73,7 +78,8 @@ fi
 
 # What of it runs as a service; we want the programs only.
 services=()
-for service in redis-server nginx postgresql prometheus serf; do
+for service in redis-server nats-server nginx haproxy postgresql prometheus \
+    prometheus-alertmanager serf postfix; do
     if [[ " ${missing[*]} " == *" $service"[\ -]* ]]; then services+=("$service"); fi
 done
 

@@ -2,13 +2,15 @@
 # A simulation campaign: whole clusters in simulated time, one seed after the other.
 #
 #   Scripts/sim.sh [SECONDS [FIRST_SEED]]      default 600 seconds, from seed 1000000
+#   Scripts/sim.sh bugs [SEEDS [BUG]]          each bug on purpose, or one: the first seed of 1,000
+#                                              that finds it, its time, and the smallest failure
 #
 # Ends with a summary. Fails when a seed breaks a promise, or when a named rare state was never
 # reached: a campaign that reached less proves less than it says. QUELL_SEED=n with
 # `swift test --filter SimulatorTests` runs one seed again.
 #
 # Built optimised, which is fifteen times as fast, in a package of its own (.build-sim): the three
-# targets that it needs, built within a minute. The bugs on purpose are not in it.
+# targets that it needs, built within a minute. The bugs on purpose are in a build of their own.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -39,6 +41,13 @@ let package = Package(
 PACKAGE
 cd .build-sim
 flags=(-c release -Xswiftc -enable-testing)
+if [[ ${1:-} == bugs ]]; then
+    flags+=(-Xswiftc -DDEBUG --scratch-path .build-bugs)
+    swift build "${flags[@]}" --build-tests 2>&1 | tail -1
+    [[ -z ${3:-} ]] || export QUELL_BUG=$3
+    QUELL_BUG_SEEDS=${2:-1000} exec swift test "${flags[@]}" --skip-build --disable-xctest \
+        --no-parallel --filter SimulatorTests/seededBugs
+fi
 swift build "${flags[@]}" --build-tests 2>&1 | tail -1
 seconds=${1:-600}
 QUELL_SIM_SECONDS=$seconds QUELL_SIM_FIRST=${2:-1000000} timeout $((seconds + 120)) \

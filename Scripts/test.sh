@@ -2,8 +2,9 @@
 # Sets up, builds and runs every test, then sums the runners in one last line.
 #
 # Most black-box tests wait: for a lease to end, for a node to be missed. Compilers never do. So the
-# Swift tests are built and run beside two runs of pytest; whatever measures or loads the machine
-# (marked `alone`) comes after them, by itself.
+# Swift tests are built and run beside three runs of pytest: one for Tests/Live and two that share
+# Tests/Conformance file by file (Tests/dealt.py), with the help of the first once that has ended.
+# Whatever measures or loads the machine (marked `alone`) comes after them, by itself.
 #
 # The runners write their results as JUnit XML, because exit codes and printed totals have holes: a
 # runner that crashed, or ran nothing, must count as a failure (Scripts/tally.py does that sum).
@@ -40,6 +41,8 @@ black_box() {
 
 Scripts/setup.sh || stop 'set-up failed'
 Scripts/build.sh || stop 'the release build failed'
+/usr/bin/python3 Scripts/lint.py "$results/lint.xml"
+lint_status=$?
 
 # Each part is a process group of its own, and an end by Ctrl-C reaches each as if it were alone:
 # pytest then stops its nodes.
@@ -54,11 +57,18 @@ trap end_parts INT TERM
 echo 'test: Swift tests (debug build), Tests/Conformance and Tests/Live side by side'
 swift_tests >"$results/swift.out" 2>&1 &
 swift=$!
-black_box live -m 'not alone' Tests/Live >"$results/live.out" 2>&1 &
+mkdir "$results/deal"
+beside=(-m 'not alone' --deal="$results/deal")
+black_box live "${beside[@]}" Tests/Live Tests/Conformance >"$results/live.out" 2>&1 &
 live=$!
-black_box conformance Tests/Conformance &
+black_box second "${beside[@]}" Tests/Conformance >"$results/second.out" 2>&1 &
+second=$!
+black_box first "${beside[@]}" Tests/Conformance &
 wait $!
-conformance_status=$?
+first_status=$?
+wait $second
+second_status=$?
+cat "$results/second.out"
 wait $live
 live_status=$?
 cat "$results/live.out"
@@ -67,12 +77,14 @@ swift_status=$?
 cat "$results/swift.out" >&2
 
 echo 'test: what measures or loads this machine, alone'
-black_box alone -m alone Tests/Live &
+black_box alone -m alone Tests/Conformance Tests/Live &
 wait $!
 alone_status=$?
 
 /usr/bin/python3 Scripts/tally.py \
+    "lint:$lint_status:$results/lint.xml" \
     "Swift:$swift_status:$results/swift-swift-testing.xml,$results/swift.xml" \
-    "Conformance:$conformance_status:$results/conformance.xml" \
+    "Conformance 1:$first_status:$results/first.xml" \
+    "Conformance 2:$second_status:$results/second.xml" \
     "Live:$live_status:$results/live.xml" \
     "alone:$alone_status:$results/alone.xml"

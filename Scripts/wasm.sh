@@ -33,9 +33,13 @@ module() {
 
 module Suppression $(printf '%s\n' Sources/Suppression/*.swift | LC_ALL=C sort)
 module FunctionKit $(printf '%s\n' Sources/FunctionKit/*.swift | LC_ALL=C sort)
-# -fno-builtin, or memcpy's loop would be compiled into a call of memcpy.
-"$bin/clang" --target=wasm32-unknown-unknown -Os -fno-builtin -ffreestanding -Wall -Werror \
-    -c Functions/shim.c -o "$out/shim.o"
+
+# shim IN_BYTES OUT_BYTES: the guest's base with windows of these sizes.
+shim() {
+    # -fno-builtin, or memcpy's loop would be compiled into a call of memcpy.
+    "$bin/clang" --target=wasm32-unknown-unknown -Os -fno-builtin -ffreestanding -Wall -Werror \
+        "-DIN_BYTES=$1" "-DOUT_BYTES=$2" -c Functions/shim.c -o "$out/shim.o"
+}
 
 if [ $# -eq 0 ]; then
     for manifest in Functions/*/function.yaml; do
@@ -43,7 +47,14 @@ if [ $# -eq 0 ]; then
     done
 fi
 
+# limit KEY NAME LEAST: a number of the manifest, or the least where it is smaller or missing.
+limit() {
+    found=$(sed -n "s/^ *$1: *\([0-9]*\).*/\1/p" "Functions/$2/function.yaml")
+    if [ "${found:-0}" -gt "$3" ]; then echo "$found"; else echo "$3"; fi
+}
+
 for name in "$@"; do
+    shim "$(limit request_bytes "$name" 17408)" "$(limit response_bytes "$name" 16384)"
     module "Guest_$name" $(printf '%s\n' Functions/"$name"/Sources/*.swift | LC_ALL=C sort)
     pages=$(sed -n 's/^ *memory_pages: *\([0-9]*\).*/\1/p' "Functions/$name/function.yaml")
     memory=$((65536 * ${pages:?function.yaml names no memory_pages}))
@@ -59,8 +70,9 @@ for name in "$@"; do
         grep -aq "$export" "$out/$name.wasm" ||
             { echo "$name.wasm: no export $export" >&2; exit 1; }
     done
-    # The toolchain's own interpreter instantiates the module and asks for its ABI: 1.0.
-    if [ -x "$bin/wasmkit" ]; then
+    # The toolchain's own interpreter instantiates the module and asks for its ABI: 1.0. It has none
+    # of the host's functions, so a module that imports one is left to the tests.
+    if [ -x "$bin/wasmkit" ] && ! grep -aq quell1 "$out/$name.wasm"; then
         "$bin/wasmkit" run "$out/$name.wasm" quell_abi | grep -q 'i32(65536)' ||
             { echo "$name.wasm does not run" >&2; exit 1; }
     fi

@@ -5,6 +5,7 @@ Every wait is a poll with a deadline; none is a sleep that stands for an asserti
 and token that a test makes is remembered, so that the last test can look for them on disk.
 """
 
+import contextlib
 import http.client
 import json
 import os
@@ -20,6 +21,8 @@ from ports import free_block
 
 ROOT = Path(__file__).resolve().parents[1]
 # Another binary, an installed one for example, can be put to the same tests.
+RELEASE = "QUELL_AS_FORMAT"
+"""Tells a process which release it shall be (Docs/decisions/0009)."""
 BINARY = Path(os.environ.get("QUELL_TEST_BINARY", ROOT / ".build" / "release" / "quell"))
 DEADLINE = 30.0
 
@@ -210,8 +213,9 @@ class Node:
         eventually(lambda: thread_states(self.pid) == {"T"}, f"process {self.pid} stands still")
 
     def kill(self):
-        """kill -9, and waits until the kernel has let go of it."""
-        self.signal(signal.SIGKILL)
+        """kill -9, and waits until the kernel has let go of it; it may have ended by itself."""
+        with contextlib.suppress(ProcessLookupError):
+            self.signal(signal.SIGKILL)
         self.reap()
 
     def reap(self, seconds=DEADLINE):
@@ -282,21 +286,24 @@ class Node:
 class Cluster:
     """`quell dev --detach` in a directory of its own."""
 
-    def __init__(self, directory, *flags, base=None, nodes=1):
+    def __init__(self, directory, *flags, base=None, nodes=1, caches=0):
         self.dir = Path(directory)
-        self.base = base or free_block(nodes)
+        self.base = base or free_block(nodes + caches)
         self.children = {}
         self.node_pids = set()
         self.flags = ["--nodes", str(nodes), "--base-port", str(self.base), *flags]
+        if caches:
+            self.flags += ["--caches", str(caches)]
 
     @property
     def file(self):
         """DIR/cluster.json."""
         return self.dir / "cluster.json"
 
-    def start(self):
-        """Starts the nodes and reads cluster.json."""
-        done = quell("dev", "--detach", "--dir", self.dir, *self.flags)
+    def start(self, release=None):
+        """Starts the nodes, as this release or as what they are, and reads cluster.json."""
+        done = quell("dev", "--detach", "--dir", self.dir, *self.flags,
+                     env={RELEASE: str(release)} if release else None)
         assert done.returncode == 0, f"quell dev: {done.returncode}\n{done.stdout}{done.stderr}"
         self.output = done.stdout + done.stderr
         self.read()
@@ -318,8 +325,10 @@ class Cluster:
         self.description = json.loads(self.file.read_text())
         self.api_key = self.description["api_key"]
         self.admin_key = self.description["admin_key"]
-        self.nodes = [Node(self, entry) for entry in self.description["nodes"]]
-        self.node_pids |= {node.pid for node in self.nodes}
+        every = [Node(self, entry) for entry in self.description["nodes"]]
+        self.nodes = [node for node in every if node.entry.get("holds") != "cache"]
+        self.caches = [node for node in every if node.entry.get("holds") == "cache"]
+        self.node_pids |= {node.pid for node in every}
 
     @property
     def node(self):
@@ -342,6 +351,15 @@ class Cluster:
             if any(str(self.dir) in part for part in command_line(pid)):
                 os.kill(pid, signal.SIGKILL)
         return done
+
+    def finalize(self):
+        """Writes the newest format, as an operator does once every node runs the release."""
+        eventually(lambda: quell("upgrade", "finalize", "--cluster", self.file).returncode == 0,
+                   "finalized", every=0.5)
+        for node in self.nodes:
+            eventually(lambda node=node: node.status()["format"]["disk"]
+                       == node.status()["format"]["runs"], f"the new format at {node.name}")
+        return self
 
     def digests(self):
         """The digests of all nodes; one when they hold the same."""

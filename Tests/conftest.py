@@ -4,6 +4,8 @@ import pytest
 
 from api import Api
 from cluster import Cluster
+from dealt import (  # noqa: F401 - pytest finds them here
+    pytest_addoption, pytest_configure, pytest_runtest_protocol)
 
 
 @pytest.fixture(scope="session")
@@ -30,11 +32,12 @@ def fresh(tmp_path):
     """Starts clusters of this test's own and stops them at its end."""
     started = []
 
-    def start(*flags, name="dev", base=None, nodes=1, directory=None):
+    def start(*flags, name="dev", base=None, nodes=1, caches=0, directory=None, release=None):
         made = Cluster(
-            (directory or tmp_path) / name, "--loops", "2", *flags, base=base, nodes=nodes)
+            (directory or tmp_path) / name, "--loops", "2", *flags,
+            base=base, nodes=nodes, caches=caches)
         started.append(made)
-        return made.start()
+        return made.start(release)
 
     yield start
     for made in started:

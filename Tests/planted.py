@@ -1,6 +1,12 @@
-"""Differences between nodes, planted in stopped ones with a tool that is not ours, and repaired."""
+"""Differences between nodes, planted in stopped ones with a tool that is not ours, and repaired.
+
+`planted.py DIR COUNT` deletes so many marks of the stopped node whose data lies in DIR; the tour
+does that before it shows `quell repair`.
+"""
 
 import json
+import sys
+from pathlib import Path
 
 import lmdb
 
@@ -25,13 +31,14 @@ def fill(cluster, count, tmp_path):
     readers = [f"list.{n}@people.example" for n in range(count)]
     file = tmp_path / "list.csv"
     file.write_text("address\n" + "\n".join(readers))
+    patience = max(600, count // 5_000)
     done = quell("import", str(file), "--cluster", str(cluster.file),
-                 "--stream", "marketing", "--topic", "news", timeout=600)
+                 "--stream", "marketing", "--topic", "news", timeout=patience)
     assert done.returncode == 0, done.stderr
     eventually(
         lambda: len(cluster.digests()) == 1 and all(
             node.status()["marks"]["count"] == count for node in cluster.nodes),
-        "equal nodes", seconds=120, every=0.1)
+        "equal nodes", seconds=patience, every=0.1)
     return readers
 
 
@@ -40,7 +47,19 @@ def delete(node, every=1, count=None, shuffled=None):
 
     `shuffled` is a random.Random: then `count` of all keys, anywhere.
     """
-    path = str(node.data / "state.mdb")
+    return delete_in(node.data, every, count, shuffled)
+
+
+def marks_in(directory):
+    """How many marks a node's state has, by its data directory."""
+    with lmdb.open(str(directory / "state.mdb"), subdir=False, max_dbs=64, readonly=True) as state:
+        with state.begin() as reading:
+            return reading.stat(state.open_db(b"marks", reading, create=False))["entries"]
+
+
+def delete_in(directory, every=1, count=None, shuffled=None):
+    """The same, by the data directory."""
+    path = str(directory / "state.mdb")
     with lmdb.open(path, subdir=False, max_dbs=64, map_size=1 << 36) as state:
         marks = state.open_db(b"marks", create=False)
         with state.begin(db=marks, write=True) as writing:
@@ -156,3 +175,9 @@ def is_linked(node):
         return {peer["state"] for peer in node.status()["peers"]} == {"alive"}
     except OSError:
         return False
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3 or not sys.argv[2].isdigit():
+        sys.exit("planted.py DIR COUNT: the data directory of a stopped node, and how many marks")
+    print(delete_in(Path(sys.argv[1]), count=int(sys.argv[2])), "marks deleted")

@@ -118,6 +118,27 @@ groups:
             restart it replays its log and stands by all that it acknowledged. A disk that fails
             again needs replacing. First: `journalctl -u quell -n 50`.
 
+      - alert: QuellDiskFull
+        expr: quell_store_free_bytes < 0.01 * quell_store_disk_bytes
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: '{{ $labels.instance }}: the disk is full, {{ $value | humanize1024 }}B are left'
+          description: >-
+            Opt-outs still go into the room that the log has kept; once that is used, they are refused
+            here. Make room: the node goes on by itself.
+            First: `df -h /var/lib/quell`.
+
+      - alert: QuellDiskFills
+        expr: quell_store_free_bytes < 0.1 * quell_store_disk_bytes
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }}: {{ $value | humanize1024 }}B are left on the disk'
+          description: >-
+            Less than a tenth. Make room, or give the node a larger disk.
+            First: `du -xh / | sort -h | tail`.
+
       - alert: QuellDiskRefuses
         expr: increase(quell_write_refusals_total{cause=~"full|failed"}[5m]) > 0
         labels: {severity: page}
@@ -266,6 +287,28 @@ groups:
             Somebody probes the public port, or a proxy in front sends what HTTP forbids; then real
             opt-outs may be among them. First: `grep -cE " (400|408|413|431) " ACCESS_LOG` of the proxy.
 
+      - alert: QuellConnectionsTurnedAway
+        expr: increase(quell_loop_turned_away_total[10m]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} turned {{ $value | humanize }} connections away'
+          description: >-
+            They were closed without an answer. Either one client opens too many or sends garbage, or a
+            balancer is taken for one client: name it in trusted_proxies, and in proxy_protocol if it
+            sends PROXY headers.
+            First: `ss -Htn state established | awk '{print $4}' | sort | uniq -c | sort -n | tail`.
+
+      - alert: QuellRequestsCrowded
+        expr: increase(quell_loop_crowded_total[10m]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} refused {{ $value | humanize }} large requests'
+          description: >-
+            More than 64 MiB of large checks and other batches were on their way to one serving loop;
+            the last ones were told to try again. Single checks and opt-outs went on. Send smaller
+            batches or fewer at once, or spread them over the nodes.
+            First: `ss -tn state established | sort -k1 -n | tail`.
+
       - alert: QuellTokensInvalid
         expr: rate(quell_token_invalid_total[10m]) > 1
         for: 10m
@@ -285,6 +328,50 @@ groups:
           summary: 'nodes have run {{ $value }} versions for a day'
           description: >-
             A rollout is stuck half-way. First: `quell status`, then finish it or roll it back.
+
+      - alert: QuellAdminPortOpen
+        expr: quell_node_admin_open_state == 1
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: 'the admin port of {{ $labels.instance }} is open beyond its machine'
+          description: >-
+            Admin keys travel to it in clear, and whoever reads one may change everything. Set
+            `admin_listen: 127.0.0.1` and restart the node; Docs/production.md shows how others reach
+            the port over SSH or TLS. First: `ss -ltnp | grep quell` on the node.
+
+      - alert: QuellAllWereOff
+        # Each was off from its start less that time on; a new node, +Inf, was never off.
+        expr: |
+          0 < min(quell_node_start_seconds) - max(quell_node_start_seconds - quell_node_off_seconds) < Inf
+        labels: {severity: ticket}
+        annotations:
+          summary: 'every node was off at the same time, for {{ $value | humanizeDuration }}'
+          description: >-
+            They serve again. If their disks were put back from snapshots, they allow people who have
+            opted out since: hold them at once, and read Docs/backup.md. `quell status` says from when
+            until when nobody watched. First: `quell recover hold`.
+
+      - alert: QuellBackupOld
+        expr: min(quell_backup_age_seconds) > 129600
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: 'the last backup of the cluster is {{ $value | humanizeDuration }} old'
+          description: >-
+            Opt-outs that came after it are gone if all disks are lost. Look in the log why
+            the scheduled one fails, or set one up: Docs/backup.md.
+            First: `quell backup --to DIR`.
+
+      - alert: QuellRestoreWaits
+        expr: quell_recovery_closed_state == 1
+        labels: {severity: page}
+        annotations:
+          summary: '{{ $labels.instance }} was restored from a backup and allows nobody'
+          description: >-
+            Opt-outs that came after the backup may be missing, so everybody without a mark is
+            unknown, and opt-outs are taken. Import what still knows more, then accept what is lost.
+            First: `quell recover`.
 
   - name: quell-peers
     rules:
@@ -308,6 +395,18 @@ groups:
             They are sealed under the cluster's key, so a member sends them: another version, or a
             damaged build. The link is ended each time and nothing of it is believed.
             First: `quell --version` on every node.
+
+      - alert: QuellPeerStrangers
+        expr: rate(quell_peer_strangers_total[5m]) > 1
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} gets {{ $value | humanize }} strangers a second on its peer port'
+          description: >-
+            Somebody without the cluster's key connects or sends packets: a scan, or a node with a
+            wrong key file. None is believed, but so many can keep a peer waiting that wants to link
+            again. Let only the nodes reach this port. The log names the latest address once a minute.
+            First: `journalctl -u quell | grep strangers | tail -n 3`.
 
       - alert: QuellNodeCloned
         expr: quell_peer_cloned_state > 0
@@ -480,7 +579,8 @@ groups:
             the writes. First: `quell members` on two nodes, and compare.
 
       - alert: QuellMemberGarbage
-        expr: increase(quell_member_refused_total[10m]) > 0
+        # Some come when a voter has lost its disk and returns as another node.
+        expr: increase(quell_member_refused_total[10m]) > 10
         labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }} gets membership that it does not believe'
@@ -523,6 +623,40 @@ groups:
             The configuration or the cluster asks for wasm, but the engine or the module cannot be
             used here; where it is an active `check`, this node allows nothing. First: `quell fn
             status`, which names the cause.
+
+      - alert: QuellFunctionStateFills
+        expr: quell_function_kept_bytes > 0.8 * quell_function_kept_limit_bytes
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: 'what functions keep fills the memory for it on {{ $labels.instance }}'
+          description: >-
+            Past the limit nothing more is counted, and mail that a function would have to count is
+            withheld. First: `quell fn status`, which names the function; then raise `state_memory`
+            on every node, one after the other, or shorten the lifetime in its manifest.
+
+      - alert: QuellFunctionStateRefuses
+        expr: increase(quell_function_counted_total{outcome="full"}[5m]) > 0
+        labels: {severity: page}
+        annotations:
+          summary: 'mail is withheld on {{ $labels.instance }}: no room to count it'
+          description: >-
+            A function counts messages, and this node has no memory left for that, or more than
+            10,000 a second to write. First: `quell fn status`; then compare
+            `quell_function_kept_bytes` with its limit and raise `state_memory`, or, with room
+            left, spread checks over more nodes.
+
+      - alert: QuellFunctionClockAhead
+        expr: quell_function_kept_ahead_nodes > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: 'mail is withheld on {{ $labels.instance }}: clocks differ by more than a minute'
+          description: >-
+            A function counts messages, and another node, `peer.id` in the log of this one, has counted
+            some in what is the future here. First: `chronyc tracking` on both, and set the wrong clock
+            right. If it was ahead, also stop its node, remove `handlers.mdb` from its data directory
+            and start it again.
 
       - alert: QuellFunctionReverted
         expr: max by (function) (quell_function_reverted_state) > 0

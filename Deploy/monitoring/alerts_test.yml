@@ -67,6 +67,23 @@ tests:
           - {labels: '{alertname="QuellDiskRefuses", instance="n1", cause="failed"}', value: 1}
           - {labels: '{alertname="QuellDiskRefuses", instance="n2", cause="full"}', value: 1}
 
+  - name: a disk that fills, and one that is full
+    interval: 1m
+    input_series:
+      - {series: 'quell_store_free_bytes{instance="n1"}', values: '50x12'}
+      - {series: 'quell_store_free_bytes{instance="n2"}', values: '5x12'}
+      - {series: 'quell_store_free_bytes{instance="n3"}', values: '500x12'}
+      - {series: 'quell_store_disk_bytes{instance="n1"}', values: '1000x12'}
+      - {series: 'quell_store_disk_bytes{instance="n2"}', values: '1000x12'}
+      - {series: 'quell_store_disk_bytes{instance="n3"}', values: '1000x12'}
+    promql_expr_test:
+      - expr: count by (alertname, instance, severity) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="QuellDiskFull", instance="n2", severity="page"}', value: 1}
+          - {labels: '{alertname="QuellDiskFills", instance="n1", severity="ticket"}', value: 1}
+          - {labels: '{alertname="QuellDiskFills", instance="n2", severity="ticket"}', value: 1}
+
   - name: the checkpointer falls behind, writes are shed, the overlay is full
     interval: 1m
     input_series:
@@ -192,8 +209,8 @@ tests:
       - {series: 'quell_peer_repeated_changes_total{instance="n2"}', values: '0+5000x20'}
       - {series: 'quell_member_doubt_state{instance="n1"}', values: '3x20'}
       - {series: 'quell_member_doubt_state{instance="n2"}', values: '8x20'}
-      - {series: 'quell_member_refused_total{instance="n1"}', values: '0x20'}
-      - {series: 'quell_member_refused_total{instance="n2"}', values: '0 0 0 0 0 0 0 0 1x12'}
+      - {series: 'quell_member_refused_total{instance="n1"}', values: '0 0 0 3x17'}
+      - {series: 'quell_member_refused_total{instance="n2"}', values: '0 0 0 0 0 0 0 0 40x12'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -268,6 +285,14 @@ tests:
       - {series: 'quell_function_generation_state{instance="n3", function="greet"}', values: '3x30'}
       - {series: 'quell_function_reverted_state{instance="n1", function="greet"}', values: '0x30'}
       - {series: 'quell_function_reverted_state{instance="n2", function="greet"}', values: '1x30'}
+      - {series: 'quell_function_kept_limit_bytes{instance="n1"}', values: '100x30'}
+      - {series: 'quell_function_kept_limit_bytes{instance="n2"}', values: '100x30'}
+      - {series: 'quell_function_kept_bytes{instance="n1"}', values: '80x30'}
+      - {series: 'quell_function_kept_bytes{instance="n2"}', values: '81x30'}
+      - {series: 'quell_function_counted_total{instance="n1", outcome="full"}', values: '0 0 4x30'}
+      - {series: 'quell_function_counted_total{instance="n2", outcome="spent"}', values: '0 0 4x30'}
+      - {series: 'quell_function_kept_ahead_nodes{instance="n1"}', values: '0x30'}
+      - {series: 'quell_function_kept_ahead_nodes{instance="n2"}', values: '1x30'}
       - {series: 'quell_function_loosened_total{instance="n1", function="check"}', values: '7x30'}
       - {series: 'quell_function_loosened_total{instance="n2", function="check"}', values: '0 0 4x30'}
     promql_expr_test:
@@ -278,5 +303,80 @@ tests:
           - {labels: '{alertname="QuellEventsUnread", instance="n3"}', value: 1}
           - {labels: '{alertname="QuellFunctionMissing", instance="n2"}', value: 1}
           - {labels: '{alertname="QuellFunctionBehind", instance="n3"}', value: 1}
+          - {labels: '{alertname="QuellFunctionStateFills", instance="n2"}', value: 1}
+          - {labels: '{alertname="QuellFunctionStateRefuses", instance="n1"}', value: 1}
+          - {labels: '{alertname="QuellFunctionClockAhead", instance="n2"}', value: 1}
           - {labels: '{alertname="QuellFunctionReverted"}', value: 1}
           - {labels: '{alertname="QuellShadowLoosens", instance="n2"}', value: 1}
+
+  - name: a cluster of which every node was off
+    interval: 1m
+    input_series:
+      # From 1,000 and from 3,000 until 4,600; a cache node was never here before.
+      - {series: 'quell_node_off_seconds{instance="n1"}', values: '0x9 3600x10'}
+      - {series: 'quell_node_start_seconds{instance="n1"}', values: '500x9 4600x10'}
+      - {series: 'quell_node_off_seconds{instance="n2"}', values: '0x9 1600x10'}
+      - {series: 'quell_node_start_seconds{instance="n2"}', values: '600x9 4600x10'}
+      - {series: 'quell_node_off_seconds{instance="c1"}', values: 'Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf'}
+      - {series: 'quell_node_start_seconds{instance="c1"}', values: '9000x20'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="QuellAllWereOff"}', value: 1}
+
+  - name: nodes that were off one after the other
+    interval: 1m
+    input_series:
+      - {series: 'quell_node_off_seconds{instance="n1"}', values: '900x20'}
+      - {series: 'quell_node_start_seconds{instance="n1"}', values: '2000x20'}
+      - {series: 'quell_node_off_seconds{instance="n2"}', values: '900x20'}
+      - {series: 'quell_node_start_seconds{instance="n2"}', values: '4000x20'}
+      # Its disk is new.
+      - {series: 'quell_node_off_seconds{instance="n3"}', values: 'Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf'}
+      - {series: 'quell_node_start_seconds{instance="n3"}', values: '1000x20'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: []
+
+  - name: a cluster without a backup
+    interval: 1m
+    input_series:
+      # Too old after five minutes: days that are evaluated every 15 s take half a minute.
+      - {series: 'quell_backup_age_seconds{instance="n1"}', values: '129300+60x80'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="QuellBackupOld"}', value: 1}
+
+  - name: a restored cluster that waits for its operator
+    interval: 1m
+    input_series:
+      - {series: 'quell_recovery_closed_state{instance="n1"}', values: '1x20'}
+      - {series: 'quell_recovery_closed_state{instance="n2"}', values: '0x20'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="QuellRestoreWaits", instance="n1"}', value: 1}
+
+  - name: an admin port that others reach
+    interval: 1m
+    input_series:
+      - {series: 'quell_node_admin_open_state{instance="n1"}', values: '1x20'}
+      - {series: 'quell_node_admin_open_state{instance="n2"}', values: '0x20'}
+      # Open for some minutes, then closed.
+      - {series: 'quell_node_admin_open_state{instance="n3"}', values: '1x5 0x14'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="QuellAdminPortOpen", instance="n1"}', value: 1}

@@ -18,6 +18,6 @@ limits:
 failure:
   policy: closed
 smoke:
-  - request: fixtures/two.req
+  - request: fixtures/marketing.http
 build:
   sources: Sources

@@ -24,7 +24,7 @@ capabilities:
 failure:
   policy: built-in
 smoke:
-  - request: fixtures/page.req
-  - request: fixtures/topics.req
+  - request: fixtures/page.http
+  - request: fixtures/topics.http
 build:
   sources: Sources

@@ -23,7 +23,7 @@ capabilities:
 failure:
   policy: built-in
 smoke:
-  - request: fixtures/page.req
-  - request: fixtures/one-click.req
+  - request: fixtures/page.http
+  - request: fixtures/one-click.http
 build:
   sources: Sources

@@ -1,11 +1,15 @@
 // Numeric addresses: `host:port` text to a socket address and back, with no name look-ups.
 //
-// A node binds and dials addresses, never names: resolving blocks, and a name that resolves to two
-// places is no place. The one exception is `localhost`, which people type.
+// A node binds addresses, never names: a name that resolves to two places is no place to listen at.
+// What it dials may be named; Lookup.swift finds the addresses. `localhost`, which people type, is
+// 127.0.0.1.
 
 internal import CUV
 
-/// Whether a host is written in numbers, as all that is bound or dialed must be, or `localhost`.
+/// `127.0.0.1:80`, `[::1]:80` or `n1.example.com:80`.
+public func addressText(_ host: String, _ port: Int) -> String { SocketAddress.text(host, port) }
+
+/// Whether a host is written in numbers, as all that is bound must be, or `localhost`.
 public func isNumericHost(_ host: String) -> Bool {
     do {
         _ = try SocketAddress(host: host, port: 0)

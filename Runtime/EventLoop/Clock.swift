@@ -1,25 +1,56 @@
 // Time, read at the edge and passed inwards as a number: nothing below the shell asks for it.
 //
 // Leases and deadlines use CLOCK_BOOTTIME: it never steps, and it counts while the machine sleeps,
-// so a lease cannot look fresh after a suspend (DESIGN 6). Wall time is for people and audit only.
+// so a lease cannot look fresh after a suspend (DESIGN 6). What it misses while a virtual machine
+// is paused is added here (Standstill.swift). Wall time is for people and audit only.
 
 internal import CUV
+internal import Synchronization
 
 /// The two clocks of a node.
 public enum Clock {
-    /// Nanoseconds since boot, sleep included; monotone; comparable on this machine only.
+    private static let lost = Atomic<UInt64>(0)
+
+    /// Nanoseconds for which this machine has stood still with its clock, since the process began.
+    public static var lostNanoseconds: UInt64 { lost.load(ordering: .relaxed) }
+
+    /// Nanoseconds since boot, sleep and pauses included; monotone; comparable on this machine
+    /// only.
     public static func bootNanoseconds() -> UInt64 {
+        let boot = kernelNanoseconds()
+        Witness.counter?.look(boot, lost)
+        return boot + lostNanoseconds
+    }
+
+    /// CLOCK_BOOTTIME as it is.
+    static func kernelNanoseconds() -> UInt64 {
         var time = timespec()
         let code = unsafe clock_gettime(CLOCK_BOOTTIME, &time)
         precondition(code == 0, "clock_gettime(CLOCK_BOOTTIME) failed: kernel older than 2.6.39")
         return UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_nsec)
     }
 
+    /// Nanoseconds that the calling thread has had a processor since it began.
+    public static func threadNanoseconds() -> UInt64 {
+        var time = timespec()
+        let code = unsafe clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
+        precondition(code == 0, "clock_gettime(CLOCK_THREAD_CPUTIME_ID) failed")
+        return UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_nsec)
+    }
+
+    /// Whether somebody keeps the wall clock right, such as chrony.
+    public static var isKept: Bool { quell_clock_is_kept() == 1 }
+
     /// Milliseconds since 1970 UTC; may step in either direction.
     public static func wallMilliseconds() -> UInt64 {
+        Witness.wall.look(kernelNanoseconds(), lost)
+        return UInt64(wallNanoseconds()) / 1_000_000
+    }
+
+    static func wallNanoseconds() -> Int64 {
         var time = timespec()
         let code = unsafe clock_gettime(CLOCK_REALTIME, &time)
         precondition(code == 0, "clock_gettime(CLOCK_REALTIME) failed")
-        return UInt64(time.tv_sec) * 1_000 + UInt64(time.tv_nsec) / 1_000_000
+        return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
     }
 }

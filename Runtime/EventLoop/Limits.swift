@@ -17,4 +17,26 @@ enum Limits {
 
     /// The longest text of an address: 45 of IPv6, a scope of 16, and a zero.
     static let addressTextBytes = 64
+
+    /// The longest host name: with `:` and a port it is an address of at most 64 bytes, which is
+    /// what hellos and packets of members have room for (Docs/formats.md).
+    static let hostNameBytes = 58
+
+    /// Addresses of one name that are tried. A headless service of Kubernetes has one for each pod,
+    /// and whoever is linked to some hears of all others.
+    static let lookupAddressesCount = 16
+
+    /// Nanoseconds by which the processor's counter may leave CLOCK_BOOTTIME between two looks,
+    /// some milliseconds apart, and it is drift: a tenth of the shortest staleness bound, 1 s.
+    static let counterDriftNanos: Int64 = 100_000_000
+
+    /// The same for the time of day, which chrony moves by up to a twelfth of the time that passes.
+    static let wallDriftNanos: Int64 = 1_000_000_000
+
+    /// Times that a clock may jump back before it is no witness: a live migration is one.
+    static let clockSetbacks = 8
+
+    /// What one standstill counts at most: a day, far beyond every lease and deadline, and no
+    /// reading of any clock can add up to an overflow.
+    static let standstillNanos: UInt64 = 86_400_000_000_000
 }

@@ -165,6 +165,9 @@ public final class Mailbox<Message: Sendable>: Sendable {
         }
     }
 
+    /// Its loop has ended, and reads nothing more; any thread.
+    public var isClosed: Bool { content.withLock { !$0.isOpen } }
+
     /// Refuses further posts and frees the bell; on the loop's thread. What is inside can be
     /// drained.
     public func close() {

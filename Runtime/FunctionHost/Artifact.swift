@@ -66,7 +66,7 @@ public struct DeployerKey: Sendable {
 /// A function version, whole.
 public struct Artifact: Sendable {
     /// Its rules.
-    public let manifest: Manifest
+    public private(set) var manifest: Manifest
     /// Its module.
     public let wasm: [UInt8]
     /// What it must answer.
@@ -106,6 +106,14 @@ public struct Artifact: Sendable {
 
     private static func message(_ digest: [UInt8]) -> [UInt8] {
         Array("quell-function-1\0".utf8) + digest
+    }
+
+    /// Says something of this version to people, which makes it another one: nobody may have signed
+    /// it before.
+    public mutating func say(_ message: String) throws(LoadError) {
+        guard signatures.isEmpty else { throw .artifact("it is signed as it is") }
+        manifest.message = message
+        try manifest.check()
     }
 
     /// Adds a signature.

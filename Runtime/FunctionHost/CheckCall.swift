@@ -9,6 +9,8 @@ public import FunctionKit
 public struct CheckCall: Sendable {
     private var request = Abi.emptyCheckHeader
     private var response: [UInt8] = []
+    /// The version that was asked may count what it allows.
+    public private(set) var mayCount = false
     /// Items so far.
     public private(set) var count = 0
 
@@ -51,17 +53,43 @@ public struct CheckCall: Sendable {
     ) throws(CallFailure) {
         Abi.writeCheckHeader(count: count, nowMillis: nowMillis, into: &request)
         let isolation = guest.version.spec.isolation
-        try guest.call(
-            request,
-            isBatch && isolation == .reset ? .warm : isolation,
-            tenant: tenant.raw,
-            into: &response
-        )
-        guard response.count == count else { throw .badResponse }
+        do throws(CallFailure) {
+            try guest.call(
+                request,
+                isBatch && isolation == .reset ? .warm : isolation,
+                tenant: tenant.raw,
+                into: &response
+            )
+            guard CheckCall.isWhole(response, count: count) else { throw .badResponse }
+            mayCount = guest.version.spec.stateMinutes > 0
+        } catch {
+            guest.note(error, "\(count) checks at once", at: nowMillis)
+            throw error
+        }
+    }
+
+    /// Whether an answer has a word for each item and, behind them, the times of those with one.
+    static func isWhole(_ response: [UInt8], count: Int) -> Bool {
+        if response.count == count { return true }
+        let later = response.prefix(count).count { $0 == Abi.later }
+        return response.count == count + 4 * later
+    }
+
+    /// When the function wants to be asked about an item again, in milliseconds since 1970; nil
+    /// where it did not say.
+    public func notBefore(_ index: Int) -> UInt64? {
+        guard response[index] == Abi.later, response.count > count else { return nil }
+        let place = count + 4 * response.prefix(index).count { $0 == Abi.later }
+        return (0..<4).reduce(0) { $0 | UInt64(response[place + $1]) << UInt64(8 * $1) } * 1_000
     }
 
     /// The function's word about an item, once `ask` has returned.
-    public func decision(_ index: Int) -> Decision { Abi.decision(of: response[index]) }
+    public func decision(_ index: Int) -> Decision {
+        mayCount && most(index) != nil ? .allow : Abi.decision(of: response[index])
+    }
+
+    /// How many messages like this one may be allowed; nil where it does not matter.
+    public func most(_ index: Int) -> Int? { Abi.most(of: response[index]) }
 
     /// The whole request, for tests.
     var encoded: [UInt8] { request }

@@ -40,7 +40,10 @@ struct Child {
     private func lastWords(_ path: String, _ status: Int32) -> String {
         let said = FileManager.default.contents(atPath: path) ?? Data()
         let text = String(decoding: said.prefix(Limits.childWordsBytes), as: UTF8.self)
-        let line = text.split(separator: "\n").first.map(String.init)
+        let line = text.split(separator: "\n").first.map { line in
+            // As the program begins what it says to people; whoever shows this does so again.
+            String(line.hasPrefix("quell: ") ? line.dropFirst(7) : line)
+        }
         let signal = status & 0x7f
         if signal != 0 { return "a child process ended by signal \(signal): \(line ?? "no word")" }
         return line ?? "a child process ended with \(status >> 8)"

@@ -2,9 +2,34 @@
 //
 // There is no link and so nobody whom it could be about. A function that may stage names people by
 // address, and only where the host has seen an API key that may suppress them: without one, with
-// any method but POST, or beyond its manifest, an answer that stages is a bad one.
+// any method but POST, or where its manifest has none, an answer that stages is a bad one.
+//
+// A request that is too large for the function is neither its fault nor answered by another
+// version: whoever sent it hears what fits.
 
 public import FunctionKit
+
+/// Who sent a request to /f/NAME/.
+public struct DirectCaller: Sendable {
+    /// The tenant of the API key; nil without one.
+    public let tenant: TenantID?
+    /// The key may suppress.
+    public let mayStage: Bool
+
+    /// Puts one together.
+    public init(tenant: TenantID?, mayStage: Bool) {
+        self.tenant = tenant
+        self.mayStage = mayStage
+    }
+}
+
+/// What a request has too much of, and how much the function takes.
+public enum Surplus: Equatable, Sendable {
+    /// People whom it is about.
+    case people(most: Int)
+    /// Bytes of path, query and body.
+    case bytes(most: Int)
+}
 
 /// What a function made of a request to /f/NAME/.
 public struct DirectReply: Equatable, Sendable {
@@ -16,25 +41,70 @@ public struct DirectReply: Equatable, Sendable {
     public let ignoredCount: Int
     /// Parts that the function did not understand.
     public let unreadCount: Int
+    /// Set where the request was too large; there is no answer then.
+    public var surplus: Surplus?
+
+    /// Nothing but what is too much.
+    init(_ surplus: Surplus) {
+        self.init(response: Response(status: 413, contentType: [], body: []))
+        self.surplus = surplus
+    }
+
+    init(
+        response: Response,
+        effects: [AddressEffect] = [],
+        ignoredCount: Int = 0,
+        unreadCount: Int = 0
+    ) {
+        self.response = response
+        self.effects = effects
+        self.ignoredCount = ignoredCount
+        self.unreadCount = unreadCount
+    }
 }
 
 extension Guest {
     /// Asks for the answer to a request with the outcome `.direct`.
     ///
     /// - Parameters:
-    ///   - mayStage: the request brought a key that may suppress.
+    ///   - caller: `warm` functions keep what they remember to one tenant.
     ///   - buffer: the caller's, reused from call to call.
     /// - Throws: whatever went wrong; nothing of the call counts then.
     public func direct(
         _ request: Request,
-        mayStage: Bool,
+        _ caller: DirectCaller,
         _ buffer: inout [UInt8]
     ) throws(CallFailure) -> DirectReply {
         let encoded: [UInt8]
-        do throws(AbiError) { encoded = try Abi.encode(request) } catch { throw .unavailable }
-        try call(encoded, version.spec.isolation, tenant: 0, into: &buffer)
-        let most = mayStage && request.method == .post ? version.spec.stagedEffects : 0
-        let reply = try DirectReply.judged(buffer, effectsMost: most)
+        do throws(AbiError) {
+            encoded = try Abi.encode(request.told(by: version.grants))
+        } catch { throw .unavailable }
+        guard encoded.count <= requestBytesMost else {
+            let own = request.path.count + request.query.count + request.body.count
+            return DirectReply(.bytes(most: max(requestBytesMost - encoded.count + own, 0)))
+        }
+        let most = caller.mayStage && request.method == .post ? version.spec.stagedEffects : 0
+        do throws(CallFailure) {
+            try call(
+                encoded,
+                version.spec.isolation,
+                tenant: caller.tenant?.raw ?? 0,
+                into: &buffer
+            )
+        } catch {
+            guard error == .badResponse, most > 0, saysTooMuch else {
+                note(error, request.shape, at: request.nowMillis)
+                throw error
+            }
+            return DirectReply(.people(most: most))
+        }
+        let reply: DirectReply
+        do throws(CallFailure) {
+            reply = try DirectReply.judged(buffer, effectsMost: most)
+        } catch {
+            note(error, request.shape, at: request.nowMillis)
+            throw error
+        }
         version.tally.add(reply.ignoredCount, to: .ignored)
         version.tally.add(reply.unreadCount, to: .unread)
         return reply
@@ -52,15 +122,17 @@ extension DirectReply {
             decoded = try Abi.decodeResponse(bytes.span)
         } catch { throw .badResponse }
         let status = decoded.response.status
-        // No 3xx: where it would lead to is a header, and headers are the host's.
+        if effectsMost > 0, decoded.addressed.count > effectsMost {
+            return DirectReply(.people(most: effectsMost))
+        }
         guard decoded.effects.isEmpty, decoded.addressed.count <= effectsMost,
             !decoded.response.contentType.isEmpty,
-            (200..<300).contains(status) || (400..<600).contains(status)
+            decoded.response.isWellHeaded
         else { throw .badResponse }
         // A reason that this version does not know could not be shown to anybody.
         for effect in decoded.addressed where effect.reason.name == nil { throw .badResponse }
-        // Half of a batch is not staged because the function itself was not content.
-        let isContent = (200..<300).contains(status)
+        // Half of a batch is not staged where the function was not content, unless it says so.
+        let isContent = (200..<300).contains(status) || decoded.keepsStaged
         return DirectReply(
             response: decoded.response,
             effects: isContent ? decoded.addressed : [],

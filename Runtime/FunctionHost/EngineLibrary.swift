@@ -53,8 +53,23 @@ public struct EngineLibrary: Sendable {
         self.path = path
     }
 
+    /// Throws where the file is not the library that we know, and loads nothing.
+    public func verify() throws(LoadError) { _ = try opened() }
+
     /// Loads the library into this process, once it is known to be ours.
     public func load() throws(LoadError) {
+        let file = try opened()
+        // Held until it is loaded: the descriptor names the file that was read.
+        let problem = unsafe withExtendedLifetime(file) {
+            unsafe quell_wasmtime_open("/proc/self/fd/\(file.fileDescriptor)")
+        }
+        if let problem = unsafe problem {
+            throw .engine("\(path): \(unsafe String(cString: problem))")
+        }
+    }
+
+    /// The file, read and found to be ours.
+    private func opened() throws(LoadError) -> FileHandle {
         let file: FileHandle
         let read: Data?
         do {
@@ -64,17 +79,11 @@ public struct EngineLibrary: Sendable {
         let found = hexadecimal(SHA256.hash(data: read ?? Data()))
         guard found == Self.digest else {
             throw .engine(
-                "\(path): not the library of wasmtime \(Self.version) that Quell was built for; "
-                    + "its SHA-256 is \(found)"
+                "\(path): not the library of wasmtime \(Self.version) that Quell was built for, "
+                    + "or a part of it; install Quell again (its SHA-256 is \(found))"
             )
         }
-        // Held until it is loaded: the descriptor names the file that was read.
-        let problem = unsafe withExtendedLifetime(file) {
-            unsafe quell_wasmtime_open("/proc/self/fd/\(file.fileDescriptor)")
-        }
-        if let problem = unsafe problem {
-            throw .engine("\(path): \(unsafe String(cString: problem))")
-        }
+        return file
     }
 }
 

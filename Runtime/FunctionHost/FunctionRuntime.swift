@@ -150,6 +150,15 @@ public final class FunctionRuntime: Sendable {
         FunctionRuntime(states.filter { $0.name != name }, workshop)
     }
 
+    /// The same node where the built-in serves in place of modules that may not run.
+    public func without(modules banned: Set<String>) -> FunctionRuntime {
+        let states = states.map { state in
+            guard let digest = state.version?.digest, banned.contains(digest) else { return state }
+            return FunctionState(name: state.name, version: nil, problem: "its module was banned")
+        }
+        return FunctionRuntime(states, workshop)
+    }
+
     /// What is known of a function.
     public func state(_ name: String) -> FunctionState? { states.first { $0.name == name } }
 

@@ -47,6 +47,8 @@ public struct FunctionSpec: Equatable, Sendable {
     public let logBytes: Int
     /// What it may import.
     public let capabilities: Set<Capability>
+    /// Minutes for which what it counts is kept; 0: it keeps nothing.
+    public let stateMinutes: Int
 
     /// Puts rules together; every one is bounded by the host's own limit as well.
     public init(
@@ -61,7 +63,8 @@ public struct FunctionSpec: Equatable, Sendable {
         hostCalls: Int = 0,
         stagedEffects: Int = 0,
         logBytes: Int = 0,
-        capabilities: Set<Capability> = []
+        capabilities: Set<Capability> = [],
+        stateMinutes: Int = 0
     ) {
         self.name = name
         self.kind = kind
@@ -69,12 +72,28 @@ public struct FunctionSpec: Equatable, Sendable {
         self.artifactBytes = min(artifactBytes, Limits.moduleBytes)
         self.memoryPages = min(memoryPages, Limits.memoryPagesCount)
         self.deadlineMillis = min(max(deadlineMillis, 1), Limits.deadlineMillis)
-        self.requestBytes = min(requestBytes, FunctionKit.Limits.requestBytes)
-        self.responseBytes = min(responseBytes, FunctionKit.Limits.responseBytes)
+        let windows = FunctionSpec.windowsMost(kind)
+        self.requestBytes = min(requestBytes, windows.request)
+        self.responseBytes = min(responseBytes, windows.response)
         self.hostCalls = hostCalls
         self.stagedEffects = min(stagedEffects, FunctionSpec.stagedEffectsMost(kind))
         self.logBytes = logBytes
         self.capabilities = capabilities
+        self.stateMinutes = stateMinutes
+    }
+
+    /// Bytes of a request and of a response, by what a function is asked: services report many
+    /// people at once, a link is about one.
+    public static func windowsMost(_ kind: AbiKind) -> (request: Int, response: Int) {
+        kind == .http
+            ? (
+                request: FunctionKit.Limits.largeRequestBytes,
+                response: FunctionKit.Limits.largeResponseBytes
+            )
+            : (
+                request: FunctionKit.Limits.requestBytes,
+                response: FunctionKit.Limits.responseBytes
+            )
     }
 
     /// Effects of one call, by what it is asked: a check has nobody to act for.
@@ -100,7 +119,8 @@ public struct FunctionSpec: Equatable, Sendable {
             hostCalls: hostCalls,
             stagedEffects: stagedEffects,
             logBytes: logBytes,
-            capabilities: capabilities
+            capabilities: capabilities,
+            stateMinutes: stateMinutes
         )
     }
 
@@ -158,14 +178,17 @@ struct CallLimits: Sendable {
 }
 
 extension FunctionSpec {
+    /// Minutes that `state` may ask for.
+    public static var stateMinutes: ClosedRange<Int> { Limits.stateMinutes }
+
     /// The most that a manifest may ask for, by the key of function.yaml.
     public static func most(_ key: String) -> Int {
         switch key {
         case "artifact_bytes": Limits.moduleBytes
         case "memory_pages": Limits.memoryPagesCount
         case "deadline_ms": Limits.deadlineMillis
-        case "request_bytes": FunctionKit.Limits.requestBytes
-        case "response_bytes": FunctionKit.Limits.responseBytes
+        case "request_bytes": FunctionKit.Limits.largeRequestBytes
+        case "response_bytes": FunctionKit.Limits.largeResponseBytes
         case "staged_effects": FunctionKit.Limits.addressEffectsCount
         case "host_calls": Limits.hostCallsCount
         case "log_bytes": Limits.logBytes

@@ -39,10 +39,14 @@ public final class FunctionVersion: Sendable {
     public let methods: [FunctionMethod]
     /// What happens when it fails.
     public let failure: FailurePolicy
+    /// Who may ask it, and what it is told.
+    public let grants: Grants
     /// What it has done so far.
     public let tally = Tally()
     /// What it has said.
     public let log = LogRing()
+    /// What has gone wrong in it.
+    public let faults = FaultBook()
     let module: CompiledModule
     let window: Window
 
@@ -62,8 +66,10 @@ public final class FunctionVersion: Sendable {
         digest: String,
         smoke: [SmokeRequest],
         methods: [FunctionMethod],
-        failure: FailurePolicy
+        failure: FailurePolicy,
+        grants: Grants = Grants()
     ) throws(LoadError) {
+        self.grants = grants
         self.smoke = smoke
         self.methods = methods
         self.failure = failure

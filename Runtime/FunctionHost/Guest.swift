@@ -3,7 +3,8 @@
 //     strict   a store, an instance and their end for each call
 //     reset    one instance; before each call its memory is put back to what it was when it was
 //              made
-//     warm     the same instance, put back only when the call before was another tenant's
+//     warm     the same instance, put back only when the call before was another tenant's, or
+//              nobody's
 //
 // After any failure the instance is thrown away: a trap leaves half of a call behind.
 
@@ -51,7 +52,8 @@ import FunctionKit
     ///   - request: of the version's kind, encoded.
     ///   - isolation: the version's own, or `warm` for a batch of checks; a version made for
     ///     `strict` is called so whatever stands here.
-    ///   - tenant: whose request it is; `warm` shares nothing between two.
+    ///   - tenant: whose request it is; `warm` shares nothing between two. 0: nobody knows, and
+    ///     the next such request may be somebody else's, so it shares with none.
     ///   - response: replaced by the answer; undefined after a failure.
     public func call(
         _ request: [UInt8],
@@ -59,9 +61,7 @@ import FunctionKit
         tenant: UInt64,
         into response: inout [UInt8]
     ) throws(CallFailure) {
-        guard request.count <= min(limits.requestBytes, window.requestBytes) else {
-            throw .unavailable
-        }
+        guard request.count <= requestBytesMost else { throw .unavailable }
         calls.bump()
         if isolation == .strict || !mayShare {
             let instance = try Instance(linkage, limits)
@@ -69,7 +69,7 @@ import FunctionKit
             return
         }
         let instance = try taken()
-        let isShared = isolation == .warm && tenant == lastTenant
+        let isShared = isolation == .warm && tenant != 0 && tenant == lastTenant
         if residentCalls > 0, !isShared { instance.restore(image) }
         lastTenant = tenant
         residentCalls += 1
@@ -91,6 +91,30 @@ import FunctionKit
             return used > 0 && used <= image.count ? used : nil
         } catch { return nil }
     }
+
+    /// Where the latest call that failed was.
+    var places: [Int] { linkage.host.places }
+
+    /// Keeps a failure for whoever wrote the function, unless it is the node's.
+    func note(_ failure: CallFailure, _ request: @autoclosure () -> String, at millis: UInt64) {
+        guard failure != .unavailable else { return }
+        let hasPlace = failure != .badResponse
+        version.faults.note(failure, hasPlace ? places : [], request(), at: millis)
+    }
+
+    /// Does something of which nothing gets into the function's log.
+    func quietly<Value>(_ body: () -> Value) -> Value {
+        linkage.host.keepsLines = false
+        defer { linkage.host.keepsLines = true }
+        return body()
+    }
+
+    /// Bytes of a request for which there is room.
+    var requestBytesMost: Int { min(limits.requestBytes, window.requestBytes) }
+
+    /// After a bad response: whether the guest said that its answer has no room, as FunctionKit
+    /// does (Door.swift).
+    var saysTooMuch: Bool { unsafe values[0].i32 == -4 }
 
     private func run(
         _ instance: borrowing Instance,

@@ -140,10 +140,24 @@ import CWasmtime
         var trap: OpaquePointer?
         let failed = unsafe wasmtime_func_call_unchecked(context, &function, values, count, &trap)
         if let failed = unsafe failed {
+            unsafe host.places = Instance.places { unsafe wasmtime_error_wasm_trace(failed, &$0) }
             unsafe wasmtime_error_delete(failed)
             throw host.isLate ? .deadline : .unavailable
         }
-        if let trap = unsafe trap { throw unsafe failure(taking: trap) }
+        if let trap = unsafe trap {
+            unsafe host.places = Instance.places { unsafe wasm_trap_trace(trap, &$0) }
+            throw unsafe failure(taking: trap)
+        }
+    }
+
+    /// Where a call was when it ended, from the innermost function outwards.
+    private static func places(_ fill: (inout wasm_frame_vec_t) -> Void) -> [Int] {
+        var frames = unsafe wasm_frame_vec_t()
+        unsafe fill(&frames)
+        defer { unsafe wasm_frame_vec_delete(&frames) }
+        return (0..<min(unsafe frames.size, Limits.faultFramesCount)).map {
+            unsafe wasm_frame_module_offset(frames.data[$0])
+        }
     }
 
     private func failure(taking trap: OpaquePointer) -> CallFailure {

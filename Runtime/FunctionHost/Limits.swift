@@ -9,8 +9,9 @@ enum Limits {
     static let sectionEntriesCount = 10_000
     /// Parameters and results of one function type.
     static let typeValuesCount = 64
-    /// Pages of 64 KiB that a module may ever have. Ours have one; a pool slot keeps two resident.
-    static let memoryPagesCount = 16
+    /// Pages of 64 KiB that a module may ever have. Ours have one or two, and a webhook that takes
+    /// 1 MiB has 96; a pool slot keeps two resident, and a module of `reset` all it has.
+    static let memoryPagesCount = 128
     /// Bytes of a slot that stay in memory between calls: two pages, so that a fresh instance of a
     /// one-page module costs no page faults (10.4 us otherwise, DESIGN 9).
     static let residentBytes = 131_072
@@ -59,12 +60,40 @@ enum Limits {
     static let libraryBytes = 67_108_864
     /// Lines of a function's log that are kept, 256 bytes each at most.
     static let logLinesCount = 64
+    /// Places of a version of which a failure is kept: more are one fault seen many times.
+    static let faultsCount = 16
+    /// Functions of a call's stack that are kept with a failure, the innermost first.
+    static let faultFramesCount = 8
     /// Bytes of one line of a function's log.
     static let logLineBytes = 256
     /// Answers of a resident instance after which it is made afresh, should something leak.
     static let residentCallsCount = 100_000
     /// Functions deployed beside the two of every node; each version may keep an instance a loop.
     static let functionsCount = 16
+    /// Ways in which callers of a function may prove who they are: one for each service that we
+    /// know, and as many again.
+    static let callersCount = 16
+    /// Headers of one answer: as many as pages have, twice.
+    static let responseHeadersCount = 16
+    /// Bytes of them together: what proxies take without a word, 8 KiB, with room for the node's.
+    static let responseHeadersBytes = 4_096
+    /// Headers that one manifest names, and likewise variables with secrets.
+    static let grantedNamesCount = 32
+    /// Bytes of a manifest's variables together: a quarter of the smallest window.
+    static let variablesBytes = 4_096
+    /// Bytes of the name of a secret or variable.
+    static let secretNameBytes = 64
+    /// Bytes of a header's name that a manifest may name.
+    static let headerNameBytes = 64
+    /// Bytes of a line that the host itself writes into a function's log: a link of Amazon SNS that
+    /// confirms a subscription has 600.
+    static let noteBytes = 1_024
+    /// Paths of its own that a function may have: a page, its pictures, and as many languages.
+    static let routesCount = 16
+    /// Bytes of such a path: what fits into a line of a mail.
+    static let routeBytes = 64
+    /// Bytes of what a deployer says of a version: a commit's subject and some lines more.
+    static let messageBytes = 1_024
     /// Bytes of a function's name: a path segment that people type.
     static let functionNameBytes = 32
     /// Bytes of what an author calls a version, such as 1.10.0-rc.2.
@@ -77,6 +106,8 @@ enum Limits {
     static let hostCallsCount = 2 * logLinesCount
     /// Bytes that one call may log: every line that is kept, full.
     static let logBytes = logLinesCount * logLineBytes
+    /// Minutes for which a function may have something kept: up to 35 days, as nodes keep it.
+    static let stateMinutes = 1...50_400
     /// Smoke requests of an artifact: with the longest deadline they hold a loop for 0.8 s, and as
     /// a rule for microseconds.
     static let smokeRequestsCount = 16

@@ -24,14 +24,21 @@ extension Guest {
         _ buffer: inout [UInt8]
     ) throws(CallFailure) -> LinkAnswer {
         let encoded: [UInt8]
-        do throws(AbiError) { encoded = try Abi.encode(request) } catch { throw .unavailable }
-        try call(
-            encoded,
-            version.spec.isolation,
-            tenant: request.claims?.person.tenant.raw ?? 0,
-            into: &buffer
-        )
-        return try LinkAnswer.judged(buffer, request, version.spec)
+        do throws(AbiError) {
+            encoded = try Abi.encode(request.told(by: version.grants))
+        } catch { throw .unavailable }
+        do throws(CallFailure) {
+            try call(
+                encoded,
+                version.spec.isolation,
+                tenant: request.claims?.person.tenant.raw ?? 0,
+                into: &buffer
+            )
+            return try LinkAnswer.judged(buffer, request, version.spec)
+        } catch {
+            note(error, request.shape, at: request.nowMillis)
+            throw error
+        }
     }
 }
 
@@ -50,6 +57,7 @@ extension LinkAnswer {
         let status: UInt16 = request.claims == nil ? 404 : 200
         guard decoded.response.status == status,
             Array("text/".utf8) == Array(decoded.response.contentType.prefix(5)),
+            decoded.response.headers == NamedValues(),
             // Nobody but the link's own person.
             decoded.addressed.isEmpty, decoded.effects.count <= spec.stagedEffects,
             decoded.effects.isEmpty || request.outcome.hasStaged

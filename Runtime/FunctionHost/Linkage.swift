@@ -32,6 +32,10 @@ import Glibc
         allowance: 0
     )
     private let log: LogRing
+    /// Where the latest call that failed was, in bytes from the module's begin.
+    var places: [Int] = []
+    /// Off while a version's own requests are asked: nobody sent those.
+    var keepsLines = true
 
     init(_ log: LogRing) { self.log = log }
 
@@ -84,6 +88,7 @@ import Glibc
         guard (0...4).contains(level) else { return (nil, -1) }
         guard Int(count) <= call.logBytesLeft else { return (nil, -4) }
         call.logBytesLeft -= Int(count)
+        guard keepsLines else { return (nil, 0) }
         unsafe log.append(
             level,
             UnsafeBufferPointer(start: base + Int(pointer), count: Int(count))

@@ -66,6 +66,10 @@ public struct Manifest: Equatable, Sendable {
     public let failure: FailurePolicy
     /// The methods that it takes; empty for anything but `http`.
     public let methods: [FunctionMethod]
+    /// Who may ask and where, and what the handler is told.
+    public let grants: Grants
+    /// What its deployer says of this version; only for people.
+    public var message = ""
 
     /// Puts rules together.
     public init(
@@ -73,13 +77,15 @@ public struct Manifest: Equatable, Sendable {
         kind: FunctionKind,
         version: String,
         failure: FailurePolicy,
-        methods: [FunctionMethod]
+        methods: [FunctionMethod],
+        grants: Grants = Grants()
     ) {
         self.spec = spec
         self.kind = kind
         self.version = version
         self.failure = failure
         self.methods = methods
+        self.grants = grants
     }
 
     /// Whether a name may be a function's: 1 to 32 of a-z 0-9 -, a letter first.
@@ -110,7 +116,10 @@ public struct Manifest: Equatable, Sendable {
             spec.capabilities.map(\.rawValue).sorted().joined(separator: ","),
             methods.map(\.rawValue).joined(separator: ","), failure.rawValue,
         ]
-        let lines = zip(Manifest.members, values).map { "\($0): \($1)\n" }
+        var lines = zip(Manifest.members, values).map { "\($0): \($1)\n" } + grants.lines
+        // Only where it says something: what was signed before has no such line.
+        if !message.isEmpty { lines.append("message: \(Grants.encoded(message))\n") }
+        if spec.stateMinutes > 0 { lines.append("state: \(spec.stateMinutes)\n") }
         return Array(lines.joined().utf8)
     }
 
@@ -120,9 +129,18 @@ public struct Manifest: Equatable, Sendable {
             separator: "\n",
             omittingEmptySubsequences: false
         )
-        guard lines.count == Manifest.members.count + 1 else {
+        guard lines.count > Manifest.members.count else {
             throw .artifact("its manifest has \(lines.count - 1) members")
         }
+        var others = lines[Manifest.members.count...].dropLast()
+        let state = others.last.flatMap { line in
+            line.hasPrefix("state: ") ? Int(line.dropFirst(7)) : nil
+        }
+        if state != nil { others.removeLast() }
+        let message = others.last.flatMap { line in
+            line.hasPrefix("message: ") ? Grants.decoded(line.dropFirst(9)) : nil
+        }
+        if message != nil { others.removeLast() }
         var values: [Substring] = []
         for (name, line) in zip(Manifest.members, lines) {
             guard line.hasPrefix(name + ": ") else {
@@ -157,13 +175,16 @@ public struct Manifest: Equatable, Sendable {
                 hostCalls: try number(10),
                 stagedEffects: try number(11),
                 logBytes: try number(12),
-                capabilities: Set(capabilities)
+                capabilities: Set(capabilities),
+                stateMinutes: state ?? 0
             ),
             kind: kind,
             version: String(values[1]),
             failure: failure,
-            methods: FunctionMethod.allCases.filter { methods.contains($0.rawValue) }
+            methods: FunctionMethod.allCases.filter { methods.contains($0.rawValue) },
+            grants: try Grants(others)
         )
+        self.message = message ?? ""
         guard canonical == bytes else { throw .artifact("its manifest is not in its one spelling") }
         try check()
     }
@@ -189,6 +210,15 @@ public struct Manifest: Equatable, Sendable {
         }
         if kind == .http, spec.stagedEffects > 0, methods != [.post] {
             throw .artifact("a function of kind http that stages takes POST alone")
+        }
+        guard spec.stateMinutes == 0
+            || kind == .check && Limits.stateMinutes.contains(spec.stateMinutes)
+        else { throw .artifact("state belongs to functions of kind check, for up to 35 days") }
+        if let fault = grants.fault(kind, mayStage: spec.stagedEffects > 0) {
+            throw .artifact("`\(fault.line)` of its manifest: \(fault.fix)")
+        }
+        guard message.utf8.count <= Limits.messageBytes else {
+            throw .artifact("a message of more than \(Limits.messageBytes) bytes")
         }
         guard version.utf8.count <= Limits.versionBytes,
             version.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })

@@ -1,6 +1,7 @@
 // A version's own requests, asked before it serves and whenever somebody wants to know whether it
 // does: under the limits and the isolation of production, by the very call that serves.
 
+import Foundation
 import FunctionKit
 import Glibc
 
@@ -17,6 +18,8 @@ public struct SmokeOutcome: Sendable {
     /// Bytes of memory up to the arena's end after the call: stack, constants, window and all that
     /// the call took. Nil for a module whose `quell_io` does not tell, or when nobody asked.
     public var peakBytes: Int?
+    /// Where the call ended, as in `Fault`; empty for one that came to its end.
+    public var places: [Int] = []
 }
 
 extension Guest {
@@ -24,14 +27,14 @@ extension Guest {
     ///
     /// - Parameter rounds: how often each is asked, for the time that it takes.
     public func smokeOutcomes(rounds: Int = 1) -> [SmokeOutcome] {
-        version.smoke.map { outcome($0, rounds) }
+        quietly { version.smoke.map { outcome($0, rounds) } }
     }
 
     /// The same, with the memory that each call takes.
     public func measuredOutcomes(rounds: Int) -> [SmokeOutcome] {
         version.smoke.map {
             var outcome = outcome($0, rounds)
-            if outcome.problem == nil { outcome.peakBytes = peak(of: $0.request) }
+            if outcome.problem == nil { outcome.peakBytes = peak(of: asked($0)) }
             return outcome
         }
     }
@@ -46,10 +49,11 @@ extension Guest {
     private func outcome(_ smoke: SmokeRequest, _ rounds: Int) -> SmokeOutcome {
         var response: [UInt8] = []
         var best = UInt64.max
+        let request = asked(smoke)
         do throws(CallFailure) {
             for _ in 0..<rounds {
                 let started = nanosecondsNow()
-                try call(smoke.request, version.spec.isolation, tenant: 0, into: &response)
+                try call(request, version.spec.isolation, tenant: 0, into: &response)
                 best = min(best, nanosecondsNow() - started)
             }
             let problem = try judge(response, smoke)
@@ -64,9 +68,22 @@ extension Guest {
                 name: smoke.name,
                 problem: error.word,
                 responseBytes: 0,
-                nanoseconds: 0
+                nanoseconds: 0,
+                places: error == .badResponse ? [] : places
             )
         }
+    }
+
+    /// A smoke request with the manifest's variables; a secret's value is its own name there.
+    private func asked(_ smoke: SmokeRequest) -> [UInt8] {
+        let grants = version.grants
+        guard !grants.variables.isEmpty || !grants.secrets.isEmpty else { return smoke.request }
+        do throws(AbiError) {
+            var request = try Abi.decodeRequest(smoke.request.span)
+            let secrets = grants.secrets.map { Array($0.utf8) }
+            request.variables = NamedValues(secrets.map { (name: $0, value: $0) })
+            return try Abi.encode(request.told(by: grants))
+        } catch { return smoke.request }
     }
 
     /// Nil for a good answer; throws for one that the host would not take in production.
@@ -78,7 +95,9 @@ extension Guest {
         case .check: try judgeBatch(response, smoke)
         case .http:
             // As with a key: a smoke request brings none, and what it stages is forgotten.
-            _ = try DirectReply.judged(response, effectsMost: version.spec.stagedEffects)
+            let most = version.spec.stagedEffects
+            let reply = try DirectReply.judged(response, effectsMost: most)
+            guard reply.surplus == nil else { throw .badResponse }
         case .link:
             let request: Request
             do throws(AbiError) {
@@ -86,9 +105,37 @@ extension Guest {
             } catch { return "is no request to a link" }
             _ = try LinkAnswer.judged(response, request, version.spec)
         }
+        if version.spec.kind == .check, version.spec.stateMinutes == 0,
+            response.prefix(words(smoke)).contains(where: { Abi.most(of: $0) != nil })
+        {
+            return "`.atMost` counts nothing and denies all without `state: {lifetime: 24h}` in "
+                + "function.yaml"
+        }
         guard !smoke.expected.isEmpty, smoke.expected != response else { return nil }
-        return version.spec.kind == .check
-            ? "other decisions than expected" : difference(response, smoke.expected)
+        guard version.spec.kind == .check else { return difference(response, smoke.expected) }
+        guard let found = word(response), let wanted = word(smoke.expected) else {
+            return "other decisions than expected"
+        }
+        return "\(found), expected \(wanted)"
+    }
+
+    /// How many messages a smoke request asks about: as many words come first in its answer.
+    private func words(_ smoke: SmokeRequest) -> Int {
+        do throws(AbiError) {
+            return try Abi.decodeCheckCount(smoke.request.span).count
+        } catch { return 0 }
+    }
+
+    /// What an answer about one message says; nil for one about several.
+    private func word(_ answer: [UInt8]) -> String? {
+        guard let byte = answer.first, answer.count == (byte == Abi.later ? 5 : 1) else {
+            return nil
+        }
+        if let most = Abi.most(of: byte) { return "at most \(most)" }
+        guard byte == Abi.later else { return byte == 1 ? "allow" : "deny" }
+        let seconds = (0..<4).reduce(0 as UInt64) { $0 | UInt64(answer[1 + $1]) << (8 * $1) }
+        let time = Date(timeIntervalSince1970: TimeInterval(seconds))
+        return "not before \(time.formatted(.iso8601))"
     }
 
     private func judgeBatch(
@@ -99,7 +146,7 @@ extension Guest {
         do throws(AbiError) {
             count = try Abi.decodeCheckCount(smoke.request.span).count
         } catch { throw .unavailable }
-        guard response.count == count else { throw .badResponse }
+        guard CheckCall.isWhole(response, count: count) else { throw .badResponse }
     }
 
     /// Where two answers part; nil when they say the same in another spelling.
@@ -115,7 +162,9 @@ extension Guest {
                 return "content type \(text(mine.contentType)), expected "
                     + text(theirs.contentType)
             }
-            if answer.effects != wanted.effects || answer.addressed != wanted.addressed {
+            if mine.headers != theirs.headers { return "other headers than expected" }
+            let isStaged = answer.addressed.elementsEqual(wanted.addressed) { $0.isMeant(by: $1) }
+            if answer.effects != wanted.effects || !isStaged {
                 return "stages other effects than expected"
             }
             guard mine.body != theirs.body else { return nil }
@@ -126,6 +175,15 @@ extension Guest {
     private func text(_ bytes: [UInt8]) -> String {
         String(decoding: bytes.prefix(Limits.logLineBytes), as: UTF8.self)
             .unicodeScalars.map { $0.value < 0x20 ? $0.escaped(asASCII: true) : "\($0)" }.joined()
+    }
+}
+
+extension AddressEffect {
+    /// Whether a fixture means this one; it may leave open when that was.
+    fileprivate func isMeant(by wanted: AddressEffect) -> Bool {
+        address == wanted.address && stream == wanted.stream && topic == wanted.topic
+            && reason == wanted.reason
+            && (wanted.atMillis == 0 || wanted.atMillis == atMillis)
     }
 }
 

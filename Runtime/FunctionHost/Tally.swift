@@ -1,6 +1,7 @@
 // What is known about a version while it serves: numbers that any loop bumps and anybody reads, and
 // the last lines that it logged.
 
+import Glibc
 import Synchronization
 
 /// What became of one of the events that a request to /f/NAME/ reported.
@@ -34,13 +35,32 @@ public final class Tally: Sendable {
     private let nanos = Atomic<UInt64>(0)
     private let events = InlineArray<3, Atomic<UInt64>> { _ in Atomic<UInt64>(0) }
     private let last = Atomic<UInt8>(.max)
+    /// Who was answered first; 0 for nobody.
+    private let firstSender = Atomic<UInt64>(0)
+    private let hasMoreSenders = Atomic<Bool>(false)
 
     init() {}
 
     /// Counts an answered call and how long it took.
-    public func answered(nanoseconds: UInt64) {
+    ///
+    /// - Parameter sender: whose it was, as `answersOthers` is asked about; not 0.
+    public func answered(nanoseconds: UInt64, to sender: UInt64) {
         begun.wrappingAdd(1, ordering: .relaxed)
         nanos.wrappingAdd(nanoseconds, ordering: .relaxed)
+        guard !hasMoreSenders.load(ordering: .relaxed) else { return }
+        let first = firstSender.compareExchange(
+            expected: 0,
+            desired: sender,
+            ordering: .relaxed
+        ).original
+        if first != 0, first != sender { hasMoreSenders.store(true, ordering: .relaxed) }
+    }
+
+    /// Whether anybody but this sender was ever answered, on any loop.
+    public func answersOthers(than sender: UInt64) -> Bool {
+        if hasMoreSenders.load(ordering: .relaxed) { return true }
+        let first = firstSender.load(ordering: .relaxed)
+        return first != 0 && first != sender
     }
 
     /// Counts a call that had to be answered otherwise.
@@ -56,7 +76,7 @@ public final class Tally: Sendable {
         if times > 0 { overruledCount.wrappingAdd(UInt64(times), ordering: .relaxed) }
     }
 
-    /// Counts a breaker that has opened on one loop.
+    /// Counts a loop's word that the version is broken.
     public func opened() { openings.wrappingAdd(1, ordering: .relaxed) }
 
     /// Counts answers of a shadow beside those that were given.
@@ -87,7 +107,7 @@ public final class Tally: Sendable {
     public var seconds: Double { Double(nanos.load(ordering: .relaxed)) / 1_000_000_000 }
     /// Allows that the host did not follow.
     public var overruled: UInt64 { overruledCount.load(ordering: .relaxed) }
-    /// Breakers that have opened.
+    /// How often a loop has called it broken.
     public var openedCount: UInt64 { openings.load(ordering: .relaxed) }
     /// Answers compared with those that were given.
     public var comparedTotal: UInt64 { comparedCount.load(ordering: .relaxed) }
@@ -108,25 +128,61 @@ public final class Tally: Sendable {
     public var lastFailure: CallFailure? { CallFailure(rawValue: last.load(ordering: .relaxed)) }
 }
 
+/// A line that a version logged.
+public struct LogLine: Sendable {
+    /// Its weight and its words.
+    public let text: String
+    /// When, in milliseconds since 1970.
+    public let atMillis: UInt64
+    /// Counts the lines of this version since the node began.
+    public let number: UInt64
+}
+
 /// The last lines that a version logged, all loops together.
 public final class LogRing: Sendable {
-    private let kept = Mutex<[String]>([])
+    private struct Content {
+        var lines: [LogLine] = []
+        var count: UInt64 = 0
+
+        mutating func add(_ text: String) {
+            var time = timespec()
+            // Cannot fail for this clock.
+            _ = unsafe clock_gettime(CLOCK_REALTIME, &time)
+            count += 1
+            let millis = UInt64(time.tv_sec) * 1_000 + UInt64(time.tv_nsec) / 1_000_000
+            if lines.count == Limits.logLinesCount { lines.removeFirst() }
+            lines.append(LogLine(text: text, atMillis: millis, number: count))
+        }
+    }
+
+    private let kept = Mutex(Content())
 
     init() {}
 
     /// Keeps a line; control characters are shown, not written, and it is cut to its bound.
     func append(_ level: Int32, _ bytes: some Collection<UInt8>) {
-        let text = String(decoding: bytes.prefix(Limits.logLineBytes), as: UTF8.self)
-        let shown = text.unicodeScalars.map { scalar in
-            scalar.value < 0x20 || scalar.value == 0x7f
-                ? scalar.escaped(asASCII: true) : "\(scalar)"
-        }
-        kept.withLock { lines in
-            if lines.count == Limits.logLinesCount { lines.removeFirst() }
-            lines.append("\(level) \(shown.joined())")
+        let words = ["debug", "note", "warning", "error"]
+        let word = words.indices.contains(Int(level)) ? words[Int(level)] : "\(level)"
+        let line = "\(word) \(LogRing.shown(bytes.prefix(Limits.logLineBytes)))"
+        kept.withLock { $0.add(line) }
+    }
+
+    /// Keeps a line of the host's own, for whoever looks after the function; once, however often it
+    /// is said, so that strangers cannot push out the function's lines with it.
+    public func note(_ text: String) {
+        let line = "host \(LogRing.shown(text.utf8.prefix(Limits.noteBytes)))"
+        kept.withLock { content in
+            if !content.lines.contains(where: { $0.text == line }) { content.add(line) }
         }
     }
 
+    private static func shown(_ bytes: some Collection<UInt8>) -> String {
+        String(decoding: bytes, as: UTF8.self).unicodeScalars.map { scalar in
+            scalar.value < 0x20 || scalar.value == 0x7f
+                ? scalar.escaped(asASCII: true) : "\(scalar)"
+        }.joined()
+    }
+
     /// Oldest first.
-    public var lines: [String] { kept.withLock { $0 } }
+    public var lines: [LogLine] { kept.withLock { $0.lines } }
 }

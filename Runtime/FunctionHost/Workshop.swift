@@ -58,7 +58,8 @@ public final class Workshop: Sendable {
             digest: hexadecimal(artifact.digest),
             smoke: artifact.smoke,
             methods: manifest.methods,
-            failure: manifest.failure
+            failure: manifest.failure,
+            grants: manifest.grants
         )
     }
 

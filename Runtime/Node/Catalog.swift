@@ -6,6 +6,7 @@
 
 import Address
 import Cluster
+import FunctionHost
 import Storage
 import Suppression
 import Token
@@ -31,8 +32,16 @@ struct KnownKey: Sendable {
     let tenant: TenantID
     let name: String
     let hash: [UInt8]
+    /// What it may do now.
     let scopes: KeyScopes
+    /// Functions, for the scope `deploy`.
+    let deploys: DeployRight?
+    /// What it may do once the cluster's restore is accepted.
+    let asleep: KeyScopes
     let isRevoked: Bool
+
+    /// What `Catalog.key(principal:)` finds it by later.
+    var principal: UInt64 { CatalogBuilder.prefix(hash) }
 }
 
 /// Somebody who deploys functions.
@@ -40,6 +49,13 @@ struct KnownDeployer: Sendable {
     let publicKey: [UInt8]
     let name: String
     let isRevoked: Bool
+}
+
+/// A version of a function that no node may run.
+struct KnownBan: Sendable {
+    let digest: ArtifactDigest
+    /// The function.
+    let name: String
 }
 
 /// A legal sender with everything that its requests need.
@@ -50,6 +66,8 @@ struct KnownTenant: Sendable {
     let digester: Digester
     var ring: TokenKeyRing
     var streams: NameTable<KnownStream> = NameTable()
+    /// What functions may use for it, by name.
+    var secrets: [String: [UInt8]] = [:]
 
     /// The words for a scope, `*` for a wildcard; nil for an id that no register names.
     func words(of scope: Scope) -> (stream: [UInt8], topic: [UInt8])? {
@@ -108,12 +126,30 @@ final class Catalog: Sendable {
     let sketchKey: SketchKey?
     /// What links name the cluster by; 0 until its secret is known.
     let clusterID: UInt64
+    /// What functions may use for everybody, by name.
+    let sharedSecrets: [String: [UInt8]]
     /// Registers that could not be read or opened, by name, for the log.
     let unusable: [String]
     /// Whose signature makes an artifact worth running.
     let deployers: [KnownDeployer]
-    /// Which version of a function serves, and the generation that says so.
+    /// Which version of a function serves, and the generation that says so; no banned one.
     let activations: [(activation: Activation, generation: UInt64)]
+    /// Below which paths functions may have their own, such as `/pages`.
+    let prefixes: [String]
+    /// The same with those that are allowed no more: mail that was sent has links there.
+    let linkRoutes: [FunctionRoute]
+    /// Versions that never serve again.
+    let bans: [KnownBan]
+    /// Their digests.
+    let banned: Set<ArtifactDigest>
+    /// Whether the cluster began again from a copy, and whether that was accepted.
+    let eras: Eras
+    /// To whom backups are sealed.
+    let recoveryLocks: [RecoveryLock]
+    /// Admin keys of before a restore, which count again once that is accepted.
+    let sleepingAdminsCount: Int
+    /// When a backup was last made; nil for never.
+    let backupMillis: UInt64?
 
     /// Builds from registers.
     ///
@@ -121,7 +157,7 @@ final class Catalog: Sendable {
     ///   - signatories: have judged them.
     ///   - clusterKey: opens the cluster secret, which opens the rest.
     init(registers: [[UInt8]: Register], signatories: Signatories, clusterKey: ClusterKey) {
-        var builder = CatalogBuilder()
+        var builder = CatalogBuilder(eras: Eras(registers.values))
         for register in registers.values.sorted(by: { $0.name.lexicographicallyPrecedes($1.name) })
         {
             builder.sort(register)
@@ -136,10 +172,23 @@ final class Catalog: Sendable {
         format = builder.format
         sketchKey = builder.sketchKey
         clusterID = builder.clusterID
+        sharedSecrets = builder.sharedSecrets
         unusable = builder.unusable
         deployers = builder.deployers
-        activations = builder.activations
+        prefixes = builder.prefixes
+        linkRoutes = builder.linkRoutes
+        bans = builder.bans
+        eras = builder.eras
+        recoveryLocks = builder.recoveryLocks
+        sleepingAdminsCount = builder.sleepingAdminsCount
+        backupMillis = builder.backupMillis
+        let banned = Set(builder.bans.map(\.digest))
+        self.banned = banned
+        activations = builder.activations.map { ($0.activation.without(banned), $0.generation) }
     }
+
+    /// Their digests in hexadecimal digits.
+    var bannedWords: Set<String> { Set(banned.map { hexText($0.bytes) }) }
 
     /// What the registers say of a function.
     func activation(of name: String) -> (activation: Activation, generation: UInt64)? {
@@ -172,6 +221,17 @@ final class Catalog: Sendable {
         return found
     }
 
+    /// Whoever presents a key that deploys functions.
+    func deployer(_ text: [UInt8]) -> FunctionAsker? {
+        guard let key = ApiKey(text: text.span), let known = self.key(hash: key.hash),
+            let right = known.deploys, tenant(known.tenant)?.isDeleted == false,
+            let register = registers[
+                Setting.key(known.tenant, name: known.name, hash: [], scopes: []).registerName
+            ]
+        else { return nil }
+        return FunctionAsker(key, right, register)
+    }
+
     /// Whether an admin's bearer text hashes to this.
     func isAdmin(hash: [UInt8]) -> Bool {
         admins.reduce(false) { $0 || constantTimeEqual($1, hash) }
@@ -186,6 +246,10 @@ final class Catalog: Sendable {
 
 /// Sorts registers by kind first, because topics need their streams and streams their tenants.
 struct CatalogBuilder {
+    let eras: Eras
+    var recoveryLocks: [RecoveryLock] = []
+    var sleepingAdminsCount = 0
+    var backupMillis: UInt64?
     var tenants: [TenantID: KnownTenant] = [:]
     var keys: [UInt64: KnownKey] = [:]
     var admins: [[UInt8]] = []
@@ -193,14 +257,21 @@ struct CatalogBuilder {
     var format: UInt16?
     var sketchKey: SketchKey?
     var clusterID: UInt64 = 0
+    var sharedSecrets: [String: [UInt8]] = [:]
     var unusable: [String] = []
     var deployers: [KnownDeployer] = []
     var activations: [(activation: Activation, generation: UInt64)] = []
+    var prefixes: [String] = []
+    var linkRoutes: [FunctionRoute] = []
+    var bans: [KnownBan] = []
     private var sealedSecret: [UInt8] = []
     private var byRank: [[(register: Register, setting: Setting)]] = Array(
         repeating: [],
         count: 4
     )
+
+    /// - Parameter eras: what a key may do depends on them.
+    init(eras: Eras) { self.eras = eras }
 
     static func prefix(_ hash: [UInt8]) -> UInt64 {
         hash.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
@@ -216,13 +287,24 @@ struct CatalogBuilder {
         case .clusterSecret(let sealed): sealedSecret = sealed
         case .voters(let set): voters = set
         case .format(let number): format = number
-        case .admin(_, let hash): if !register.final { admins.append(hash) }
-        case .key(let tenant, let name, let hash, let scopes):
+        case .admin(_, let hash, _):
+            guard !register.final else { return }
+            if eras.isAsleep(register) { sleepingAdminsCount += 1 } else { admins.append(hash) }
+        case .recovery(let publicKey):
+            guard !register.final, let lock = RecoveryLock(publicKey) else { return }
+            recoveryLocks.append(lock)
+        case .backup(let millis): backupMillis = millis
+        case .era, .accept: break
+        case .key(let tenant, let name, let hash, let scopes, let right):
+            // What was revoked after the copy was made must not lift anything again.
+            let awake = eras.isAsleep(register) ? scopes.intersection(.harmless) : scopes
             keys[CatalogBuilder.prefix(hash)] = KnownKey(
                 tenant: tenant,
                 name: name,
                 hash: hash,
-                scopes: scopes,
+                scopes: awake,
+                deploys: awake.contains(.deploy) ? right : nil,
+                asleep: scopes.subtracting(awake),
                 isRevoked: register.final
             )
         case .deployer(let publicKey, let name):
@@ -230,10 +312,14 @@ struct CatalogBuilder {
                 KnownDeployer(publicKey: publicKey, name: name, isRevoked: register.final)
             )
         case .function(let activation): activations.append((activation, register.generation))
+        case .prefix(let path, let isAllowed):
+            if let route = FunctionRoute(path + "/*") { linkRoutes.append(route) }
+            if isAllowed { prefixes.append(path) }
+        case .ban(let digest, let name): bans.append(KnownBan(digest: digest, name: name))
         case .tenant: byRank[0].append((register, setting))
         case .stream: byRank[1].append((register, setting))
         case .topic: byRank[2].append((register, setting))
-        case .tokenKey: byRank[3].append((register, setting))
+        case .tokenKey, .secret: byRank[3].append((register, setting))
         }
     }
 
@@ -266,7 +352,7 @@ struct CatalogBuilder {
                 name: Array(name.utf8),
                 isDeleted: register.final,
                 digester: Digester(pepper),
-                ring: TokenKeyRing(tenant: id)
+                ring: TokenKeyRing(tenant: id, secret: secret)
             )
         case .stream(let tenant, let id, let name, let streamClass):
             let entry = KnownStream(
@@ -287,13 +373,45 @@ struct CatalogBuilder {
             let opened = try secret.open(sealed, for: .tokenMaster, register: register.name)
             guard let master = TokenMaster(opened) else { throw .malformed }
             tenants[tenant]?.ring.add(
-                TokenKey(id: id, createdSeconds: createdSeconds, master: master, tenant: tenant)
+                TokenKey(
+                    id: id,
+                    createdSeconds: createdSeconds,
+                    isRetired: register.final,
+                    master: master,
+                    tenant: tenant
+                )
             )
-        case .key, .admin, .clusterSecret, .voters, .format, .deployer, .function: break
+        case .secret(let tenant, let name, let sealed):
+            guard !sealed.isEmpty else { return }
+            let opened = try secret.open(sealed, for: .functionSecret, register: register.name)
+            if tenant == .everybody {
+                sharedSecrets[name] = opened
+            } else {
+                tenants[tenant]?.secrets[name] = opened
+            }
+        case .key, .admin, .clusterSecret, .voters, .format, .deployer, .function, .ban,
+            .prefix, .recovery, .backup, .era, .accept:
+            break
         }
     }
 
     private mutating func reject(_ register: Register) {
         unusable.append(String(decoding: register.name, as: UTF8.self))
     }
+}
+
+extension Eras {
+    /// What these registers say of them.
+    init(_ registers: some Sequence<Register>) {
+        self.init()
+        let names = ["era/", "accept/"].map { Array($0.utf8) }
+        for register in registers where names.contains(where: { register.name.starts(with: $0) }) {
+            do { if let setting = try Setting(register) { learn(setting) } } catch { continue }
+        }
+    }
+}
+
+extension KeyScopes {
+    /// What restored keys may do before the restore is accepted: nothing that lifts or lists.
+    static let harmless: KeyScopes = [.check, .suppress, .link]
 }

@@ -10,6 +10,7 @@
 // belongs to a cluster ignores them, and an empty one finds that the others are not empty.
 
 import Cluster
+import EventLoop
 import Servers
 import Storage
 import Suppression
@@ -31,9 +32,12 @@ extension NodeLoop {
             zone: Array(config.zone.utf8),
             region: Array(config.region.utf8),
             clusterID: catalog.clusterID,
-            holdsAll: true,
-            protocolRange: config.release.speaks,
-            address: Array("\(config.advertiseHost):\(config.peerPort)".utf8)
+            holdsAll: !config.isCache,
+            protocolRange: config.isCache
+                ? HolderDoor.speaks(config.release) : config.release.speaks(in: catalog.format),
+            // Nobody dials a cache node.
+            address: config.isCache
+                ? [] : Array(addressText(config.advertiseHost, config.peerPort).utf8)
         )
     }
 
@@ -41,6 +45,7 @@ extension NodeLoop {
     func foundIfComplete() {
         guard isFounding, !hasFounded else { return }
         var slots: [VoterSlot] = []
+        var isFinalized = true
         let linked = peers.peers
         for name in config.voters {
             if name == config.name {
@@ -55,12 +60,18 @@ extension NodeLoop {
                 continue
             }
             guard let peer = linked.first(where: { $0.name == name }), peer.isEmpty else { return }
+            isFinalized = isFinalized && peer.format >= config.release.format
             slots.append(
                 VoterSlot(name: name, node: peer.node, lowestEpoch: peer.epoch, zone: peer.zone)
             )
         }
         do {
-            let registers = try Keys.founding(config, slots, clusterKey)
+            let registers = try Keys.founding(
+                config,
+                slots,
+                clusterKey,
+                isFinalized: isFinalized
+            )
             hasFounded = true
             request(registers.map { .register($0) }, policy: .strict, waiter: .bootstrap)
         } catch { end(.failed("\(error)")) }

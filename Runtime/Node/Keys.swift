@@ -11,13 +11,14 @@ enum Keys {
     /// Reads the cluster key, or says how to make one.
     static func clusterKey(_ config: Config) throws(NodeFailure) -> ClusterKey {
         let path = config.clusterKeyFile
-        guard let bytes = read(path) else {
+        guard let bytes = KeyFile.read(path) else {
             throw .configuration(
-                "\(path): no cluster key; run `quell init D` and pass --cluster-key D/cluster.key"
+                "\(KeyFile.spoken(path)): no cluster key; run `quell init D` and pass "
+                    + "--cluster-key D/cluster.key"
             )
         }
         guard let key = ClusterKey(hex: bytes.span) else {
-            throw .configuration("\(path): no cluster key; expected 64 hex digits")
+            throw .configuration("\(KeyFile.spoken(path)): no cluster key; expected 64 hex digits")
         }
         return key
     }
@@ -51,14 +52,15 @@ enum Keys {
             lowestEpoch: opened.epoch,
             zone: config.zone
         )
-        return try founding(config, [slot], clusterKey)
+        return try founding(config, [slot], clusterKey, isFinalized: true)
     }
 
     private static func adminKey(_ config: Config) throws(NodeFailure) -> AdminKey {
         let path = config.adminKeyFile
-        guard let bytes = read(path), let admin = AdminKey(text: trimmed(bytes).span) else {
+        guard let bytes = KeyFile.read(path), let admin = AdminKey(text: trimmed(bytes).span) else {
             throw .configuration(
-                "\(path): no admin key; `quell init DIR` makes one beside cluster.key"
+                "\(KeyFile.spoken(path)): no admin key; `quell init DIR` makes one beside "
+                    + "cluster.key"
             )
         }
         return admin
@@ -67,14 +69,24 @@ enum Keys {
     /// The deployer key that `quell init` has put beside the admin key; nil without one.
     private static func deployerKey(_ config: Config) -> DeployerKey? {
         let folder = (config.adminKeyFile as NSString).deletingLastPathComponent
-        return read(folder + "/deployer.key").flatMap(DeployerKey.init(hex:))
+        return KeyFile.read(folder + "/deployer.key").flatMap(DeployerKey.init(hex:))
+    }
+
+    /// The public half of the recovery key, likewise.
+    private static func recoveryLock(_ config: Config) -> RecoveryLock? {
+        let folder = (config.adminKeyFile as NSString).deletingLastPathComponent
+        return KeyFile.read(folder + "/recovery.pub").flatMap(RecoveryLock.init(hex:))
     }
 
     /// What a new cluster of these voters begins with.
+    ///
+    /// - Parameter isFinalized: every voter runs this release: nothing is to be put back, so the
+    ///   newest formats are written from the beginning.
     static func founding(
         _ config: Config,
         _ slots: [VoterSlot],
-        _ clusterKey: ClusterKey
+        _ clusterKey: ClusterKey,
+        isFinalized: Bool
     ) throws(NodeFailure) -> [Register] {
         let admin = try adminKey(config)
         var settings: [Setting] = [
@@ -82,9 +94,14 @@ enum Keys {
             .admin(publicKey: admin.publicKey, hash: admin.hash),
             .voters(VoterSet(generation: 1, slots: slots)),
         ]
+        if isFinalized { settings.append(.format(config.release.format)) }
         // Whoever founds the cluster may deploy to it; others are added later.
         if let key = deployerKey(config) {
             settings.append(.deployer(publicKey: key.publicKey, name: "first"))
+        }
+        // Without it nobody can back the cluster up before an operator names one.
+        if let lock = recoveryLock(config) {
+            settings.append(.recovery(publicKey: lock.publicKey))
         }
         return settings.map { setting in
             admin.signed(
@@ -114,13 +131,6 @@ enum Keys {
             }
         }
         return []
-    }
-
-    private static func read(_ path: String) -> [UInt8]? {
-        guard let file = FileManager.default.contents(atPath: path),
-            file.count <= Limits.keyFileBytes
-        else { return nil }
-        return Array(file)
     }
 
     private static func trimmed(_ bytes: [UInt8]) -> [UInt8] {

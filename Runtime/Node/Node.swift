@@ -17,15 +17,18 @@ import Token
 
 /// Why a node ended or never began.
 public enum NodeFailure: Error, CustomStringConvertible {
-    /// Nothing was started; exit 78.
+    /// Nothing was started, and the same start fails again until somebody changes it; exit 78.
     case configuration(String)
+    /// Nothing was started, for a cause that may go by itself: a port or a directory in use, a full
+    /// disk, an address that the machine has not got yet; exit 75.
+    case passing(String)
     /// It ran and had to stop; exit 70.
     case broken(String)
 
     /// One line.
     public var description: String {
         switch self {
-        case .configuration(let line), .broken(let line): line
+        case .configuration(let line), .passing(let line), .broken(let line): line
         }
     }
 }
@@ -39,6 +42,8 @@ struct NodeParts {
     let reports: Mailbox<StoreEvent>
     let doors: [LoopDoor]
     let metrics = NodeMetrics()
+    /// To what functions keep.
+    let state = StateDoor()
     let clusterKey: ClusterKey
     let identity: Opened
     let log: NodeLog
@@ -46,6 +51,7 @@ struct NodeParts {
     /// Registers on the disk that nobody entitled has signed.
     let refused: [(register: Register, fault: RegisterFault)]
     let boot: Boot
+    let life: LifeWatch
     let firstRegisters: [Register]
 
     init(
@@ -69,7 +75,7 @@ struct NodeParts {
         self.log = log
         firstRegisters = try Keys.firstRegisters(config, identity, clusterKey)
         var signatories = Signatories()
-        let sorted = signatories.sort(identity.registers) { $0.hasValidSignature() }
+        let sorted = signatories.sort(identity.registers) { $0.isWhollySigned }
         refused = sorted.refused
         let registers = sorted.believed.map { ($0.name, $0) }
         catalog = Catalog(
@@ -78,6 +84,13 @@ struct NodeParts {
             clusterKey: clusterKey
         )
         let voters = try NodeParts.voters(config, catalog, firstRegisters)
+        life = LifeWatch(
+            last: identity.lastNote,
+            nowMillis: Clock.wallMilliseconds(),
+            holds: config.holdsAfterDark,
+            isAlone: voters.slots.count < 2,
+            darkNanos: config.darkAfterNanos
+        )
         var boot = Boot(
             own: Origin(node: identity.nodeID, epoch: identity.epoch),
             voters: voters,
@@ -90,10 +103,12 @@ struct NodeParts {
             seed: UInt64.random(in: .min ... .max)
         )
         boot.notes = identity.notes
-        boot.isJoining = identity.isJoining
+        boot.isJoining = identity.isJoining && !config.isCache
+        boot.isDark = life.wasOff
         boot.bounds.pullBytesPerSecond = config.pullBytesPerSecond
         self.boot = boot
         metrics.marks.set(identity.marksCount)
+        metrics.adminOpen.set(config.isAdminOpen ? 1 : 0)
     }
 
     private static func voters(
@@ -120,7 +135,7 @@ public enum Node {
     /// - Throws: `.configuration` when it could not start, `.broken` when it had to stop.
     public static func run(_ config: Config) throws(NodeFailure) {
         ignoreBrokenPipe()
-        Crash.endAtOnce()
+        boundLookups()
         let log = NodeLog(name: config.name, level: config.logLevel)
         let clusterKey = try Keys.clusterKey(config)
         let ending: Ending?
@@ -129,9 +144,17 @@ public enum Node {
         } catch let failure as NodeFailure {
             throw failure
         } catch let error as LoopError {
-            throw .configuration(portAdvice(error))
+            let line = portAdvice(error)
+            switch error {
+            case .addressInUse, .addressInvalid, .outOfFiles: throw .passing(line)
+            case .addressDenied, .other: throw .configuration(line)
+            }
         } catch let error as StorageError {
-            throw .configuration(advice(error, config))
+            let line = advice(error, config)
+            switch error {
+            case .inUse, .full: throw .passing(line)
+            default: throw .configuration(line)
+            }
         } catch {
             throw .configuration("\(error)")
         }
@@ -165,17 +188,28 @@ public enum Node {
         _ mailbox: Mailbox<NodeMessage>,
         _ reports: Mailbox<StoreEvent>
     ) throws -> Ending? {
-        for port in [config.peerPort, config.httpPort, config.adminPort, config.respPort] {
-            try PortOwner.probe(host: config.listenHost, port: port)
+        for door in PublicListener.opened(by: config) {
+            try PortOwner.probe(host: door.host, port: door.port)
         }
+        try PortOwner.probe(host: config.listenHost, port: config.peerPort)
+        try PortOwner.probe(host: config.adminHost, port: config.adminPort)
         try PortOwner.probe(host: config.listenHost, port: config.peerPort, SOCK_DGRAM)
         var options = StoreOptions()
         options.format = UInt64(config.release.format)
+        options.movesLog = !config.isCache
         let opened = try Store.open(directory: config.dataDirectory, options: options) { event in
             // False only when the node loop has gone or stands still; see storeReportsCount.
             _ = reports.post(event)
         }
         do {
+            // Of a backup that was cut off by the end of this node.
+            try BackupRun.remove(BackupRun.proofPath(config.dataDirectory))
+            if config.isCache, !opened.isJoining || opened.marksCount > 0 {
+                throw NodeFailure.configuration(
+                    "\(config.dataDirectory): has the marks of a node that holds all; give a cache "
+                        + "node a directory of its own"
+                )
+            }
             let threads = try (0..<config.loops).map {
                 try ServingThread(index: $0, config: config)
             }
@@ -214,6 +248,7 @@ public enum Node {
         node.signals = try Signals(on: parts.loop, [.terminate, .interrupt]) { [unowned node] _ in
             node.end(.signal)
         }
+        let desk = MailDesk(log: parts.log)
         for thread in threads {
             thread.begin(
                 ServingStart(
@@ -222,13 +257,14 @@ public enum Node {
                     node: parts.mailbox,
                     metrics: parts.metrics,
                     catalog: parts.catalog,
-                    functions: functions.runtime
+                    functions: functions.runtime,
+                    state: parts.state,
+                    desk: desk
                 )
             )
         }
-        node.beginRollout(functions.contents.artifacts.map(\.notice))
         try node.run()
-        let isEmpty = parts.store.close(deadlineMillis: 5_000)
+        let isEmpty = parts.store.close(deadlineMillis: Limits.closeMillis)
         parts.log.notice("stopped", ["log.empty": "\(isEmpty)"])
         return node.ending
     }
@@ -243,6 +279,12 @@ public enum Node {
                 "marks.count": "\(opened.marksCount)",
             ]
         )
+        if parts.config.isAdminOpen {
+            log.warning(
+                "the admin port is open beyond this machine: set admin_listen to 127.0.0.1",
+                ["admin.address": "\(parts.config.adminHost):\(parts.config.adminPort)"]
+            )
+        }
         if let why = opened.restored {
             log.warning("restored directory: no lease, checks answer unknown", ["cause": why])
         }

@@ -36,7 +36,8 @@ enum PortOwner {
         if code != 0, errno == EADDRINUSE { throw .addressInUse("\(host):\(port)") }
     }
 
-    /// ` by pid 123 (nginx)`, or nothing when it cannot be told.
+    /// ` by pid 123 (nginx)`, or nothing when it cannot be told. Nodes show their files to root
+    /// alone.
     ///
     /// The kernel writes its tables piece by piece, and leaves sockets out while others come and
     /// go; so it is asked some times.
@@ -45,7 +46,9 @@ enum PortOwner {
             let found = find(address)
             if !found.isEmpty { return found }
         }
-        return ""
+        let port = address.split(separator: ":").last.flatMap { UInt16($0) }
+        guard let port, listeningInode(port) != nil else { return "" }
+        return " by a process that only root can see into, such as another node"
     }
 
     private static func find(_ address: String) -> String {
@@ -55,7 +58,7 @@ enum PortOwner {
         for entry in entries("/proc") where Int(entry) != nil {
             for descriptor in entries("/proc/\(entry)/fd") {
                 if link("/proc/\(entry)/fd/\(descriptor)") == "socket:[\(inode)]" {
-                    return " by pid \(entry) (\(text("/proc/\(entry)/comm")))"
+                    return " by pid \(entry) (\(KernelFile.text("/proc/\(entry)/comm")))"
                 }
             }
         }
@@ -66,7 +69,7 @@ enum PortOwner {
         let wanted = String(port, radix: 16, uppercase: true)
         let tables = [("tcp", "0A"), ("tcp6", "0A"), ("udp", "07"), ("udp6", "07")]
         for (table, state) in tables {
-            for line in text("/proc/net/\(table)").split(separator: "\n").dropFirst() {
+            for line in KernelFile.text("/proc/net/\(table)").split(separator: "\n").dropFirst() {
                 let fields = line.split(separator: " ")
                 guard fields.count > 9, fields[3] == state,
                     let hex = fields[1].split(separator: ":").last,
@@ -86,10 +89,5 @@ enum PortOwner {
         do {
             return try FileManager.default.destinationOfSymbolicLink(atPath: path)
         } catch { return "" }
-    }
-
-    private static func text(_ path: String) -> String {
-        guard let bytes = FileManager.default.contents(atPath: path) else { return "" }
-        return String(decoding: bytes, as: UTF8.self).trimmingCharacters(in: .newlines)
     }
 }

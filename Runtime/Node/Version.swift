@@ -1,10 +1,10 @@
 // The numbers that tell two builds apart (DESIGN 15).
 //
-//     format N     on disk and between nodes, one number: N and N - 1 are read and spoken
+//     format N     on disk and between nodes, one number: N and N - 1 are spoken, N - 2 is read too
 //     finalize     the register `format` says N; only then is N written to disks
 //
-// Until then a node writes what it found, so the version before can be started again. Between nodes
-// nothing is finalized: each link speaks the newest version that both ends know.
+// Until then a node writes what it found, so the version before can be started again, and each link
+// speaks the newest version that both ends know. Afterwards none speaks an older one.
 
 internal import Cluster
 internal import Storage
@@ -13,7 +13,7 @@ internal import Storage
 public enum Version {
     /// SemVer of the project.
     public static let number = "0.1.0"
-    /// Format of both environments on disk; N and N - 1 are read.
+    /// Format of both environments on disk; N - 2 to N are read.
     public static let disk = Int(Format.newest)
     /// Frames between nodes; N and N - 1 are spoken.
     public static let wire = Int(Message.newest)
@@ -46,5 +46,9 @@ public struct Release: Equatable, Sendable {
     }
 
     /// Versions of the peer protocol that it speaks.
-    var speaks: ClosedRange<UInt16> { max(1, format - 1)...format }
+    ///
+    /// - Parameter finalized: what the cluster's register `format` says; nil before the first.
+    func speaks(in finalized: UInt16?) -> ClosedRange<UInt16> {
+        min(max(finalized ?? 1, 1, format - 1), format)...format
+    }
 }

@@ -29,6 +29,21 @@ enum Limits {
     /// it fit an Int32.
     static let wholeBodyBytes = 1 << 30
 
+    /// Bytes of unfinished requests of one server, beyond `unfinishedFreeBytes` each: 16 of the
+    /// largest that a key may send, 4 MiB, and 160 of 1,000 addresses. A body counts until it is
+    /// answered, with its Content-Length from the first byte on, so that what has begun can end.
+    static let unfinishedBytes = 64 << 20
+
+    /// What a connection may keep of an unfinished request in any case, whoever sends it: 4 KiB, a
+    /// form, a one-click, a check of 50 addresses, all that a stranger says in RESP. So nobody can
+    /// fill the server and have a small request refused because a packet cut it. 10,000 connections
+    /// make 40 MB of it.
+    static let unfinishedFreeBytes = 4_096
+
+    /// Bytes read of one connection in a turn: one read buffer of the loop. 250 connections that
+    /// send as fast as they can then cost a turn 16 MB of copying, 3 ms.
+    static let readBytesPerTurn = 65_536
+
     /// Bytes of a streamed body offered in one turn of its connection: one read buffer. At the 1 to
     /// 2 us that a row of 30 bytes costs, another connection's request waits for 3 ms of it at
     /// most.
@@ -40,6 +55,10 @@ enum Limits {
 
     /// Requests of one connection served in one turn, before the others' turn (pipelining depth).
     static let requestsPerTurn = 16
+
+    /// Words of RESP commands after which a server's turn ends and the loop polls again: 16,384
+    /// checks at 0.2 us each keep another connection's check waiting for 3 ms.
+    static let wordsPerServerTurn = 16_384
 
     /// Answered bytes that may wait for a reader before its next request is served.
     static let writeQueueBytes = 65_536
@@ -59,9 +78,31 @@ enum Limits {
     /// The slowest body: 16 bytes a millisecond (128 kbit/s); 8 MiB then has 9 minutes.
     static let bodyBytesPerMillisecond: UInt64 = 16
 
-    /// Silence on a kept connection, and within a streamed body: a rate over the whole time would
-    /// let a peer that sent 1 GB first be silent for 18 hours.
-    static let idleMilliseconds: UInt64 = 30_000
+    /// Silence within a streamed body: a rate over the whole time would let a peer that sent 1 GB
+    /// first be silent for 18 hours. Also the silence on a kept connection while more than half of
+    /// a server's seats are taken.
+    static let silenceMilliseconds: UInt64 = 30_000
+
+    /// Silence on a kept connection: longer than balancers keep theirs, or one of them sends a
+    /// request into a connection that ends at the same moment, and answers 502. The longest of the
+    /// usual ones, Google's, keeps 600 s.
+    static let idleMilliseconds: UInt64 = 620_000
+
+    /// Silence on a connection of a mail server. Postfix ends its own after 300 s.
+    static let mailIdleMilliseconds: UInt64 = 620_000
+
+    /// Recipients of one mail over LMTP: as many as every server must take (RFC 5321, 4.5.3.1.8).
+    static let mailRecipients = 100
+
+    /// From the first byte of a mail server's question to its last; it comes in one packet.
+    static let mailQuestionMilliseconds: UInt64 = 10_000
+
+    /// A PROXY header of version 1: the most that its source names, in 3.
+    static let proxyLineBytes = 107
+
+    /// A header of version 2 with its options, of which we read none: a quarter of what a stranger
+    /// may keep here. Proxies send 28 to 52 bytes, and some hundred with what they know of TLS.
+    static let proxyHeaderBytes = 1_024
 
     /// Requests of one connection before it is closed with an answer. nginx says 1,000 to free what
     /// it allocates a connection; we allocate nothing that grows, and a sending worker with 1,000
@@ -73,11 +114,13 @@ enum Limits {
     static let stallMilliseconds: UInt64 = 10_000
 
     /// After a last answer: time for the peer to read it before the socket is gone, since a close
-    /// with unread bytes resets the connection and takes the answer along (RFC 9112, 9.6).
+    /// with unread bytes resets the connection and takes the answer along (RFC 9112, 9.6). A body
+    /// that still comes has longer, at the rate of `bodyBytesPerMillisecond`.
     static let lingerMilliseconds: UInt64 = 2_000
 
-    /// Bytes read and dropped meanwhile.
-    static let lingerBytes = 262_144
+    /// Bytes read and dropped meanwhile: many clients read no answer before they have sent all. The
+    /// largest body that a route collects has 4 MiB; twice that is a mistake that hears of itself.
+    static let lingerBytes = 8 << 20
 
     /// Between two looks at all deadlines; so much later than asked they may fire, never earlier.
     static let sweepMilliseconds: UInt64 = 500

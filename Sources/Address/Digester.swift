@@ -24,16 +24,6 @@ public struct Pepper: Equatable, Sendable {
         guard bytes.count == Pepper.byteCount else { return nil }
         self.bytes = bytes
     }
-
-    /// A fresh secret from the system's generator.
-    public static func random() -> Pepper {
-        var generator = SystemRandomNumberGenerator()
-        var bytes: [UInt8] = []
-        for _ in 0..<(byteCount / 8) { bytes.append(bigEndian: generator.next() as UInt64) }
-        return Pepper(unchecked: bytes)
-    }
-
-    private init(unchecked bytes: [UInt8]) { self.bytes = bytes }
 }
 
 /// Digests the recipients of one tenant under one of its peppers.
@@ -88,6 +78,39 @@ public struct Digester: Sendable {
             high: Sha256.leading64(digest, &cursor),
             low: Sha256.leading64(digest, &cursor)
         )
+    }
+
+    /// What may lie on a disk of a request's body: it tells nobody without the pepper what was in
+    /// it.
+    ///
+    /// - Parameters:
+    ///   - body: the body's digest.
+    ///   - id: the request that it came with: equal bodies of two requests look different.
+    /// - Returns: 64 bits of HMAC(pepper, "b1" | id | body).
+    public func proof(of body: UInt64, request id: Recipient) -> UInt64 {
+        var message: [UInt8] = [0x62, 0x31]
+        message.append(bigEndian: id.high)
+        message.append(bigEndian: id.low)
+        message.append(bigEndian: body)
+        var state = inner
+        Sha256.update(&state, message)
+        var last = outer
+        Sha256.update(&last, Sha256.finish(&state))
+        var cursor = ByteCursor()
+        return Sha256.leading64(Sha256.finish(&last), &cursor)
+    }
+
+    /// What may be kept of a name that a sender gives to something of its own, such as a message.
+    ///
+    /// 64 bits of HMAC(pepper, "m1" | name).
+    public func item(_ name: Span<UInt8>) -> UInt64 {
+        var state = inner
+        Sha256.update(&state, [0x6d, 0x31])
+        Sha256.update(&state, name)
+        var last = outer
+        Sha256.update(&last, Sha256.finish(&state))
+        var cursor = ByteCursor()
+        return Sha256.leading64(Sha256.finish(&last), &cursor)
     }
 
     /// Names the pepper without telling it: digests of equal peppers mean the same people.

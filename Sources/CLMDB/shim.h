@@ -1,5 +1,6 @@
-/* LMDB 0.9.24 (Debian liblmdb-dev), the five calls of Linux that the Glibc module leaves out, and
-   the one instruction that Swift cannot say. Storage is the only importer. */
+/* LMDB 0.9.24 (Debian liblmdb-dev), the five calls of Linux that the Glibc module leaves out, the
+   flag that it hides, and the one instruction that Swift cannot say. Storage is the only importer.
+ */
 #include <fcntl.h>
 #include <linux/stat.h>
 #include <lmdb.h>
@@ -10,6 +11,9 @@
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
+
+/* O_DIRECT, whose value differs between processors. */
+static const int quell_o_direct = __O_DIRECT;
 
 /* Asks for a cache line, and goes on. */
 static inline void quell_prefetch(const void *line) { __builtin_prefetch(line); }

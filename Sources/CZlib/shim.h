@@ -1,2 +1,2 @@
-/* zlib's inflate, for lists that come compressed. */
+/* zlib, for lists that come compressed and for evidence that must stay short. */
 #include <zlib.h>

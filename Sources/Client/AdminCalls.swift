@@ -103,6 +103,9 @@ public struct MemberRow: Sendable {
     /// Milliseconds; nil when not measured, as for the node that was asked.
     public let roundTripMillis: Double?
 
+    /// No member any more, and never again.
+    public var isGone: Bool { state == "left" || state == "evicted" }
+
     init?(_ json: JSONValue) {
         guard let name = json["name"]?.string, let nodeID = json["node_id"]?.string,
             let state = json["state"]?.string
@@ -234,15 +237,19 @@ extension QuellClient {
     }
 
     /// Makes an API key; its text is in this answer and nowhere else.
+    ///
+    /// - Parameter functions: what a key of scope `deploy` may change.
     public func addKey(
         tenant: String,
         name: String,
-        scopes: [String]
+        scopes: [String],
+        functions: [String] = []
     ) throws(ClientError) -> MintedKey {
         var request = Request(post: "/v1/keys") { json in
             json.field("tenant", tenant)
             json.field("name", name)
             json.strings("scopes", scopes[...])
+            if !functions.isEmpty { json.strings("functions", functions[...]) }
         }
         request.isRepeatable = false
         let json = try ask(request)

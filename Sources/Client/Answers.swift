@@ -15,6 +15,8 @@ public struct CheckResult: Equatable, Sendable {
     public let reason: String?
     /// Since when, RFC 3339.
     public let since: String?
+    /// When to ask again, RFC 3339, where a function withholds the message until then.
+    public let notBefore: String?
 
     /// Positively allowed; anything else means do not send.
     public var mayBeSent: Bool { decision == .allow }
@@ -23,9 +25,26 @@ public struct CheckResult: Equatable, Sendable {
     /// `allow`, `deny` or `unknown`.
     public var word: String { decision.name }
 
-    static let unknown = CheckResult(decision: .unknown, reason: nil, since: nil)
+    /// The node could tell, and asking again later changes nothing by itself.
+    public var isFinal: Bool { isKnown && notBefore == nil }
 
-    init(decision: Decision, reason: String?, since: String?) {
+    static let unknown = CheckResult(decision: .unknown, reason: nil, since: nil)
+    /// Nobody was asked yet.
+    public static let unasked = unknown
+    /// A list of people to write to says itself that this one has left.
+    public static let stoppedInList = CheckResult(decision: .deny, reason: "list", since: nil)
+
+    /// What holds for somebody with several addresses: a stop of one is a stop of all.
+    ///
+    /// - Parameter results: one for each; none is unknown.
+    /// - Returns: the first that denies, else one that is not known, else an allow.
+    public static func worst(of results: some Collection<CheckResult>) -> CheckResult {
+        results.first { $0.decision == .deny } ?? results.first { !$0.isKnown } ?? results.first
+            ?? .unknown
+    }
+
+    init(decision: Decision, reason: String?, since: String?, notBefore: String? = nil) {
+        self.notBefore = notBefore
         self.decision = decision
         self.reason = reason
         self.since = since
@@ -38,6 +57,7 @@ public struct CheckResult: Equatable, Sendable {
         decision = known.first { $0.name == word } ?? .unknown
         reason = json["reason"]?.string
         since = json["since"]?.string
+        notBefore = json["not_before"]?.string
     }
 }
 
@@ -69,8 +89,8 @@ public struct Suppressed: Sendable {
 
 /// What became of a consent.
 public enum ConsentOutcome: Sendable {
-    /// It lifted this many suppressions; `json` is the node's answer.
-    case covered(count: Int, json: String)
+    /// It lifted what it named, and `left` still stands; `json` is the node's answer.
+    case covered(count: Int, left: [String], json: String)
     /// It lifted nothing: it must name what it lifts, and these ids are what stands now.
     case idsNeeded([String])
 }
@@ -101,6 +121,10 @@ public struct ShownMark: Sendable {
     public let ids: [String]
     /// Through which door it came.
     public let source: String?
+    /// What the sender calls the person; nil where it has not said.
+    public let ref: String?
+    /// The consents that lifted it: when, RFC 3339 or nil, and the evidence as one line of JSON.
+    public let consents: [(at: String?, evidence: String)]
 
     init?(_ json: JSONValue) {
         guard let reason = json["reason"]?.string, let isSuppressed = json["suppressed"]?.bool,
@@ -114,6 +138,10 @@ public struct ShownMark: Sendable {
         since = json["since"]?.string
         until = json["until"]?.string
         source = json["source"]?.string
+        ref = json["ref"]?.string
+        consents = (json["consents"]?.array ?? []).map {
+            (at: $0["at"]?.string, evidence: ($0["evidence"] ?? .null).text)
+        }
     }
 }
 
@@ -127,10 +155,14 @@ public struct Link: Sendable {
     public let listUnsubscribe: String
     /// Value of `List-Unsubscribe-Post`.
     public let listUnsubscribePost: String
+    /// All fields for the header of the message, these two first.
+    public let headers: [(name: String, value: String)]
+    /// The sender of the envelope; nil where the cluster reads no mail.
+    public let returnPath: String?
 
     init?(_ json: JSONValue) {
         guard let token = json["token"]?.string, let url = json["url"]?.string,
-            let headers = json["headers"],
+            let headers = json["headers"], let fields = headers.members,
             let listUnsubscribe = headers["List-Unsubscribe"]?.string,
             let listUnsubscribePost = headers["List-Unsubscribe-Post"]?.string
         else { return nil }
@@ -138,6 +170,8 @@ public struct Link: Sendable {
         self.url = url
         self.listUnsubscribe = listUnsubscribe
         self.listUnsubscribePost = listUnsubscribePost
+        self.headers = fields.map { (name: $0.name, value: $0.value.string ?? "") }
+        returnPath = json["return_path"]?.string
     }
 }
 
@@ -194,6 +228,12 @@ public struct NodeStatus: Sendable {
     public let zone: String
     /// Whether it serves.
     public let isReady: Bool
+    /// What is against sending requests there; nil for nothing.
+    public let why: String?
+    /// It holds the marks of those who are asked about, for seconds, and is no member.
+    public let isCache: Bool
+    /// The others have ruled it out.
+    public let isEvicted: Bool
     /// Whether it may say allow.
     public let isLeaseValid: Bool
     /// Age of its proof of freshness; nil when it has none.
@@ -218,6 +258,9 @@ public struct NodeStatus: Sendable {
         else { return nil }
         self.name = name
         self.isReady = isReady
+        why = json["why"]?.string
+        isCache = json["holds"]?.string == "cache"
+        isEvicted = json["evicted"]?.bool ?? false
         self.isLeaseValid = isLeaseValid
         self.marksCount = marksCount
         nodeID = json["node_id"]?.string ?? ""

@@ -14,6 +14,8 @@ public struct ImportAnswer: Sendable {
     public internal(set) var rejected: [RejectedRow] = []
     /// Rows that it left out, because their mark has ended or was lifted.
     public internal(set) var skipped = LeftOut()
+    /// Rows whose reference it could not keep; their people are suppressed.
+    public internal(set) var refsLeftOut = LeftOut()
 
     /// What a node would say that took all of these rows.
     public init(accepted: Int = 0) { self.accepted = accepted }
@@ -54,14 +56,16 @@ extension QuellClient {
     ///
     /// Sending it again is harmless. `stream` is where to suppress, `*` for the whole tenant, nil
     /// when every row says it itself; `reason` is for rows that name none, nil for what the node
-    /// takes.
+    /// takes. With `undo` the piece is taken back: what lists have written from that time on.
     public func importPiece(
         _ piece: ListPiece,
         stream: String?,
         topic: String = "*",
-        reason: String? = nil
+        reason: String? = nil,
+        undo: String? = nil
     ) throws(ClientError) -> ImportAnswer {
         var scope: [(StaticString, String)] = []
+        if let undo { scope.append(("undo", undo)) }
         if let reason { scope.append(("reason", reason)) }
         if let stream { scope += [("stream", stream), ("topic", topic)] }
         var answer = try send(piece.addresses, scope)
@@ -92,11 +96,15 @@ extension QuellClient {
         if let skipped = json["skipped"], let count = skipped["count"]?.integer {
             answer.skipped = LeftOut(count: Int(count), line: body.line(skipped["line"]) ?? 0)
         }
+        if let refs = json["refs_left_out"], let count = refs["count"]?.integer {
+            answer.refsLeftOut = LeftOut(count: Int(count), line: body.line(refs["line"]) ?? 0)
+        }
         return answer
     }
 
     private func request(_ body: PieceBody, _ scope: [(StaticString, String)]) -> Request {
-        var request = Request(.post, "/v1/import", query: scope)
+        let names = body.hasRefs ? [("ref", "ref")] : [] as [(StaticString, String)]
+        var request = Request(.post, "/v1/import", query: scope + names)
         request.body = body.bytes
         request.contentType = body.type
         return request

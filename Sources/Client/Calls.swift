@@ -17,10 +17,13 @@ extension QuellClient {
     ///   - topic: their topic. `*` asks about any mail of the stream, and allows only who stopped
     ///     none of it; likewise `*` as the stream about any mail at all.
     ///   - addresses: whom to; results come in this order.
+    ///   - message: your name for what you want to send, where a deployed function counts messages:
+    ///     asked about again under that name it counts once.
     public func check(
         stream: String,
         topic: String = "*",
-        addresses: [String]
+        addresses: [String],
+        message: String? = nil
     ) -> CheckAnswer {
         var answer = CheckAnswer(results: [])
         answer.results.reserveCapacity(addresses.count)
@@ -28,7 +31,7 @@ extension QuellClient {
         while !rest.isEmpty {
             let batch = rest.prefix(ClientLimits.batchAddressesCount)
             do throws(ClientError) {
-                try check(stream, topic, batch, into: &answer)
+                try check(stream, topic, batch, message, into: &answer)
             } catch {
                 answer.failure = error
                 break
@@ -43,6 +46,7 @@ extension QuellClient {
         _ stream: String,
         _ topic: String,
         _ addresses: ArraySlice<String>,
+        _ message: String?,
         into answer: inout CheckAnswer
     ) throws(ClientError) {
         let json = try ask(
@@ -50,6 +54,7 @@ extension QuellClient {
                 json.field("stream", stream)
                 json.field("topic", topic)
                 json.strings("addresses", addresses)
+                if let message { json.field("message", message) }
             }
         )
         guard let results = json["results"]?.array, results.count == addresses.count else {
@@ -73,6 +78,7 @@ extension QuellClient {
     /// - Parameters:
     ///   - until: when a `soft_bounce` or a `pause` ends, RFC 3339 or a day alone; nil leaves it to
     ///     the node. No other reason ends by itself.
+    ///   - ref: what the sender calls the person, told with each change of the mark.
     ///   - idempotencyKey: makes repeats of this very request harmless; random when nil.
     public func suppress(
         address: String,
@@ -80,6 +86,7 @@ extension QuellClient {
         topic: String = "*",
         reason: String? = nil,
         until: String? = nil,
+        ref: String? = nil,
         idempotencyKey: String? = nil
     ) throws(ClientError) -> Suppressed {
         var request = Request(post: "/v1/suppressions") { json in
@@ -88,6 +95,7 @@ extension QuellClient {
             json.field("topic", topic)
             if let reason { json.field("reason", reason) }
             if let until { json.field("until", until) }
+            if let ref { json.field("ref", ref) }
         }
         request.idempotencyKey = try idempotencyKey.map(checked) ?? randomKey()
         let json = try ask(request)
@@ -137,7 +145,8 @@ extension QuellClient {
         guard answer.status == 200 else { throw refusal(answer) }
         let json = try json(answer)
         guard let covered = json["covered"]?.integer else { throw unexpected("covered count") }
-        return .covered(count: Int(covered), json: json.text)
+        let left = json["left"]?.array?.compactMap(\.string) ?? []
+        return .covered(count: Int(covered), left: left, json: json.text)
     }
 
     /// All marks of one person, lifted ones too.
@@ -148,17 +157,25 @@ extension QuellClient {
 
     /// Unsubscribe links for messages of one scope, in the order of the addresses.
     ///
-    /// - Parameter addresses: 1 to `ClientLimits.batchAddressesCount`.
+    /// - Parameters:
+    ///   - addresses: 1 to `ClientLimits.batchAddressesCount`.
+    ///   - refs: what the sender calls each of these people; nil for nothing.
     public func links(
         stream: String,
         topic: String = "*",
-        addresses: [String]
+        addresses: [String],
+        refs: [String?]? = nil
     ) throws(ClientError) -> Listing<Link> {
         let json = try ask(
             Request(post: "/v1/links") { json in
                 json.field("stream", stream)
                 json.field("topic", topic)
                 json.strings("addresses", addresses[...])
+                guard let refs else { return }
+                json.key("refs")
+                json.beginArray()
+                for ref in refs { if let ref { json.string(ref) } else { json.null() } }
+                json.endArray()
             }
         )
         let links = try listing(json, "links", Link.init)

@@ -1,4 +1,4 @@
-// One TCP connection whose every wait ends by a deadline.
+// One TCP connection, with TLS or without, whose every wait ends by a deadline.
 //
 // The socket never blocks; poll() waits, for the time that the call has left. So a node that
 // accepts and then says nothing costs a worker its deadline and no more. Only name resolution
@@ -46,6 +46,8 @@ enum Broken: Error {
     case closed
     /// What it said is no answer.
     case malformed(String)
+    /// It could not prove who it is, or speaks no TLS.
+    case untrusted(String)
     /// Anything else, with the call that failed.
     case failed(call: StaticString, code: Int32)
 
@@ -54,7 +56,7 @@ enum Broken: Error {
         case .late: "no answer in time"
         case .lost: "the connection was closed without an answer"
         case .closed: "the connection was closed within the answer"
-        case .malformed(let why): why
+        case .malformed(let why), .untrusted(let why): why
         case .failed(let call, let code): "\(call): \(errorText(code))"
         }
     }
@@ -72,9 +74,29 @@ func errorText(_ code: Int32) -> String {
 /// `QuellClient.converse` when this is one.
 final class Connection {
     private let socket: Int32
+    /// What makes it TLS; nil for plain bytes.
+    private let session: TLSSession?
 
-    /// Resolves and connects, trying each address of the name in turn.
+    /// Resolves and connects, trying each address of the name in turn; with TLS it also proves who
+    /// is there.
     init(to endpoint: Endpoint, deadline: Deadline) throws(ClientError) {
+        // First, since nobody closes the socket of a connection that is not yet whole.
+        session = endpoint.isSecure ? TLSSession(host: endpoint.host) : nil
+        socket = try Connection.open(endpoint, deadline)
+        guard let session else { return }
+        do throws(Broken) {
+            try shakeHands(session, deadline)
+        } catch {
+            let text = "\(endpoint.authority): \(error.text)"
+            guard case .untrusted = error else { throw .unreachable(text) }
+            throw .invalidAddress(text)
+        }
+    }
+
+    private static func open(
+        _ endpoint: Endpoint,
+        _ deadline: Deadline
+    ) throws(ClientError) -> Int32 {
         var hints = unsafe addrinfo()
         unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         unsafe hints.ai_flags = AI_ADDRCONFIG | AI_NUMERICSERV
@@ -89,8 +111,7 @@ final class Connection {
         var last = Broken.lost
         while let address = unsafe next {
             do {
-                socket = unsafe try Connection.open(address.pointee, deadline)
-                return
+                return unsafe try Connection.open(address.pointee, deadline)
             } catch { last = error }
             unsafe next = address.pointee.ai_next
         }
@@ -152,17 +173,24 @@ extension Connection {
     /// something that nobody asked for.
     func isStale() -> Bool {
         var entry = pollfd(fd: socket, events: Int16(POLLIN), revents: 0)
-        return unsafe poll(&entry, 1, 0) != 0
+        guard unsafe poll(&entry, 1, 0) != 0 else { return false }
+        // Most likely a ticket for the next session.
+        return session.map { !bringsNothing($0) } ?? true
     }
 
     /// Sends all, unless the node answers first, as it does when it refuses a large body.
     ///
     /// - Returns: false when not all was sent; read the answer and then drop the connection.
     func send(_ bytes: [UInt8], _ deadline: Deadline) throws(Broken) -> Bool {
+        try session?.write(bytes)
+        let bytes = session?.takeOutput() ?? bytes
         var sent = 0
         while sent < bytes.count {
             let events = try Connection.wait(socket, for: POLLOUT | POLLIN, deadline)
-            if events & POLLIN != 0 { return false }
+            if events & POLLIN != 0 {
+                guard let session, bringsNothing(session) else { return false }
+                continue
+            }
             let count = unsafe bytes[sent...].withUnsafeBytes {
                 unsafe Glibc.send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
             }
@@ -188,10 +216,20 @@ extension Connection {
         isSilent: Bool
     ) throws(Broken) -> Int {
         while true {
+            if let session, let count = try session.read(into: &buffer) {
+                if count == 0, isSilent { throw .lost }
+                return count
+            }
             _ = try Connection.wait(socket, for: POLLIN, deadline)
             let count = unsafe buffer.withUnsafeMutableBytes {
                 unsafe recv(socket, $0.baseAddress, $0.count, 0)
             }
+            if let session, count > 0 {
+                session.take(buffer[..<count])
+                continue
+            }
+            // An end that TLS has not announced may have cut the answer short.
+            if count == 0, session != nil { throw isSilent ? .lost : .closed }
             if count > 0 || count == 0 && !isSilent { return count }
             if count == 0 { throw .lost }
             switch errno {
@@ -200,5 +238,63 @@ extension Connection {
             default: throw .failed(call: "recv", code: errno)
             }
         }
+    }
+}
+
+// MARK: TLS
+
+extension Connection {
+    /// Days for which the other side's certificate is still good; nil without TLS.
+    var certificateDays: Int? { session?.certificateDays }
+
+    private func shakeHands(_ session: TLSSession, _ deadline: Deadline) throws(Broken) {
+        var isDone = false
+        while !isDone {
+            do throws(Broken) { isDone = try session.shakeHands() } catch {
+                // The other side may want to know why.
+                try sendAll(session.takeOutput(), deadline)
+                throw error
+            }
+            try sendAll(session.takeOutput(), deadline)
+            if !isDone, try !takeMore(session, deadline) { throw .lost }
+        }
+    }
+
+    /// Sends all, whatever the other side says meanwhile; `receive` has that.
+    func sendThrough(_ bytes: [UInt8], _ deadline: Deadline) throws(Broken) {
+        try session?.write(bytes)
+        try sendAll(session?.takeOutput() ?? bytes, deadline)
+    }
+
+    private func sendAll(_ bytes: [UInt8], _ deadline: Deadline) throws(Broken) {
+        var rest = bytes[...]
+        while !rest.isEmpty {
+            _ = try Connection.wait(socket, for: POLLOUT, deadline)
+            let count = unsafe rest.withUnsafeBytes {
+                unsafe Glibc.send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
+            }
+            if count < 0, errno != EAGAIN, errno != EINTR {
+                throw .failed(call: "send", code: errno)
+            }
+            rest = rest.dropFirst(max(0, count))
+        }
+    }
+
+    /// Hands over what the socket has; false at its end.
+    private func takeMore(_ session: TLSSession, _ deadline: Deadline) throws(Broken) -> Bool {
+        _ = try Connection.wait(socket, for: POLLIN, deadline)
+        var buffer = [UInt8](repeating: 0, count: 16_384)
+        let count = unsafe buffer.withUnsafeMutableBytes {
+            unsafe recv(socket, $0.baseAddress, $0.count, 0)
+        }
+        if count > 0 { session.take(buffer[..<count]) }
+        return count > 0 || count < 0 && (errno == EAGAIN || errno == EINTR)
+    }
+
+    /// Takes what the socket has, and says whether all of it was TLS's own.
+    private func bringsNothing(_ session: TLSSession) -> Bool {
+        do throws(Broken) {
+            return try takeMore(session, Deadline(afterMillis: 0)) && !session.hasSomethingToSay()
+        } catch { return false }
     }
 }

@@ -1,12 +1,12 @@
-// Where a node listens: `127.0.0.1:8100`, `[::1]:8100`, `quell.example.com:8100` or `http://...`.
-//
-// Plain HTTP only: TLS ends in a proxy beside the node (DESIGN 10.1), and a worker talks to the
-// node beside it. An https address is refused by name rather than tried and misunderstood.
+// Where a node listens: `127.0.0.1:8100`, `[::1]:8100`, `quell.example.com:8100`, `http://...`, or
+// `https://...` for a proxy before it, where TLS ends (DESIGN 10.1).
 
 /// A host and a port.
 struct Endpoint: Equatable, Sendable {
     let host: String
     let port: String
+    /// With TLS.
+    let isSecure: Bool
 
     /// For the Host field and for messages.
     let authority: String
@@ -18,13 +18,11 @@ struct Endpoint: Equatable, Sendable {
             scheme = address[..<colon.lowerBound]
             rest = address[colon.upperBound...]
         }
-        if scheme == "https" {
-            throw .invalidAddress("\(address): TLS ends in a proxy; use the node's http:// address")
-        }
-        let isURL = scheme == "http"
+        isSecure = scheme == "https"
+        let isURL = scheme == "http" || isSecure
         if isURL, rest.last == "/" { rest.removeLast() }
         let (host, port) = Endpoint.split(rest)
-        let number = port.isEmpty && isURL ? 80 : Endpoint.number(port)
+        let number = port.isEmpty && isURL ? (isSecure ? 443 : 80) : Endpoint.number(port)
         guard isURL || scheme == nil, let number, !host.isEmpty,
             host.utf8.allSatisfy(Endpoint.isHostByte)
         else {

@@ -90,6 +90,54 @@ public struct TrialReportRow: Sendable {
     }
 }
 
+/// One way in which calls of a version fail on a node.
+public struct FaultRow: Sendable {
+    /// The version.
+    public let digest: String
+    /// The word for it, such as `trap`.
+    public let cause: String
+    /// Where in the module, in bytes from its begin, the innermost function first.
+    public let places: [Int]
+    /// How often.
+    public let count: Int64
+    /// When last, RFC 3339.
+    public let last: String
+    /// The first request, described.
+    public let request: String
+
+    init?(_ json: JSONValue) {
+        guard let digest = json["digest"]?.string, let cause = json["cause"]?.string else {
+            return nil
+        }
+        self.digest = digest
+        self.cause = cause
+        places = json["places"]?.array?.compactMap { $0.integer.map { Int($0) } } ?? []
+        count = json["count"]?.integer ?? 0
+        last = json["last"]?.string ?? ""
+        request = json["request"]?.string ?? ""
+    }
+}
+
+/// A line that a function logged.
+public struct LogRow: Sendable {
+    /// When, RFC 3339; empty where the node is of a release that does not say.
+    public let at: String
+    /// The version.
+    public let digest: String
+    /// Counts the lines of the version since its node began.
+    public let number: Int64
+    /// Its weight and its words.
+    public let text: String
+
+    init?(_ json: JSONValue) {
+        guard let text = json["text"]?.string ?? json.string else { return nil }
+        self.text = text
+        at = json["at"]?.string ?? ""
+        digest = json["digest"]?.string ?? ""
+        number = json["number"]?.integer ?? 0
+    }
+}
+
 /// What the register of a function says.
 public struct ActivationRow: Sendable {
     /// The function.
@@ -144,10 +192,17 @@ public struct FunctionRow: Sendable {
     public let source: String
     /// What is wrong with it, or went wrong last.
     public let error: String?
-    /// Calls so far.
+    /// Calls so far; 0 where `isCounted` is false.
     public let calls: Int64
-    /// The last lines that it logged.
-    public let log: [String]
+    /// The node has told calls, log and faults: it does so of deployed functions, and to a key that
+    /// may see them.
+    public let isCounted: Bool
+    /// The last lines that it logged, version by version.
+    public let log: [LogRow]
+    /// Ways in which its calls fail.
+    public let faults: [FaultRow]
+    /// Its paths beside `/f/NAME/`.
+    public let routes: [String]
 
     init?(_ json: JSONValue) {
         guard let name = json["name"]?.string, let digest = json["digest"]?.string,
@@ -159,8 +214,14 @@ public struct FunctionRow: Sendable {
         generation = json["generation"]?.integer ?? 0
         error = json["error"]?.string
         calls = json["calls"]?.integer ?? 0
-        log = json["log"]?.array?.compactMap(\.string) ?? []
+        isCounted = json["calls"] != nil
+        log = (json["lines"] ?? json["log"])?.array?.compactMap(LogRow.init) ?? []
+        faults = json["faults"]?.array?.compactMap(FaultRow.init) ?? []
+        routes = json["routes"]?.array?.compactMap(\.string) ?? []
     }
+
+    /// Whether a version serves here of which the key may see no more than this.
+    public var isHidden: Bool { source == "deployed" && !digest.isEmpty && !isCounted }
 }
 
 /// A version on one node.
@@ -188,6 +249,12 @@ public struct VersionRow: Sendable {
     public let digest: String
     /// When it was published, RFC 3339.
     public let published: String
+    /// What its author calls it; empty where the node is of a release that does not say.
+    public let version: String
+    /// What was said of it when it was deployed; empty for nothing.
+    public let message: String
+    /// Names of the deployers who signed it.
+    public let signers: [String]
     /// Node by node, the asked one first.
     public let places: [VersionPlace]
 
@@ -198,12 +265,43 @@ public struct VersionRow: Sendable {
         self.name = name
         self.digest = digest
         published = json["published"]?.string ?? ""
+        version = json["version"]?.string ?? ""
+        message = json["message"]?.string ?? ""
+        signers = json["signed_by"]?.array?.compactMap(\.string) ?? []
         places = nodes.compactMap { node in
             guard let name = node["name"]?.string, let state = node["state"]?.string else {
                 return nil
             }
             return VersionPlace(node: name, state: state, why: node["why"]?.string)
         }
+    }
+}
+
+/// A version that never serves again.
+public struct BannedFunction: Sendable {
+    /// The function.
+    public let name: String
+    /// The version.
+    public let digest: String
+    /// Whether it was serving until now.
+    public let hasServed: Bool
+    /// What serves in its place; nil: what the nodes came with, or nothing.
+    public let successor: String?
+    /// No version is left that could serve, and the nodes came with none.
+    public let isLast: Bool
+    /// The node's answer as one line of JSON.
+    public let json: String
+
+    init?(_ json: JSONValue) {
+        guard let name = json["name"]?.string, let digest = json["digest"]?.string else {
+            return nil
+        }
+        self.name = name
+        self.digest = digest
+        hasServed = json["serves"] != nil
+        successor = json["serves"]?["digest"]?.string
+        isLast = json["serves"]?["source"]?.string == "none"
+        self.json = json.text
     }
 }
 
@@ -217,6 +315,8 @@ public struct FunctionListing: Sendable {
     public let versions: [VersionRow]
     /// What the registers say.
     public let activations: [ActivationRow]
+    /// What never serves again; empty where the node is of a release that knows no bans.
+    public let banned: [BannedFunction]
     /// The node's answer as one line of JSON.
     public let json: String
 }
@@ -265,8 +365,23 @@ extension QuellClient {
     }
 
     /// Lets the version serve that did before.
-    public func rollBackFunction(_ name: String) throws(ClientError) -> ActivatedFunction {
-        var request = Request(post: "/v1/functions/rollback") { $0.field("name", name) }
+    ///
+    /// - Parameter digest: a published version, by 8 digits of it or more; nil: the one before.
+    public func rollBackFunction(
+        _ name: String,
+        to digest: String? = nil
+    ) throws(ClientError) -> ActivatedFunction {
+        var request = Request(post: "/v1/functions/rollback") { json in
+            json.field("name", name)
+            if let digest { json.field("to", digest) }
+        }
+        request.isRepeatable = false
+        return try activated(request)
+    }
+
+    /// Has no version of a function serve; a built-in one is back.
+    public func removeFunction(_ name: String) throws(ClientError) -> ActivatedFunction {
+        var request = Request(.delete, "/v1/functions", query: [("name", name)])
         request.isRepeatable = false
         return try activated(request)
     }
@@ -294,6 +409,15 @@ extension QuellClient {
         var request = Request(post: "/v1/functions/promote") { $0.field("name", name) }
         request.isRepeatable = false
         return try activated(request)
+    }
+
+    /// Bans a version for ever.
+    ///
+    /// - Parameter digest: 8 digits of it or more.
+    public func banFunction(digest: String) throws(ClientError) -> BannedFunction {
+        let json = try ask(Request(post: "/v1/functions/ban") { $0.field("digest", digest) })
+        guard let banned = BannedFunction(json) else { throw unexpected("ban") }
+        return banned
     }
 
     private func activated(_ request: Request) throws(ClientError) -> ActivatedFunction {
@@ -337,6 +461,7 @@ extension QuellClient {
             functions: functions.compactMap(FunctionRow.init),
             versions: versions.compactMap(VersionRow.init),
             activations: json["activations"]?.array?.compactMap(ActivationRow.init) ?? [],
+            banned: json["banned"]?.array?.compactMap(BannedFunction.init) ?? [],
             json: json.text
         )
     }

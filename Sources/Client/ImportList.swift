@@ -45,6 +45,7 @@ public struct ListReader: ~Copyable {
     private var fault: ListFault?
     /// Reads addresses as a node does; only where they are not sent to one.
     private var scratch: CanonicalAddress?
+    private let isAudience: Bool
     /// The first address, so far masked that it tells the column and not the person.
     public private(set) var sample: String?
 
@@ -53,14 +54,18 @@ public struct ListReader: ~Copyable {
     /// - Parameters:
     ///   - path: of the file.
     ///   - column: where the addresses stand, by name or by number from 1; nil to find them.
+    ///   - ref: where the sender's own name for each person stands; nil: it is not read.
     ///   - format: nil to tell it by the bytes.
     ///   - checksAddresses: reject what is no address, as a node would.
+    ///   - isAudience: the list is of people to write to, who come out as `ListPiece.audience`.
     /// - Throws: when the file cannot be opened.
     public init(
         path: String,
         column: String? = nil,
+        ref: String? = nil,
         format: Format? = nil,
-        checksAddresses: Bool = false
+        checksAddresses: Bool = false,
+        isAudience: Bool = false
     ) throws(ListFault) {
         descriptor = path == "-" ? dup(0) : unsafe open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
@@ -69,10 +74,13 @@ public struct ListReader: ~Copyable {
         name = path == "-" ? "standard input" : path
         var options = ListOptions(
             column: column,
+            ref: ref,
             format: format.map { $0 == .csv ? .csv : .json },
             nowMillis: UInt64(time(nil)) * 1_000
         )
-        options.dates = ListDates.read(descriptor, options)
+        options.isAudience = isAudience
+        self.isAudience = isAudience
+        options.dates = isAudience ? nil : ListDates.read(descriptor, options)
         parser = ListParser(options: options)
         block = [UInt8](repeating: 0, count: ListReader.blockBytes)
         if checksAddresses { scratch = CanonicalAddress() }
@@ -152,6 +160,8 @@ public struct ListReader: ~Copyable {
             if scratch != nil, row.person == nil, !row.isAlternative, !isAddress(at, batch) {
                 let why = "no e-mail address; correct it"
                 piece.rejected.append(RejectedRow(line: row.line, why: why))
+            } else if isAudience {
+                piece.invite(row, batch.text.span)
             } else {
                 piece.append(row, batch.text.span)
             }

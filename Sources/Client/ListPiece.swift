@@ -1,8 +1,9 @@
 // Some rows of a list in a form that every node understands, also one of the release before.
 //
-//     addresses   address,reason,created_at,until     one row a person; where nothing but addresses
+//     addresses   address,reason,created_at,until,ref one row a person; where nothing but addresses
 //                                                     is known, that column alone, which a node
-//                                                     reads in half the time
+//                                                     reads in half the time; `ref` only where the
+//                                                     sender names its column
 //     spellings   the same: a second reading of an address that somebody may have meant
 //     exported    NDJSON, as `quell export` writes it: digests, each with its stream and topic
 //
@@ -57,23 +58,24 @@ struct PieceBody: Sendable {
     /// The line of each row in the list.
     var lines: [Int] = []
 
-    /// The header names the first column alone so far.
-    private var isOfAddresses = false
+    /// Which of the headers names the columns so far.
+    private var width = 0
+    /// Some row says what the sender calls the person.
+    var hasRefs: Bool { width == 2 }
 
-    private static let shortHeader = Array("address\n".utf8)
-    private static let header = Array("address,reason,created_at,until\n".utf8)
+    private static let headers = [
+        "address\n", "address,reason,created_at,until\n", "address,reason,created_at,until,ref\n",
+    ].map { Array($0.utf8) }
 
     static func addresses() -> PieceBody {
-        var body = PieceBody(type: "text/csv", headerLines: 1, bytes: shortHeader)
-        body.isOfAddresses = true
-        return body
+        PieceBody(type: "text/csv", headerLines: 1, bytes: headers[0])
     }
 
-    /// Names all columns; rows before this one may go on having fewer fields.
-    private mutating func widen() {
-        guard isOfAddresses else { return }
-        isOfAddresses = false
-        bytes.replaceSubrange(0..<PieceBody.shortHeader.count, with: PieceBody.header)
+    /// Names more columns; rows before this one may go on having fewer fields.
+    private mutating func widen(to next: Int) {
+        guard next > width else { return }
+        bytes.replaceSubrange(0..<PieceBody.headers[width].count, with: PieceBody.headers[next])
+        width = next
     }
 
     static func exported() -> PieceBody {
@@ -81,8 +83,20 @@ struct PieceBody: Sendable {
     }
 }
 
+/// Somebody of a list of people to write to.
+public struct AudienceMember: Sendable {
+    /// Counted from 1.
+    public let line: Int
+    /// The address, and others that may have been meant: mail may go out only if all allow it.
+    public internal(set) var spellings: [String]
+    /// The row itself says that the person has left.
+    public let isStopped: Bool
+}
+
 /// Some rows of a list.
 public struct ListPiece: Sendable {
+    /// The people of an audience, who are asked about and not imported.
+    public internal(set) var audience: [AudienceMember] = []
     var addresses = PieceBody.addresses()
     var spellings = PieceBody.addresses()
     var exported = PieceBody.exported()
@@ -102,7 +116,9 @@ public struct ListPiece: Sendable {
     public internal(set) var throughRow = 0
 
     /// Rows that are sent.
-    public var peopleCount: Int { addresses.lines.count + exported.lines.count }
+    public var peopleCount: Int {
+        addresses.lines.count + exported.lines.count + audience.count
+    }
     /// Rows that name an address, and so need a stream.
     public var addressesCount: Int { addresses.lines.count }
     /// Rows of an export.
@@ -121,6 +137,25 @@ public struct ListPiece: Sendable {
 }
 
 extension ListPiece {
+    /// Adds somebody of an audience.
+    mutating func invite(_ row: ListRow, _ text: Span<UInt8>) {
+        guard row.person == nil else {
+            let why = "a digest in place of an address; name the address itself"
+            return rejected.append(RejectedRow(line: row.line, why: why))
+        }
+        let bytes = text.extracting(row.address)
+        let address = unsafe bytes.withUnsafeBufferPointer {
+            unsafe String(decoding: $0, as: UTF8.self)
+        }
+        if row.isAlternative, !audience.isEmpty {
+            audience[audience.count - 1].spellings.append(address)
+        } else {
+            audience.append(
+                AudienceMember(line: row.line, spellings: [address], isStopped: row.isStopped)
+            )
+        }
+    }
+
     mutating func append(_ row: ListRow, _ text: Span<UInt8>) {
         if !row.isAlternative, row.person?.isSuppressed ?? true {
             reasonCounts[Int(row.reason?.raw ?? 0)] += 1
@@ -143,17 +178,20 @@ extension PieceBody {
     fileprivate mutating func append(_ row: ListRow, _ text: Span<UInt8>) {
         lines.append(row.line)
         bytes.append(field: text.extracting(row.address))
-        guard row.reason != nil || row.createdAtMillis != nil || row.untilMillis != nil else {
-            return bytes.append(0x0A)
-        }
-        widen()
+        let hasRef = row.ref != nil
+        guard
+            hasRef || row.reason != nil || row.createdAtMillis != nil || row.untilMillis != nil
+        else { return bytes.append(0x0A) }
+        widen(to: hasRef ? 2 : 1)
         bytes.append(0x2C)
         if let reason = row.reason?.name { bytes.append(contentsOf: reason.utf8) }
         bytes.append(0x2C)
         if let millis = row.createdAtMillis { Timestamp.append(millis: millis, to: &bytes) }
-        if let millis = row.untilMillis {
+        if hasRef || row.untilMillis != nil { bytes.append(0x2C) }
+        if let millis = row.untilMillis { Timestamp.append(millis: millis, to: &bytes) }
+        if let ref = row.ref {
             bytes.append(0x2C)
-            Timestamp.append(millis: millis, to: &bytes)
+            bytes.append(field: text.extracting(ref))
         }
         bytes.append(0x0A)
     }
@@ -180,7 +218,8 @@ extension PieceBody {
                 untilMillis: row.untilMillis,
                 ids: nil,
                 source: nil,
-                pepper: copy(person.key).map(fingerprint)
+                pepper: copy(person.key).map(fingerprint),
+                ref: copy(row.ref)
             )
         )
     }

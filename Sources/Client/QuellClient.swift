@@ -25,7 +25,8 @@ public final class QuellClient {
     /// Prepares a client; the first call connects.
     ///
     /// - Parameters:
-    ///   - address: `host:port` or `http://host:port` of a public or an admin listener.
+    ///   - address: `host:port`, `http://host:port` or `https://host` of a public or an admin
+    ///     listener.
     ///   - key: an API key, or an admin key for an admin listener; empty to send none.
     /// - Throws: `.invalidAddress` only.
     public init(
@@ -65,6 +66,8 @@ struct Request {
     var body: [UInt8]?
     var contentType = "application/json"
     var idempotencyKey: String?
+    /// More of its head, as the caller has made it.
+    var fields: [(name: String, value: String)] = []
     /// Doing it twice is as good as doing it once.
     var isRepeatable: Bool
 
@@ -112,6 +115,7 @@ struct Request {
         head += "Accept: application/json\r\n"
         if !key.isEmpty { head += "Authorization: Bearer \(key)\r\n" }
         if let idempotencyKey { head += "Idempotency-Key: \(idempotencyKey)\r\n" }
+        for field in fields { head += "\(field.name): \(field.value)\r\n" }
         if let body {
             head += "Content-Type: \(contentType)\r\nContent-Length: \(body.count)\r\n"
         }
@@ -184,8 +188,11 @@ extension QuellClient {
 
     private func failure(_ broken: Broken) -> ClientError {
         let text = "\(endpoint.authority): \(broken.text)"
-        if case .malformed = broken { return .malformedAnswer(text) }
-        return .unreachable(text)
+        switch broken {
+        case .malformed: return .malformedAnswer(text)
+        case .untrusted: return .invalidAddress(text)
+        case .late, .lost, .closed, .failed: return .unreachable(text)
+        }
     }
 
     /// The error for a status that is no success, in the node's own words (RFC 9457).

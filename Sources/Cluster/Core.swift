@@ -9,6 +9,7 @@
 //     CoreRelays   passing it on, above 32 peers
 //     CoreVoters   the voters: choosing and adopting a generation
 //     Seat, Lives  when the word of a voter counts, this node's and another's
+//     Dark         who was off for long, and what wakes it
 //
 // It mints dots and times, remembers idempotency keys, hands changes to the log, shows its own once
 // they are committed and a peer's opt-outs as soon as they come, and only then lets the gate
@@ -46,6 +47,8 @@ public struct Boot: Sendable {
     /// nothing and gives pages of its own writes only (Joining). A founder has nothing to catch up
     /// with.
     public var isJoining = false
+    /// The node was off for so long that other voters may have gone on without it (Dark.swift).
+    public var isDark = false
     /// What this node remembers of itself.
     public var notes: [OwnNote] = []
     /// Random bits, for nonces.
@@ -92,6 +95,8 @@ public struct Core: Sendable {
     var voters: VoterSet
     /// This directory may hold less than it once did; nothing that this life says is proof.
     public internal(set) var isDoubted: Bool
+    /// Set while that is so only because it was off for long.
+    var dark: Dark?
     /// The state may lack what the held set names.
     public private(set) var isDamaged: Bool
     /// The state does not have yet what others hold.
@@ -109,7 +114,7 @@ public struct Core: Sendable {
     var firstsCount: UInt64 = 0
     var repeatedCount: UInt64 = 0
     var pulling = Pulling()
-    var nonces: NonceSource
+    var nonces: SplitMix
     var choosing: Choosing
     var catchingUp = CatchingUp()
     var lives = Lives()
@@ -145,7 +150,11 @@ public struct Core: Sendable {
         }
         own = boot.own
         voters = boot.voters
-        isDoubted = boot.isRestored
+        // A lone voter has nobody who could have gone on without it.
+        let isDark = boot.isDark && boot.voters.slots.count > 1
+        let mayHaveMissed = isDark && boot.voters.slot(of: boot.own.node) != nil
+        isDoubted = boot.isRestored || mayHaveMissed
+        dark = mayHaveMissed && !boot.isRestored ? Dark() : nil
         isDamaged = boot.isDamaged
         isJoining = boot.isJoining && !boot.voters.hasFounder(boot.own)
         bounds = boot.bounds
@@ -153,7 +162,7 @@ public struct Core: Sendable {
         gate = AckGate(own: boot.own, voters: boot.voters, held: boot.held, bugs: boot.bugs)
         freshness = Freshness(voters: boot.voters, bugs: boot.bugs)
         history = HeldHistory(stepsCount: boot.bounds.heldStepsCount)
-        nonces = NonceSource(seed: boot.seed)
+        nonces = SplitMix(seed: boot.seed)
         nextLocalSequence = boot.nextLocalSequence
         settledThrough = boot.nextLocalSequence - 1
         committedThrough = boot.nextLocalSequence - 1
@@ -245,6 +254,7 @@ public struct Core: Sendable {
         case .overlaid(let isOverlaid): overlaid(isOverlaid)
         case .linked(let peer): linked(peer, into: &effects)
         case .unlinked(let node):
+            dark?.left(node)
             spread.unlinked(node)
             pulling.unlinked(node)
             relays?.unlinked(node)
@@ -255,23 +265,8 @@ public struct Core: Sendable {
     }
 }
 
-/// Nonces from a seed: SplitMix64 (Steele, Lea and Flood, OOPSLA 2014).
-///
-/// They tell one question from another on links that are sealed; secrecy is not asked of them.
-struct NonceSource: Sendable {
-    private var state: UInt64
-
-    /// Begins anywhere.
-    init(seed: UInt64) { state = seed }
-
-    /// The next 128 bits.
-    mutating func next() -> Nonce { Nonce(high: bits(), low: bits()) }
-
-    private mutating func bits() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var mixed = state
-        mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-        return mixed ^ (mixed >> 31)
-    }
+extension SplitMix {
+    /// 128 bits that tell one question from another on links that are sealed; secrecy is not asked
+    /// of them.
+    mutating func nonce() -> Nonce { Nonce(high: next(), low: next()) }
 }

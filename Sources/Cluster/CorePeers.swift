@@ -60,10 +60,12 @@ extension Core {
         case .heldHash(let hash):
             if hash == gate.held.fingerprint() {
                 spread.settled(node)
+                heardHeld(gate.held, by: peer.origin)
             } else {
                 sayHeld(to: node, into: &effects)
             }
         case .held(let generation, let set):
+            heardHeld(set, by: peer.origin)
             holds(set, peer, generation: generation, into: &effects)
             spoke(generation, now: now, into: &effects)
             pullWhatIsMissing(set, from: node, now: now, into: &effects)
@@ -77,6 +79,7 @@ extension Core {
             vote(message, from: node, now: now, into: &effects)
         case .doubted(let life):
             if life == own { becomeDoubted(into: &effects) }
+            if life == peer.origin { heardDark(life) }
         case .repair, .rollout: break  // beside the Core: see Repair.swift, Rollout.swift
         }
     }

@@ -60,6 +60,8 @@ public enum Draft: Equatable, Sendable {
     case consent(MarkKey, covers: [Dot], evidence: [UInt8])
     /// Set a register.
     case register(Register)
+    /// Say what a sender calls the people of the drafts behind it.
+    case refs(RefList)
 }
 
 extension Draft {
@@ -96,13 +98,21 @@ public struct DotRange: Equatable, Sendable {
 public struct RememberedRequest: Equatable, Sendable {
     /// Digest of the body that came with it.
     public let body: UInt64
+    /// Digest of what that body said; nil when not known.
+    public let meaning: UInt64?
     /// What was minted for it.
     public let dots: DotRange
 
-    /// Pairs the two.
-    public init(body: UInt64, dots: DotRange) {
+    /// Puts a memory together.
+    public init(body: UInt64, meaning: UInt64? = nil, dots: DotRange) {
         self.body = body
+        self.meaning = meaning
         self.dots = dots
+    }
+
+    /// Whether the caller repeats itself, in the same bytes or in others that say the same.
+    func isRepeated(by stamp: RequestStamp) -> Bool {
+        body == stamp.body || (meaning != nil && meaning == stamp.meaning)
     }
 }
 
@@ -123,6 +133,8 @@ public struct WriteRequest: Equatable, Sendable {
     public let isUndone: Bool
     /// What stands under the key of each draft; empty when none of them ends by itself.
     public let standing: [Standing]
+    /// Whose key asks, as suppressions keep it for an audit; 0 for nobody's.
+    public let actor: UInt64
 
     /// Puts a request together.
     public init(
@@ -132,7 +144,8 @@ public struct WriteRequest: Equatable, Sendable {
         stamp: RequestStamp? = nil,
         remembered: RememberedRequest? = nil,
         isUndone: Bool = false,
-        standing: [Standing] = []
+        standing: [Standing] = [],
+        actor: UInt64 = 0
     ) {
         precondition(standing.isEmpty || standing.count == drafts.count)
         self.ticket = ticket
@@ -142,6 +155,7 @@ public struct WriteRequest: Equatable, Sendable {
         self.remembered = remembered
         self.isUndone = isUndone
         self.standing = standing
+        self.actor = actor
     }
 
     /// What stands under the key of the n-th draft.
@@ -205,6 +219,8 @@ public enum Refusal: UInt8, Sendable {
     case notChosen
     /// A slot cannot begin anew while too few others have caught up.
     case unready
+    /// This node was evicted: what it takes, nobody hears of.
+    case evicted
 }
 
 /// What the shell must do, in this order.

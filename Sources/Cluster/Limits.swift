@@ -20,6 +20,8 @@ public enum Limits {
     /// Generations that nobody signs end below this: a change a second for a century, and whoever
     /// signs one can go above it.
     public static let unsignedGenerationsEnd: UInt64 = 1 << 32
+    /// Bytes of a charter: the register of ten voters with names and zones of 64 bytes.
+    public static let charterBytes = 2_048
     /// Rounds of ballots end below this.
     public static let roundsEnd: UInt64 = 1 << 48
     /// Rounds that a ballot may lie above the highest that was seen: a week of two proposers that
@@ -37,6 +39,11 @@ public enum Limits {
     /// Nanoseconds by which each slot waits longer than the one before it, before it proposes by
     /// itself what any of them could.
     public static let proposalTurnNanos: UInt64 = 600_000_000
+    /// Nanoseconds for which a voter in the dark waits for links to all others before it asks to be
+    /// bound anew: a dial a second, and what they hold.
+    public static let darkPatienceNanos: UInt64 = 5_000_000_000
+    /// Nanoseconds between two words of a voter that it is in the dark.
+    public static let darkWordNanos: UInt64 = 1_000_000_000
     /// Votes that wait for the log: every node may try, and a commit takes a millisecond.
     public static let owedVotesCount = 64
     /// Nanoseconds that an acknowledgment may take before the policy decides (DESIGN 5).
@@ -46,6 +53,8 @@ public enum Limits {
     /// Keys of own writes that the log refused, remembered for a life: 4 MB. At 1,000 writes a
     /// second that is a minute of a full disk, and the node loop's callers leave sooner.
     public static let forgoneKeysCount = 65_536
+    /// Bytes of a sealed secret for functions: 8 KiB, four certificates, and what sealing adds.
+    public static let sealedSettingBytes = 8_192 + 64
     /// Bytes of a human name of a tenant, stream, topic or key.
     public static let nameBytes = 64
 }

@@ -10,8 +10,9 @@ public import Suppression
 
 extension Message {
     static let version: UInt8 = 1
-    /// The newest version of the protocol; who speaks it to a peer of version 1 says less.
-    public static let newest: UInt16 = 2
+    /// The newest version of the protocol. Messages are the same in 2 and 3, which differ in their
+    /// hellos; who speaks either to a peer of version 1 says less.
+    public static let newest: UInt16 = 3
 
     /// Appends the whole message.
     ///

@@ -39,6 +39,8 @@ public struct SeededBugs: Equatable, Sendable {
         case doubtedLifeReceipts
         /// A promise leaves before the log has it.
         case voteBeforeDisk
+        /// Who was off for long is believed at once.
+        case darkBelieved
         /// Each life of a node has the epoch of the one before.
         case epochReused
         /// The numbers of the log begin anew with each life.
@@ -55,6 +57,48 @@ public struct SeededBugs: Equatable, Sendable {
         case undoForgetsRefused
         /// A suppression that ends takes the place of one that ends later, or never.
         case pauseEndsStop
+        /// An answer to a cache node is as old as its way back, not as its question.
+        case countedFromArrival
+        /// A cache node forgets how old its holder's lease was.
+        case stalenessLeftOut
+        /// Asking a second holder makes the first question young again.
+        case hedgeResetsTime
+        /// A holder tells the age of its lease by a clock that it read before the question came.
+        case clockOfTurnBefore
+        /// A holder takes the lease after it has read the marks.
+        case marksBeforeLease
+        /// A holder's lease counts though its machine stood still since, and its clock with it.
+        case clocksNotCompared
+        /// A later answer takes the place of an earlier one, and the younger time stays.
+        case lastAnswerWins
+        /// A holder vouches for marks among which some could not be found.
+        case partsVouched
+        /// A deny in a cache node ends when news come, not with time.
+        case denyUntilNews
+        /// A holder sends registers with its next beat.
+        case registersOvertaken
+        /// A holder tells what only its memory has.
+        case toldBeforeCommit
+        /// A holder notes who asks after it has read the marks.
+        case interestAfterReading
+        /// A holder forgets who asked before the answer is over.
+        case interestEndsEarly
+        /// News that found no room in the link are not counted.
+        case skippedNewsUncounted
+        /// The count in a beat is not looked at.
+        case beatWithoutCount
+        /// What an ended link vouched for goes on answering when the holder is linked again.
+        case laterLinkKeepsEntries
+        /// News about somebody who is being asked about for the first time are dropped.
+        case newsWhileAskedDropped
+        /// A click that a cache node hands over again is done anew once a consent has covered it.
+        case coveredMintedAnew
+        /// A cache node says yes when its own disk alone has the write.
+        case localFromOneDisk
+        /// Whoever keeps a copy leaves it to its owner to hand the write over.
+        case copyWaitsForOwner
+        /// A cache node forgets a write that one holder has.
+        case forgottenAtLocal
     }
 
     private var bugs: [Bug] = []

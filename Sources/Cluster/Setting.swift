@@ -5,14 +5,21 @@
 //     tenant/T                             name | sealed pepper
 //     stream/T/S                           name | class u8
 //     topic/T/S/P                          name
-//     key/T/NAME                           hash 32 B | scopes u16
+//     key/T/NAME                           hash 32 B | scopes u16 | what it deploys
 //     token-key/T/K                        created u64 seconds | sealed master
-//     admin/PUBLICKEY                      hash 32 B of the bearer text
+//     admin/PUBLICKEY                      hash 32 B of the bearer text | name, but for the first
 //     cluster/secret                       sealed secret
-//     voters                               as in Voters.swift
+//     voters                               as in Voters.swift, then its charter (Charter.swift)
 //     format                               u16: written on every disk from now on (upgrade)
 //     deployer/PUBLICKEY                   name
-//     function/NAME                        digest 0 or 32 B | previous digest 0 or 32 B
+//     function/NAME                        digest 0 or 32 B | previous digest 0 or 32 B | more
+//     ban/DIGEST                           digest 32 B | name of the function
+//     secret/T/NAME                        name | sealed value, empty for one that is no more
+//     prefix/PATH                          path | u8 1, or 0 for one that is allowed no more
+//     recovery/PUBLICKEY                   public key: whose holder can read backups
+//     backup                               when it was made, milliseconds u64
+//     era/E                                number u32 | whole until, milliseconds u64
+//     accept/E                             number u32
 //
 // T, S, P, K are ids in hex. Secrets lie here only sealed (DESIGN 8). `final` on a register means
 // deleted or revoked, for ever; the value stays, because old links and old marks still point at it.
@@ -39,15 +46,23 @@ public struct KeyScopes: OptionSet, Equatable, Sendable {
     public static let export = KeyScopes(rawValue: 16)
     /// Mint links.
     public static let link = KeyScopes(rawValue: 32)
+    /// Deploy functions that the key names; a scope that stands alone.
+    public static let deploy = KeyScopes(rawValue: 64)
+
+    /// Follow who opts out.
+    public static let changes = KeyScopes(rawValue: 128)
+    /// Look at the console: the cluster's state, the own tenant's people and lists.
+    public static let view = KeyScopes(rawValue: 256)
 
     /// Every scope with its word.
     public static let words: [(scope: KeyScopes, word: String)] = [
         (.check, "check"), (.suppress, "suppress"), (.consent, "consent"),
-        (.bulkImport, "import"), (.export, "export"), (.link, "link"),
+        (.bulkImport, "import"), (.export, "export"), (.link, "link"), (.deploy, "deploy"),
+        (.changes, "changes"), (.view, "view"),
     ]
 
-    /// All of them.
-    public static let all = KeyScopes(rawValue: 63)
+    /// All that senders need.
+    public static let all = KeyScopes(rawValue: 191)
 
     /// Reads words; nil when one is unknown or none is given.
     public init?(words: [String]) {
@@ -73,11 +88,17 @@ public enum Setting: Equatable, Sendable {
     /// A list inside a stream.
     case topic(TenantID, StreamID, TopicID, name: String)
     /// An API key by the hash of its text.
-    case key(TenantID, name: String, hash: [UInt8], scopes: KeyScopes)
+    case key(
+        TenantID,
+        name: String,
+        hash: [UInt8],
+        scopes: KeyScopes,
+        deploys: DeployRight? = nil
+    )
     /// A master from which link-token keys are derived, sealed under the cluster secret.
     case tokenKey(TenantID, id: UInt32, createdSeconds: UInt64, sealedMaster: [UInt8])
-    /// An admin, by public key and by the hash of the bearer text.
-    case admin(publicKey: [UInt8], hash: [UInt8])
+    /// An admin, by public key and by the hash of the bearer text; the first key has no name.
+    case admin(publicKey: [UInt8], hash: [UInt8], name: String = "")
     /// The cluster secret, sealed under the cluster key.
     case clusterSecret(sealed: [UInt8])
     /// The voters in force.
@@ -88,6 +109,20 @@ public enum Setting: Equatable, Sendable {
     case deployer(publicKey: [UInt8], name: String)
     /// The version of a function that serves.
     case function(Activation)
+    /// What functions may use and nobody reads: a tenant's, or everybody's under tenant 0.
+    case secret(TenantID, name: String, sealed: [UInt8])
+    /// A version that serves no more, on any node; `name` is what it was a version of.
+    case ban(ArtifactDigest, name: String)
+    /// Functions may have paths of their own below this one, such as `/pages`.
+    case prefix(String, isAllowed: Bool)
+    /// To whom backups are sealed, by public key.
+    case recovery(publicKey: [UInt8])
+    /// When a backup was last made and proved.
+    case backup(madeMillis: UInt64)
+    /// The cluster began again from a copy that has everything up to a moment (Era.swift).
+    case era(Era, wholeMillis: UInt64)
+    /// An operator has accepted what that era may lack.
+    case accept(Era)
 
     /// The register that names the voters.
     static let votersName = Array("voters".utf8)
@@ -101,15 +136,23 @@ public enum Setting: Equatable, Sendable {
                 "stream/" + hex(tenant.raw) + "/" + hex(stream.raw)
             case .topic(let tenant, let stream, let topic, _):
                 "topic/" + hex(tenant.raw) + "/" + hex(stream.raw) + "/" + hex(topic.raw)
-            case .key(let tenant, let name, _, _): "key/" + hex(tenant.raw) + "/" + name
+            case .key(let tenant, let name, _, _, _): "key/" + hex(tenant.raw) + "/" + name
             case .tokenKey(let tenant, let id, _, _): "token-key/" + hex(tenant.raw) + "/" + hex(id)
-            case .admin(let publicKey, _): "admin/" + publicKey.map { hex($0) }.joined()
+            case .admin(let publicKey, _, _): "admin/" + publicKey.map { hex($0) }.joined()
             case .clusterSecret: "cluster/secret"
             case .voters: String(decoding: Setting.votersName, as: UTF8.self)
             case .format: "format"
             case .deployer(let publicKey, _):
                 "deployer/" + publicKey.map { hex($0) }.joined()
             case .function(let activation): "function/" + activation.name
+            case .secret(let tenant, let name, _): "secret/" + hex(tenant.raw) + "/" + name
+            case .ban(let digest, _): "ban/" + digest.bytes.map { hex($0) }.joined()
+            // The path begins with the slash.
+            case .prefix(let path, _): "prefix" + path
+            case .recovery(let publicKey): "recovery/" + publicKey.map { hex($0) }.joined()
+            case .backup: "backup"
+            case .era(let era, _): "era/" + hex(era.number)
+            case .accept(let era): "accept/" + hex(era.number)
             }
         return Array(text.utf8)
     }
@@ -132,21 +175,26 @@ public enum Setting: Equatable, Sendable {
             out.append(bigEndian: stream.raw)
             out.append(bigEndian: topic.raw)
             out.append(field: Array(name.utf8))
-        case .key(let tenant, let name, let hash, let scopes):
+        case .key(let tenant, let name, let hash, let scopes, let right):
             out.append(bigEndian: tenant.raw)
             out.append(field: Array(name.utf8))
             out.append(field: hash)
             out.append(bigEndian: scopes.rawValue)
+            // A release that does not know it stops before.
+            right?.encode(into: &out)
         case .tokenKey(let tenant, let id, let createdSeconds, let master):
             out.append(bigEndian: tenant.raw)
             out.append(bigEndian: id)
             out.append(bigEndian: createdSeconds)
             out.append(field: master)
-        case .admin(let publicKey, let hash):
+        case .admin(let publicKey, let hash, let name):
             out.append(field: publicKey)
             out.append(field: hash)
+            if !name.isEmpty { out.append(field: Array(name.utf8)) }
         case .clusterSecret(let sealed): out.append(field: sealed)
-        case .voters(let voters): voters.encode(into: &out)
+        case .voters(let voters):
+            voters.encode(into: &out)
+            if !voters.charter.isEmpty { out.append(field: voters.charter) }
         case .format(let format): out.append(bigEndian: format)
         case .deployer(let publicKey, let name):
             out.append(field: publicKey)
@@ -156,6 +204,22 @@ public enum Setting: Equatable, Sendable {
             out.append(field: activation.digest?.bytes ?? [])
             out.append(field: activation.previous?.bytes ?? [])
             activation.encodeTrial(into: &out)
+        case .secret(let tenant, let name, let sealed):
+            out.append(bigEndian: tenant.raw)
+            out.append(field: Array(name.utf8))
+            out.append(field: sealed)
+        case .ban(let digest, let name):
+            out.append(field: digest.bytes)
+            out.append(field: Array(name.utf8))
+        case .prefix(let path, let isAllowed):
+            out.append(field: Array(path.utf8))
+            out.append(isAllowed ? 1 : 0)
+        case .recovery(let publicKey): out.append(field: publicKey)
+        case .backup(let madeMillis): out.append(bigEndian: madeMillis)
+        case .era(let era, let wholeMillis):
+            out.append(bigEndian: era.number)
+            out.append(bigEndian: wholeMillis)
+        case .accept(let era): out.append(bigEndian: era.number)
         }
         return out
     }
@@ -191,7 +255,8 @@ public enum Setting: Equatable, Sendable {
             let name = try cursor.name(bytes)
             let hash = try cursor.secret(bytes)
             let scopes = KeyScopes(rawValue: try cursor.u16(bytes))
-            self = .key(tenant, name: name, hash: hash, scopes: scopes)
+            let right = scopes.contains(.deploy) ? try DeployRight(bytes, at: &cursor) : nil
+            self = .key(tenant, name: name, hash: hash, scopes: scopes, deploys: right)
         case "token-key":
             let tenant = TenantID(raw: try cursor.u64(bytes))
             let id = try cursor.u32(bytes)
@@ -204,9 +269,11 @@ public enum Setting: Equatable, Sendable {
             )
         case "admin":
             let publicKey = try cursor.secret(bytes)
-            self = .admin(publicKey: publicKey, hash: try cursor.secret(bytes))
+            let hash = try cursor.secret(bytes)
+            let name = cursor.offset < bytes.count ? try cursor.name(bytes) : ""
+            self = .admin(publicKey: publicKey, hash: hash, name: name)
         case "cluster": self = .clusterSecret(sealed: try cursor.secret(bytes))
-        case "voters": self = .voters(try VoterSet(bytes, at: &cursor))
+        case "voters": self = .voters(try register.voters(at: &cursor))
         case "format": self = .format(try cursor.u16(bytes))
         case "deployer":
             let publicKey = try cursor.secret(bytes)
@@ -217,6 +284,26 @@ public enum Setting: Equatable, Sendable {
             let previous = ArtifactDigest(try cursor.secret(bytes))
             let plain = Activation(name: name, digest: digest, previous: previous)
             self = .function(try plain.decodingTrial(bytes, at: &cursor))
+        case "secret":
+            let tenant = TenantID(raw: try cursor.u64(bytes))
+            let name = try cursor.name(bytes)
+            self = .secret(
+                tenant,
+                name: name,
+                sealed: try cursor.field(bytes, limit: Limits.sealedSettingBytes)
+            )
+        case "ban":
+            guard let digest = ArtifactDigest(try cursor.secret(bytes)) else { throw .malformed }
+            self = .ban(digest, name: try cursor.name(bytes))
+        case "prefix":
+            let path = try cursor.name(bytes)
+            self = .prefix(path, isAllowed: try cursor.flag(bytes))
+        case "recovery": self = .recovery(publicKey: try cursor.secret(bytes))
+        case "backup": self = .backup(madeMillis: try cursor.u64(bytes))
+        case "era":
+            let era = Era(number: try cursor.u32(bytes))
+            self = .era(era, wholeMillis: try cursor.u64(bytes))
+        case "accept": self = .accept(Era(number: try cursor.u32(bytes)))
         default: return nil
         }
     }
@@ -228,7 +315,7 @@ extension ByteCursor {
     }
 
     /// Hashes, public keys and sealed secrets: all of them below 128 bytes.
-    fileprivate mutating func secret(_ bytes: Span<UInt8>) throws(DecodeError) -> [UInt8] {
+    mutating func secret(_ bytes: Span<UInt8>) throws(DecodeError) -> [UInt8] {
         try field(bytes, limit: 128)
     }
 }

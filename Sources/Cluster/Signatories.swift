@@ -1,9 +1,11 @@
 // Whose settings are believed: the one gate that every register passes, from peers and from disk.
 //
 //     cluster/secret      signed by F           F is the founder: the first one that is seen
-//     admin/K             signed by an admin    K may sign as well
+//     admin/K             signed by an admin    K may sign as well, unless a restore ended it
 //     any other setting   signed by an admin    believed
-//     voters              by nobody, above 1    chosen by a majority, which no signature can show
+//     function/NAME       signed by a key that an admin lets deploy it (DeployRight.swift)
+//     voters              by nobody, above 1    chosen by a majority, which no signature can show;
+//                                               in a later era with its charter (Charter.swift)
 //     function/NAME       by nobody             voters took a version back; it runs no code but
 //                                               what a trusted deployer has signed
 //     an unknown kind                           means nothing here; kept for the release that
@@ -37,7 +39,9 @@ public enum RegisterFault: Equatable, Sendable {
     }
 }
 
-/// The admins of a cluster, as its registers name them. The set only grows.
+/// The admins of a cluster, as its registers name them.
+///
+/// The set only grows.
 public struct Signatories: Equatable, Sendable {
     /// Who signed the cluster's secret; nil while that has not been seen.
     public private(set) var founder: [UInt8]?
@@ -48,7 +52,9 @@ public struct Signatories: Equatable, Sendable {
 
     /// Judges a register, and learns from one that names an admin.
     ///
-    /// - Parameter isSigned: whether the author named in it has signed it.
+    /// - Parameters:
+    ///   - register: as it came, from a peer or a disk.
+    ///   - isSigned: whether the author named in it has signed it, and that of its `grant` that.
     /// - Returns: nil when it is believed.
     public mutating func refuses(_ register: Register, isSigned: Bool) -> RegisterFault? {
         let setting: Setting
@@ -63,23 +69,27 @@ public struct Signatories: Equatable, Sendable {
             return .malformed
         }
         if register.author.isEmpty, register.signature.isEmpty {
-            return setting.isOfVoters(register) ? nil : .unsigned
+            if setting.isOfVoters(register) { return nil }
+            let isChartered = register.isChartered(by: { founder == nil || isAdmin($0) })
+            return isSigned && isChartered ? nil : .unsigned
         }
         guard isSigned else { return .unsigned }
         if case .clusterSecret = setting, founder == nil { founder = register.author }
         guard let founder else { return nil }
         // The secret is its founder's alone: a second one would be a second cluster.
         if case .clusterSecret = setting { return register.author == founder ? nil : .stranger }
-        guard register.author == founder || admins.contains(register.author) else {
+        guard isAdmin(register.author) || register.isGranted(by: { isAdmin($0) }) else {
             return .stranger
         }
-        if case .admin(let publicKey, _) = setting { admins.insert(publicKey) }
+        if case .admin(let publicKey, _, _) = setting, !register.final { admins.insert(publicKey) }
         return nil
     }
 
+    private func isAdmin(_ key: [UInt8]) -> Bool { key == founder || admins.contains(key) }
+
     /// Judges all registers of a directory: the founder's first, then the admins', then the rest.
     ///
-    /// - Parameter isSigned: as for one register.
+    /// `isSigned` is asked about each, as for one register.
     public mutating func sort(
         _ registers: [Register],
         isSigned: (Register) -> Bool
@@ -109,8 +119,10 @@ public struct Signatories: Equatable, Sendable {
 }
 
 extension Setting {
-    /// Whether voters may have written this without a person: later voters, or a version taken
-    /// back. Such generations stay low, so that whoever signs can always go above them.
+    /// Whether voters may have written this without a person.
+    ///
+    /// That is: later voters, or a version taken back. Such generations stay low, so that whoever
+    /// signs can always go above them.
     fileprivate func isOfVoters(_ register: Register) -> Bool {
         guard !register.final, register.generation > 1,
             register.generation < Limits.unsignedGenerationsEnd

@@ -11,16 +11,25 @@
 //               kind 3 (http)    the fields of a link without claims, its outcome 8, and
 //                   11 query string; `path` is what follows /f/NAME/
 //                   12 topics of the stream, each: topic u32 | length u16 | name
+//                   13 headers   14 variables and secrets, each: bytes of the name u8 |
+//                              of the value u16 | name | value
+//                   15 base: what stands before `path`
 //               kind 2 (check)   field count x 32 B: stream u32 | topic u32 | recipient 2 x u64 |
 //                                class u8 | 7 zeros
-//     response  link    32 B   status u16 | decision u16 = 0 | reason u32 = 0 | ttl u32 = 0 |
+//     response  link    32 B   status u16 | keeps u16 | reason u32 = 0 | ttl u32 = 0 |
 //                              body length u32 | field count u32 | 4 zeros |
 //                              parts ignored u32 | parts not understood u32
+//                       keeps 1: what is staged counts whatever the status
 //                       fields as above: 1 content type   2 body   3 effects, each
 //                              stream u32 | topic u32 | reason u8
 //                   4 effects on addresses, each: reason u8 | bytes of stream u8 | of topic u8 |
 //                              0 u8 | of address u16 | stream | topic | address
-//               check   a byte an item: 1 allow, 2 deny; an untouched 0 is no allow
+//                   5 when each of these happened, as far as any is told: u64 ms, 0 for now
+//                   6 headers, as in a request; only of kind 3
+//               check   a byte an item: 1 allow, 2 deny, 3 not before; an untouched 0 is no allow.
+//                       3 + n with n up to 64 allows n messages and denies the next, where the
+//                       manifest has `state`; to any other host it is no allow either.
+//                       Then for each 3, in their order, seconds since 1970 u32
 //
 // Little-endian, as wasm memory is. Unknown fields are skipped, so a newer host may tell an older
 // guest more. The host trusts nothing of a response: every length is checked against what is there.
@@ -60,6 +69,26 @@ public enum Abi {
     /// How a guest writes a decision about one item.
     public static func byte(of decision: Decision) -> UInt8 { decision == .allow ? 1 : 2 }
 
+    /// A guest's word for "not before"; the time stands behind the words.
+    public static var later: UInt8 { 3 }
+
+    /// How a guest writes what it permits.
+    public static func byte(permission: Permission) -> UInt8 {
+        switch permission {
+        case .allow: 1
+        case .notBefore: later
+        case .atMost(let most) where most > 0:
+            later + UInt8(truncatingIfNeeded: min(most, Limits.countedMessagesCount))
+        case .deny, .atMost: 2
+        }
+    }
+
+    /// How many messages a byte allows; nil for one that does not count them.
+    public static func most(of byte: UInt8) -> Int? {
+        let most = Int(byte) - Int(later)
+        return most > 0 && most <= Limits.countedMessagesCount ? most : nil
+    }
+
     /// How the host reads it: everything but 1 withholds the message.
     public static func decision(of byte: UInt8) -> Decision { byte == 1 ? .allow : .deny }
 }
@@ -77,6 +106,8 @@ extension Abi {
         public let ignoredCount: Int
         /// Parts that it did not understand; likewise.
         public let unreadCount: Int
+        /// What it stages counts although its status is an error.
+        public let keepsStaged: Bool
     }
 
     /// The bytes of a request to a link, or to /f/NAME/ where its outcome is `.direct`.
@@ -115,8 +146,21 @@ extension Abi {
             out.append(field: 12, encoded(request.topics))
             count += 1
         }
+        if !request.headers.bytes.isEmpty {
+            out.append(field: 13, request.headers.bytes)
+            count += 1
+        }
+        if !request.variables.bytes.isEmpty {
+            out.append(field: 14, request.variables.bytes)
+            count += 1
+        }
+        if !request.base.isEmpty {
+            out.append(field: 15, request.base)
+            count += 1
+        }
         for i in 0..<4 { out[44 + i] = UInt8(truncatingIfNeeded: count >> UInt32(8 * i)) }
-        guard out.count <= Limits.requestBytes else { throw .tooLarge }
+        let most = request.outcome == .direct ? Limits.largeRequestBytes : Limits.requestBytes
+        guard out.count <= most else { throw .tooLarge }
         return out
     }
 
@@ -190,10 +234,11 @@ extension Abi {
     public static func decodeResponse(
         _ bytes: Span<UInt8>
     ) throws(AbiError) -> Answer {
-        guard bytes.count <= Limits.responseBytes else { throw .tooLarge }
+        guard bytes.count <= Limits.largeResponseBytes else { throw .tooLarge }
         var cursor = AbiCursor(end: bytes.count)
         let status = UInt16(truncatingIfNeeded: try cursor.number(bytes, 2))
         guard status >= 200, status < 600 else { throw .malformed }
+        let keeps = try cursor.number(bytes, 2) == 1
         cursor.offset = 16
         let count = Int(try cursor.number(bytes, 4))
         cursor.offset = responseHeaderBytes - 8
@@ -203,6 +248,8 @@ extension Abi {
         var body: [UInt8] = []
         var effects: [Effect] = []
         var addressed: [AddressEffect] = []
+        var moments = 0..<0
+        var headers = NamedValues()
         for _ in 0..<min(count, 64) {
             let field = try cursor.field(bytes)
             switch field.tag {
@@ -210,18 +257,27 @@ extension Abi {
             case 2: body = AbiCursor.copy(bytes, field.range)
             case 3: effects = try decodeEffects(bytes, field.range)
             case 4: addressed = try decodeAddresses(bytes, field.range)
+            case 5: moments = field.range
+            case 6: headers = NamedValues(travelled: AbiCursor.copy(bytes, field.range))
             default: continue
             }
         }
         guard cursor.offset == bytes.count else { throw .malformed }
         for byte in contentType where byte < 0x20 || byte >= 0x7f { throw .malformed }
-        let response = Response(status: status, contentType: contentType, body: body)
+        if !moments.isEmpty { addressed = try dated(addressed, bytes, moments) }
+        let response = Response(
+            status: status,
+            contentType: contentType,
+            body: body,
+            headers: headers
+        )
         return Answer(
             response: response,
             effects: effects,
             addressed: addressed,
             ignoredCount: ignored,
-            unreadCount: unread
+            unreadCount: unread,
+            keepsStaged: keeps
         )
     }
 
@@ -247,6 +303,29 @@ extension Abi {
             )
         }
         return effects
+    }
+
+    /// The same effects with the times that stand in a field of their own.
+    private static func dated(
+        _ effects: [AddressEffect],
+        _ bytes: Span<UInt8>,
+        _ range: Range<Int>
+    ) throws(AbiError) -> [AddressEffect] {
+        guard range.count % 8 == 0, range.count / 8 <= effects.count else { throw .malformed }
+        var dated: [AddressEffect] = []
+        for (place, effect) in effects.enumerated() {
+            let at = range.lowerBound + 8 * place
+            dated.append(
+                AddressEffect(
+                    address: effect.address,
+                    stream: effect.stream,
+                    topic: effect.topic,
+                    reason: effect.reason,
+                    atMillis: at < range.upperBound ? AbiCursor.word(bytes, at) : 0
+                )
+            )
+        }
+        return dated
     }
 
     private static func decodeEffects(

@@ -59,7 +59,7 @@ extension Abi {
     static func decodeHeader(
         _ bytes: Span<UInt8>
     ) throws(AbiError) -> (kind: AbiKind, now: UInt64, count: Int) {
-        guard bytes.count <= Limits.requestBytes else { throw .tooLarge }
+        guard bytes.count <= Limits.largeRequestBytes else { throw .tooLarge }
         guard bytes.count >= requestHeaderBytes else { throw .malformed }
         var cursor = AbiCursor(end: bytes.count)
         guard try cursor.number(bytes, 4) == UInt64(magic) else { throw .malformed }
@@ -80,7 +80,8 @@ extension Abi {
     /// The bytes of a response to a link; the host reads effects beyond the limit as a bad
     /// response.
     public static func encode(_ response: Response, _ context: Context) -> [UInt8]? {
-        var out = [UInt8](repeating: 0, count: Limits.responseBytes)
+        let most = context.addressed.isEmpty ? Limits.responseBytes : Limits.largeResponseBytes
+        var out = [UInt8](repeating: 0, count: most)
         var window = out.mutableSpan
         guard let count = encode(response, context, into: &window) else { return nil }
         out.removeLast(out.count - count)
@@ -98,15 +99,18 @@ extension Abi {
         let count =
             responseHeaderBytes + 24 + response.contentType.count + response.body.count + own
             + (addressed.isEmpty ? 0 : 8 + addressed.count)
-        guard !context.overflowed, count <= Limits.responseBytes, count <= out.count else {
-            return nil
-        }
+            + (context.moments.isEmpty ? 0 : 8 + context.moments.count)
+            + (response.headers.bytes.isEmpty ? 0 : 8 + response.headers.bytes.count)
+        guard !context.overflowed, count <= out.count else { return nil }
         var writer = AbiWriter()
         writer.number(&out, UInt64(response.status), 2)
+        writer.number(&out, context.keepsStaged ? 1 : 0, 2)
         writer.number(&out, 0, 8)
-        writer.number(&out, 0, 2)
         writer.number(&out, UInt64(response.body.count), 4)
-        writer.number(&out, addressed.isEmpty ? 3 : 4, 8)
+        let more =
+            (addressed.isEmpty ? 0 : 1) + (context.moments.isEmpty ? 0 : 1)
+            + (response.headers.bytes.isEmpty ? 0 : 1)
+        writer.number(&out, 3 + UInt64(more), 8)
         writer.number(&out, UInt64(context.ignoredCount) | UInt64(context.unreadCount) << 32, 8)
         writer.field(&out, 1, response.contentType)
         writer.field(&out, 2, response.body)
@@ -117,6 +121,8 @@ extension Abi {
             writer.number(&out, UInt64(reason.raw), 1)
         }
         if !addressed.isEmpty { writer.field(&out, 4, addressed) }
+        if !context.moments.isEmpty { writer.field(&out, 5, context.moments) }
+        if !response.headers.bytes.isEmpty { writer.field(&out, 6, response.headers.bytes) }
         return writer.offset
     }
 
@@ -152,10 +158,32 @@ extension Abi {
     }
 }
 
+/// Words of a check function on their way into the window.
+struct PermissionWriter {
+    private(set) var count: Int
+
+    /// - Parameter items: how many words there will be; the times stand behind them.
+    init(items: Int) { count = items }
+
+    /// Writes the word about an item.
+    mutating func write(_ permission: Permission, _ item: Int, into out: inout MutableSpan<UInt8>) {
+        out[item] = Abi.byte(permission: permission)
+        guard case .notBefore(let millis) = permission else { return }
+        // Rounded up, so that nothing is sent too early.
+        let seconds = UInt32(truncatingIfNeeded: (millis &+ 999) / 1_000)
+        for shift in 0..<4 {
+            out[count] = UInt8(truncatingIfNeeded: seconds >> (8 * shift))
+            count += 1
+        }
+    }
+}
+
 /// A position in a response that is being written.
 struct AbiWriter {
     var offset = 0
 
+    /// Not inlined, nor is `field`: a guest pays for each copy.
+    @inline(never)
     mutating func number(_ out: inout MutableSpan<UInt8>, _ value: UInt64, _ width: Int) {
         var rest = value
         for _ in 0..<width {
@@ -169,6 +197,7 @@ struct AbiWriter {
         number(&out, tag | UInt64(count) << 32, 8)
     }
 
+    @inline(never)
     mutating func field(_ out: inout MutableSpan<UInt8>, _ tag: UInt64, _ bytes: [UInt8]) {
         head(&out, tag, bytes.count)
         for byte in bytes {
@@ -203,7 +232,9 @@ struct AbiHead {
     /// A request to /f/NAME/.
     func direct(_ bytes: Span<UInt8>) throws(AbiError) -> Request {
         guard kind == .http, outcome == .direct, !fields.has(7) else { throw .malformed }
-        return request(bytes, nil, [])
+        var direct = request(bytes, nil, [])
+        direct.base = fields.copy(15, bytes)
+        return direct
     }
 
     /// A request to a link.
@@ -233,7 +264,9 @@ struct AbiHead {
             seed: AbiCursor.word(bytes, 32),
             claims: claims,
             outcome: outcome,
-            topics: topics
+            topics: topics,
+            headers: NamedValues(travelled: fields.copy(13, bytes)),
+            variables: NamedValues(travelled: fields.copy(14, bytes))
         )
     }
 }
@@ -243,7 +276,7 @@ struct AbiHead {
 ///
 /// Ranges first and one copy of each afterwards: half the code of taking each field as it comes.
 private struct AbiFields {
-    private var ranges = InlineArray<13, Range<Int>>(repeating: 0..<0)
+    private var ranges = InlineArray<16, Range<Int>>(repeating: 0..<0)
     private var found: UInt32 = 0
 
     init(_ bytes: Span<UInt8>, count: Int) throws(AbiError) {
@@ -251,7 +284,7 @@ private struct AbiFields {
         cursor.offset = Abi.requestHeaderBytes
         for _ in 0..<count {
             let (tag, range) = try cursor.field(bytes)
-            guard tag < 13 else { continue }
+            guard tag < 16 else { continue }
             ranges[Int(tag)] = range
             found |= 1 << UInt32(tag)
         }

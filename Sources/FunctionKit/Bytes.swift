@@ -2,6 +2,8 @@
 // KB for what `==` on ASCII does. Constant text is `StaticString`, which lies in the data segment
 // and never on the arena, so that resetting the arena after a call can take nothing away.
 
+import Suppression
+
 extension [UInt8] {
     /// Appends constant text.
     public mutating func append(_ text: StaticString) {
@@ -84,6 +86,9 @@ public enum Percent {
             at += 1
         }
         // Nearly every name and value is spelled as it is: copied whole.
+        if at == range.upperBound {
+            return unsafe bytes.extracting(range).withUnsafeBufferPointer { unsafe Array($0) }
+        }
         var out: [UInt8] = []
         out.reserveCapacity(range.count)
         unsafe bytes.extracting(range.lowerBound..<at).withUnsafeBufferPointer {
@@ -122,12 +127,5 @@ public enum Percent {
     }
 
     /// The value of a hexadecimal digit of either case; nil for any other character.
-    public static func digit(_ byte: UInt8) -> UInt8? {
-        switch byte {
-        case 0x30...0x39: byte - 0x30
-        case 0x61...0x66: byte - 0x57
-        case 0x41...0x46: byte - 0x37
-        default: nil
-        }
-    }
+    public static func digit(_ byte: UInt8) -> UInt8? { byte.hexValue }
 }

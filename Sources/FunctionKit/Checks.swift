@@ -19,6 +19,19 @@ public struct CheckItem: Equatable, Sendable {
     }
 }
 
+/// What a check function says to one message.
+public enum Permission: Equatable, Sendable {
+    /// Send it.
+    case allow
+    /// Do not.
+    case deny
+    /// Not before a time, in milliseconds since 1970; whoever asked is told, and asks again then.
+    case notBefore(UInt64)
+    /// Send it unless so many others to this person were allowed like this within the time that the
+    /// manifest's `state` says; at most 64.
+    case atMost(Int)
+}
+
 /// What leaves the node: a function may turn allow into deny and nothing else (DESIGN 9).
 ///
 /// Whatever a function answers about a message that the node denies or cannot know is ignored.

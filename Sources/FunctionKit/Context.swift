@@ -22,9 +22,18 @@ public struct AddressEffect: Equatable, Sendable {
     public let topic: [UInt8]
     /// Why.
     public let reason: Reason
+    /// When it happened, in milliseconds since 1970; 0 for now.
+    public let atMillis: UInt64
 
     /// Puts one together.
-    public init(address: [UInt8], stream: [UInt8], topic: [UInt8], reason: Reason) {
+    public init(
+        address: [UInt8],
+        stream: [UInt8],
+        topic: [UInt8],
+        reason: Reason,
+        atMillis: UInt64 = 0
+    ) {
+        self.atMillis = atMillis
         self.address = address
         self.stream = stream
         self.topic = topic
@@ -40,11 +49,16 @@ public struct Context: Sendable {
     /// carries no code for them.
     private(set) var addressed: [UInt8] = []
     private var addressedCount = 0
+    /// When each of them happened (field 5); empty while all are from now.
+    private(set) var moments: [UInt8] = []
     /// Parts of the request that ask for nothing, such as the report of a delivery; the host counts
     /// them.
     public var ignoredCount: UInt32 = 0
     /// Parts that the handler did not understand: the host counts them, and its log says so.
     public var unreadCount: UInt32 = 0
+    /// What is staged counts although the answer's status is an error: of a batch that is refused
+    /// for what nobody understands, the rest is kept. Only for people whom addresses name.
+    public var keepsStaged = false
     /// Whether more was staged than is allowed: the whole answer is then a bad response.
     public private(set) var overflowed = false
 
@@ -67,11 +81,14 @@ public struct Context: Sendable {
     ///   - stream: the stream's name; empty for all mail of the tenant.
     ///   - topic: the topic's name; empty for all of the stream.
     ///   - reason: why.
+    ///   - atMillis: when it happened, in milliseconds since 1970; 0 for now. What was reported
+    ///     before, or is from before a consent, then changes nothing.
     public mutating func suppress(
         address: [UInt8],
         stream: [UInt8] = [],
         topic: [UInt8] = [],
-        _ reason: Reason
+        _ reason: Reason,
+        atMillis: UInt64 = 0
     ) {
         guard addressedCount < Limits.addressEffectsCount,
             address.count <= Limits.effectAddressBytes, stream.count <= Limits.effectNameBytes,
@@ -79,6 +96,10 @@ public struct Context: Sendable {
         else {
             overflowed = true
             return
+        }
+        if atMillis > 0 {
+            while moments.count < 8 * addressedCount { moments.append(0) }
+            moments.append(littleEndian: atMillis)
         }
         addressedCount += 1
         addressed.append(reason.raw)

@@ -13,12 +13,16 @@ public enum Document {
     ///   - language: BCP 47 tag of the text.
     ///   - isRightToLeft: the text's direction.
     ///   - title: also the page's one h1; HTML.
-    ///   - content: what follows it; HTML.
+    ///   - style: CSS of your own, which counts above that of the frame.
+    ///   - banner: what stands above the title, such as a logo as inline SVG; HTML.
+    ///   - content: what follows the title; HTML.
     public static func answer(
         _ status: UInt16,
         language: [UInt8],
         isRightToLeft: Bool = false,
         title: [UInt8],
+        style own: StaticString = "",
+        banner: StaticString = "",
         _ content: [UInt8]
     ) -> Response {
         var out: [UInt8] = []
@@ -35,7 +39,10 @@ public enum Document {
         out.append(contentsOf: title)
         out.append("</title><style>")
         out.append(style)
-        out.append("</style></head><body><main><h1>")
+        out.append(own)
+        out.append("</style></head><body><main>")
+        out.append(banner)
+        out.append("<h1>")
         out.append(contentsOf: title)
         out.append("</h1>")
         out.append(contentsOf: content)

@@ -8,6 +8,8 @@
     private func window() -> UnsafeMutablePointer<UInt8>
     @_extern(c, "quell_window_out")
     private func windowOut() -> UnsafeMutablePointer<UInt8>
+    @_extern(c, "quell_window_out_bytes")
+    private func windowOutBytes() -> Int32
     @_extern(c, "quell_arena_reset")
     private func resetArena()
 
@@ -57,7 +59,7 @@
         ) -> Int32 {
             var context = Context()
             let response = handler(request, &context)
-            var out = unsafe MutableSpan(_unsafeStart: windowOut(), count: Limits.responseBytes)
+            var out = unsafe MutableSpan(_unsafeStart: windowOut(), count: Int(windowOutBytes()))
             return Int32(Abi.encode(response, context, into: &out) ?? -4)
         }
 
@@ -84,10 +86,34 @@
             }
         }
 
+        /// The same for a rule that may also say when to ask again, or how often it allows.
+        ///
+        /// - Returns: bytes of the answer; -1 for what is no batch.
+        public static func permit(
+            _ kind: Int32,
+            _ length: Int32,
+            _ rule: (CheckItem, _ nowMillis: UInt64) -> Permission
+        ) -> Int32 {
+            guard begins(kind, length, as: .check) else { return -1 }
+            let bytes = unsafe Span(_unsafeStart: UnsafePointer(window()), count: Int(length))
+            var out = unsafe MutableSpan(_unsafeStart: windowOut(), count: Int(windowOutBytes()))
+            do {
+                let (count, now) = try Abi.decodeCheckCount(bytes)
+                var writer = PermissionWriter(items: count)
+                for i in 0..<count {
+                    let item = try Abi.decodeCheckItem(bytes, i)
+                    writer.write(rule(item, now), i, into: &out)
+                }
+                return Int32(writer.count)
+            } catch {
+                return -1
+            }
+        }
+
         private static func begins(_ kind: Int32, _ length: Int32, as wanted: AbiKind) -> Bool {
             resetArena()
             return kind == Int32(wanted.rawValue) && length >= 0
-                && length <= Int32(Limits.requestBytes)
+                && length <= Int32(Limits.largeRequestBytes)
         }
     }
 #endif

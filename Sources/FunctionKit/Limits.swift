@@ -22,16 +22,25 @@ public enum Limits {
     public static let boundaryBytes = 70
     /// Effects that one call may stage; a write stages at most as many changes.
     public static let stagedEffectsCount = 8
-    /// People that one request to /f/NAME/ may suppress: a full window of events of 128 bytes each.
-    public static let addressEffectsCount = 128
+    /// People that one request to /f/NAME/ may suppress: the largest window full of events of 128
+    /// bytes each.
+    public static let addressEffectsCount = 8_192
     /// Bytes of a stream's or a topic's name that an effect may hold: its length is one byte.
     public static let effectNameBytes = 255
     /// Bytes of an address that an effect may hold: RFC 5321's 64 + 1 + 255.
     public static let effectAddressBytes = 320
     /// Checks handed to one call: 512 of 32 bytes are 16 KiB (DESIGN 9).
     public static let checkBatchCount = 512
+    /// Messages to one person that a check may allow and count: the items that a node keeps under
+    /// one key.
+    public static let countedMessagesCount = 64
     /// Bytes of a whole encoded request, the header included.
     public static let requestBytes = 17_408
     /// Bytes of a whole encoded response, the header included; a page stays below 15 KiB.
     public static let responseBytes = 16_384
+    /// The same of a request to /f/NAME/ whose manifest asks for more: a body of 1 MiB, with path,
+    /// query and headers of 32 KiB.
+    public static let largeRequestBytes = 1_081_344
+    /// The same of its response: 8,192 people with 64 bytes each.
+    public static let largeResponseBytes = 524_288
 }

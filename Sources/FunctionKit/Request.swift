@@ -73,8 +73,11 @@ public enum Outcome: UInt8, Sendable {
 public struct Request: Sendable {
     /// How.
     public let method: Method
-    /// Path without the token, such as `/u/`; of /f/NAME/ what follows that.
+    /// Path without the token, such as `/u/`; of /f/NAME/ and of `/pages/*` what follows that.
     public let path: [UInt8]
+    /// What stands before `path`: `/f/NAME/`, or as a route of the manifest leads there. Together
+    /// they are the whole path; empty for links.
+    public var base: [UInt8] = []
     /// What follows the `?`; empty for links.
     public let query: [UInt8]
     /// Body, at most 4 KiB.
@@ -97,6 +100,10 @@ public struct Request: Sendable {
     public let outcome: Outcome
     /// Topics of the link's stream, by name; only for the preferences page, at most 32.
     public let topics: [TopicChoice]
+    /// Headers that the manifest names, as `request.headers["User-Agent"]`; only at /f/NAME/.
+    public var headers: NamedValues
+    /// Variables of the manifest and, at /f/NAME/, the secrets that it names.
+    public var variables: NamedValues
 
     /// Puts a request together.
     public init(
@@ -112,8 +119,12 @@ public struct Request: Sendable {
         seed: UInt64 = 0,
         claims: TokenClaims?,
         outcome: Outcome,
-        topics: [TopicChoice] = []
+        topics: [TopicChoice] = [],
+        headers: NamedValues = NamedValues(),
+        variables: NamedValues = NamedValues()
     ) {
+        self.headers = headers
+        self.variables = variables
         self.method = method
         self.path = path
         self.query = query

@@ -1,4 +1,4 @@
-// What a function answers. Status, content type, body: headers belong to the host.
+// What a function answers: status, content type and body, and at /f/NAME/ headers of its own.
 
 /// One answer.
 public struct Response: Equatable, Sendable {
@@ -8,12 +8,52 @@ public struct Response: Equatable, Sendable {
     public let contentType: [UInt8]
     /// Body; with `undoPlace` where an undo token belongs.
     public private(set) var body: [UInt8]
+    /// Further headers, only at /f/NAME/; those that frame an answer are the host's.
+    public let headers: NamedValues
 
     /// Puts an answer together.
-    public init(status: UInt16, contentType: [UInt8], body: [UInt8]) {
+    public init(
+        status: UInt16,
+        contentType: [UInt8],
+        body: [UInt8],
+        headers: NamedValues = NamedValues()
+    ) {
+        self.headers = headers
         self.status = status
         self.contentType = contentType
         self.body = body
+    }
+
+    /// The same with constant text for the content type, as in `"text/html; charset=utf-8"`.
+    public init(
+        status: UInt16,
+        contentType: StaticString,
+        body: [UInt8],
+        headers: NamedValues = NamedValues()
+    ) {
+        var type: [UInt8] = []
+        type.append(contentType)
+        self.init(status: status, contentType: type, body: body, headers: headers)
+    }
+
+    /// Sends whoever asks to a constant place.
+    public static func redirect(to place: StaticString, status: UInt16 = 303) -> Response {
+        var url: [UInt8] = []
+        url.append(place)
+        return redirect(to: url, status: status)
+    }
+
+    /// Sends whoever asks elsewhere.
+    ///
+    /// - Parameters:
+    ///   - place: a URL, or a path of this host.
+    ///   - status: 303 to look at something, 307 to ask the same there, 301 and 308 for ever.
+    public static func redirect(to place: [UInt8], status: UInt16 = 303) -> Response {
+        var (type, name): ([UInt8], [UInt8]) = ([], [])
+        type.append("text/plain; charset=utf-8")
+        name.append("Location")
+        let headers = NamedValues([(name: name, value: place)])
+        return Response(status: status, contentType: type, body: place, headers: headers)
     }
 
     /// Marks where the host puts the sealed undo token.

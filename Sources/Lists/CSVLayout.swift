@@ -19,7 +19,7 @@ struct CSVLayout: Sendable {
     private(set) var address = -1
     /// All cells are addresses: a plain list, or lines of a mail's `To:`.
     private(set) var isEveryCell = false
-    /// Columns that may speak of stopping where the state allows mail.
+    /// Columns that may speak of stopping, whatever the state says.
     private(set) var stops: [(column: Int, role: CellRole)] = []
     /// Where the first row of people begins.
     private(set) var start = 0
@@ -33,6 +33,7 @@ struct CSVLayout: Sendable {
         _ sample: Span<UInt8>,
         isWhole: Bool,
         column: String?,
+        ref: String? = nil,
         reading: inout ListReading
     ) throws(RowFault) {
         let table = Self.table(sample, isWhole)
@@ -60,6 +61,7 @@ struct CSVLayout: Sendable {
         } else {
             readValues(sample, table, from: body)
         }
+        try findRef(names, ref)
         isEveryCell =
             column == nil && isAddressOnly && (header == nil || columnsCount == 1)
             && cells.isAllAddresses
@@ -153,6 +155,21 @@ struct CSVLayout: Sendable {
             throw .noAddressColumn(names?.listed ?? [])
         }
         if address >= 0 { roles[address] = .address }
+    }
+
+    /// Lists of others have a `ref` of their own, so it counts where it was asked for, and in an
+    /// export of Quell.
+    private mutating func findRef(_ names: CSVNames?, _ ref: String?) throws(RowFault) {
+        if ref != nil || address >= 0 {
+            for column in roles.indices where roles[column] == .ref { roles[column] = nil }
+        }
+        guard let ref else { return }
+        let number = Int(ref).flatMap { (1...columnsCount).contains($0) ? $0 - 1 : nil }
+        let named = names?.texts.firstIndex { Self.isSame($0, ref) }
+        guard let found = named ?? number, found != address else {
+            throw .noSuchColumn(names?.listed ?? [])
+        }
+        roles[found] = .ref
     }
 
     /// Of the columns for one thing, the surest is read; of those for a person's state, all.

@@ -11,6 +11,8 @@ struct CSVReader: Sendable {
     private let layout: CSVLayout
     /// Only addresses are read.
     private let isAddressOnly: Bool
+    /// An audience of one column: a word behind an address may say that the person has left.
+    private let looksBehind: Bool
     /// The list has characters beyond ASCII, all of them UTF-8.
     private let isUTF8: Bool
     private var cutter: RowCutter
@@ -22,7 +24,8 @@ struct CSVReader: Sendable {
         self.layout = layout
         self.isUTF8 = isUTF8
         self.people = people
-        isAddressOnly = layout.isAddressOnly
+        isAddressOnly = layout.isAddressOnly && (!people.isAudience || layout.stops.isEmpty)
+        looksBehind = people.isAudience && layout.columnsCount == 1
         cutter = RowCutter(separator: layout.separator, line: layout.line)
     }
 
@@ -82,7 +85,7 @@ struct CSVReader: Sendable {
         into batch: inout ListBatch
     ) {
         let separator = layout.separator
-        let isEveryCell = layout.isEveryCell
+        let isOneCell = layout.isEveryCell || looksBehind
         let first = start
         var line = cutter.line
         for _ in batch.count..<max(limit, batch.count) {
@@ -90,7 +93,7 @@ struct CSVReader: Sendable {
             while end < bytes.count, bytes[end] > 0x22, bytes[end] != separator { end += 1 }
             var next = end
             if next < bytes.count, bytes[next] == separator {
-                if isEveryCell { break }
+                if isOneCell { break }
                 while next < bytes.count, bytes[next] >= 0x20 || bytes[next] == 0x09,
                     bytes[next] != UInt8(ascii: "\"")
                 { next += 1 }
@@ -112,6 +115,7 @@ struct CSVReader: Sendable {
         var fields = CSVFields(row, separator: layout.separator)
         for _ in 0..<layout.address where fields.next(bytes) == nil { return nil }
         guard let field = fields.next(bytes), field.quoting == .sound else { return nil }
+        if looksBehind, fields.next(bytes) != nil { return nil }
         let place = trimmed(bytes, field.range)
         return AddressCell.isPlain(bytes.extracting(place)) ? place : nil
     }
@@ -196,10 +200,14 @@ struct CSVReader: Sendable {
                 try set(role, bytes, column > layout.address ? column + extra : column)
             }
         }
-        if cells.state == .writable {
-            for (column, role) in layout.stops {
+        if people.isAudience || cells.state == .writable {
+            // What a comma has moved is no answer to a question.
+            for (column, role) in layout.stops where extra == 0 || role != .stopAnswer {
                 for place in places(column, address, extra) { try set(role, bytes, place) }
             }
+        }
+        if looksBehind {
+            for column in fields.indices where column != address { try set(.hint, bytes, column) }
         }
         do {
             try people.read(cells, line: line, into: &batch)
@@ -247,8 +255,15 @@ struct CSVReader: Sendable {
         var fault: RowFault?
         var wordFault: RowFault?
         var hasPeople = false
+        cells.removeAll()
+        if people.isAudience {
+            for column in fields.indices where !isPeople(bytes, column) {
+                try set(.hint, bytes, column)
+            }
+        }
+        let stop = cells.stop
         for column in fields.indices where !trimmed(bytes, fields[column].range).isEmpty {
-            cells.removeAll()
+            cells.removeAll(butStop: stop)
             if isNamed(bytes, fields[column]) { fields[column].quoting = .sound }
             do {
                 try set(.address, bytes, column)

@@ -8,6 +8,7 @@
 // One repair can uncover another, so all are made until nothing changes. What does not settle
 // within a few rounds was built to confuse, and is not read.
 
+internal import Suppression
 internal import Wire
 
 /// The characters of a cell after its repair.
@@ -166,13 +167,7 @@ enum CellRepair {
 }
 
 extension Unicode.Scalar {
-    fileprivate var hexDigit: UInt8? {
-        switch value {
-        case 0x30...0x39: UInt8(value) - 0x30
-        case 0x41...0x46, 0x61...0x66: (UInt8(value) | 0x20) - 0x57
-        default: nil
-        }
-    }
+    fileprivate var hexDigit: UInt8? { UInt8(exactly: value)?.hexValue }
 }
 
 /// `ann (at) example [dot] com`; without brackets, `at` and `dot` are words.

@@ -85,6 +85,12 @@ enum StatusCell {
         }
     }
 
+    /// Reads the answer to whether somebody was stopped; a date there is one.
+    static func stopAnswer(_ cell: Span<UInt8>) -> StatusReading {
+        let state = read(cell, yes: .suppressed(nil))
+        return state == .writable ? .none : state
+    }
+
     /// Words that allow mail whatever the column asks.
     ///
     /// One line an entry, sorted by language.

@@ -11,10 +11,10 @@ struct JSONReader: Sendable {
     /// The member of the first address.
     var addressName: String? { row.addressName }
 
-    init(_ shape: JSONShape, column: String?, isUTF8: Bool, _ people: PeopleReader) {
+    init(_ shape: JSONShape, _ options: ListOptions, isUTF8: Bool, _ people: PeopleReader) {
         lines = shape.isLines ? RowCutter(separator: nil) : nil
         values = JSONCutter(shape)
-        row = JSONRow(column: column, isUTF8: isUTF8)
+        row = JSONRow(options, isUTF8: isUTF8)
         self.people = people
     }
 

@@ -33,6 +33,10 @@ struct JSONRow: Sendable {
 
     /// A member that is asked for; nil for the one that has an address.
     private let column: String?
+    /// The member of what the sender calls people; nil where it is not asked for.
+    private let ref: String?
+    /// The list is of people to write to: what stops mail counts whatever the state is.
+    private let isAudience: Bool
     /// The list has characters beyond ASCII, all of them UTF-8.
     private let isUTF8: Bool
     private var cells = RowCells()
@@ -41,7 +45,7 @@ struct JSONRow: Sendable {
     /// All members that are called an address.
     private var addresses: [Pick] = []
     private var objects = 0
-    /// Members that may speak of stopping where the state allows mail.
+    /// Members that may speak of stopping, whatever the state says.
     private var stops: [(role: CellRole, text: String)] = []
     private var hasStatus = false
     /// Arrays, and objects too deep to be the person's own.
@@ -51,8 +55,10 @@ struct JSONRow: Sendable {
     /// The member of the first address.
     private(set) var addressName: String?
 
-    init(column: String?, isUTF8: Bool) {
-        self.column = column
+    init(_ options: ListOptions, isUTF8: Bool) {
+        column = options.column
+        ref = options.ref
+        isAudience = options.isAudience
         self.isUTF8 = isUTF8
     }
 
@@ -129,7 +135,7 @@ struct JSONRow: Sendable {
                 cells.set(.otherAddress, other.text.utf8.span)
             }
         }
-        if cells.state == .writable {
+        if isAudience || cells.state == .writable {
             for value in inner { findStops(value) }
             for (role, text) in stops { cells.set(role, text.utf8.span) }
         }
@@ -151,6 +157,13 @@ struct JSONRow: Sendable {
             let isAsked = column.map { CSVLayout.isSame(member.name, $0) } ?? false
             var known = isAsked ? Meaning(role: .address, rank: 0) : meaning(member.name)
             if column != nil, !isAsked, known?.role == .address { known = nil }
+            if let ref, !isAsked {
+                if CSVLayout.isSame(member.name, ref) {
+                    known = Meaning(role: .ref, rank: 0)
+                } else if known?.role == .ref {
+                    known = nil
+                }
+            }
             guard let text = Self.text(member.value, isAddress: known?.role == .address) else {
                 continue
             }
@@ -185,7 +198,7 @@ struct JSONRow: Sendable {
                 else { continue }
                 switch known.role {
                 case .status, .reason: stops.append((.hint, text))
-                case .suppressed: stops.append((.suppressed, text))
+                case .suppressed: stops.append((.stopAnswer, text))
                 case .createdAt where known.rank == 0: stops.append((.stopDate, text))
                 default: break
                 }

@@ -33,6 +33,10 @@ public struct ListRow: Equatable, Sendable {
     public var untilMillis: UInt64?
     /// Who it is about in a row of Quell's own export, which names no address.
     public var person: ExportedPerson?
+    /// What the sender calls the person; nil where no column of it was asked for.
+    public var ref: Range<Int>?
+    /// The row itself says that mail to the person has stopped.
+    public var isStopped: Bool = false
 }
 
 /// What a row of Quell's own export says about a person; texts are in `ListBatch.text`.
@@ -156,7 +160,9 @@ public struct ListBatch: Sendable {
                         isSuppressed: person.isSuppressed,
                         key: person.key.map(copy)
                     )
-                }
+                },
+                ref: row.ref.map(copy),
+                isStopped: row.isStopped
             )
         )
     }

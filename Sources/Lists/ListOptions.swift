@@ -31,6 +31,10 @@ public enum ListFormat: Sendable, Equatable {
 public struct ListOptions: Sendable {
     /// The column of the addresses, by its name or its number from 1; nil: the one that has them.
     public var column: String?
+    /// The column of what the sender calls each person, as above; nil: none is read.
+    public var ref: String?
+    /// The list is of people to write to: who may be written to is in it as well.
+    public var isAudience = false
     /// How the list is written; nil: by what its bytes are.
     public var format: ListFormat?
 
@@ -43,8 +47,14 @@ public struct ListOptions: Sendable {
     public var readsDatesAlone = false
 
     /// Leaves to the reader what is not given.
-    public init(column: String? = nil, format: ListFormat? = nil, nowMillis: UInt64? = nil) {
+    public init(
+        column: String? = nil,
+        ref: String? = nil,
+        format: ListFormat? = nil,
+        nowMillis: UInt64? = nil
+    ) {
         self.column = column
+        self.ref = ref
         self.format = format
         self.nowMillis = nowMillis
     }

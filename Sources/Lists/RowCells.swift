@@ -12,7 +12,7 @@ internal import Wire
 
 /// What a cell is for.
 enum CellRole: Int, Sendable {
-    case address, reason, createdAt, until, digest, stream, topic, key
+    case address, reason, createdAt, until, digest, stream, topic, key, ref
     /// Further addresses of the same person; a row may have several such cells.
     case otherAddress
     /// A word for the person's state.
@@ -27,6 +27,8 @@ enum CellRole: Int, Sendable {
     case stopReason
     /// When the person was stopped: any date there says that mail stops.
     case stopDate
+    /// A question whose `true` says that mail stops: so does any text that does not deny it.
+    case stopAnswer
 
     /// States are read at once, as several columns may have one.
     var isState: Bool { rawValue >= CellRole.status.rawValue }
@@ -38,6 +40,7 @@ enum CellRole: Int, Sendable {
         case .createdAt: rank == 0 ? .stopDate : nil
         // `state` may be California: beside a status, only what stops mail counts.
         case .status: isRegion(role, rank: rank) ? .hint : nil
+        case .suppressed: .stopAnswer
         default: nil
         }
     }
@@ -49,6 +52,7 @@ enum CellRole: Int, Sendable {
     static func named(_ name: Span<UInt8>) -> (role: CellRole, rank: Int)? {
         // In an export of Quell: the fingerprint of the key behind its digests.
         if name.isSame(as: "pepper".utf8.span) { return (.key, 0) }
+        if name.isSame(as: "ref".utf8.span) { return (.ref, 0) }
         switch ColumnName.meaning(name) {
         case nil, .hash: return nil
         case .address(let rank): return (.address, rank)
@@ -68,23 +72,31 @@ enum CellRole: Int, Sendable {
 /// The cells of one row, as clean text.
 struct RowCells: Sendable {
     private(set) var text: [UInt8] = []
-    private var places = InlineArray<9, Range<Int>>(repeating: 0..<0)
+    private var places = InlineArray<10, Range<Int>>(repeating: 0..<0)
     /// Where further addresses of the person lie.
     private(set) var otherAddresses: [Range<Int>] = []
     /// What the row says of the person's state.
     private(set) var state = StatusReading.none
-    /// What reasons and dates say of it; looked at only where the state allows mail.
+    /// What reasons, dates and answers say of it; in a list of those who left they are looked at
+    /// only where the state allows mail.
     private(set) var stop = StatusReading.none
+
+    /// Some cell says that mail to the person has stopped; a state that nobody understands, as
+    /// `gold` or `CA`, does not.
+    var isStopped: Bool {
+        if case .suppressed = state { return true }
+        return stop != .none
+    }
 
     /// Where the text of a cell lies; empty for a cell that is not there.
     subscript(_ role: CellRole) -> Range<Int> { places[role.rawValue] }
 
-    mutating func removeAll() {
+    mutating func removeAll(butStop stop: StatusReading = .none) {
         text.removeAll(keepingCapacity: true)
         places = InlineArray(repeating: 0..<0)
         if !otherAddresses.isEmpty { otherAddresses.removeAll(keepingCapacity: true) }
         state = .none
-        stop = .none
+        self.stop = stop
     }
 
     /// Sets a cell.
@@ -109,7 +121,7 @@ struct RowCells: Sendable {
         let seen = Self.state(role, text.span.extracting(start..<text.count))
         text.removeLast(text.count - start)
         switch role {
-        case .hint, .stopReason, .stopDate: stop.see(seen)
+        case .hint, .stopReason, .stopDate, .stopAnswer: stop.see(seen)
         default: state.see(seen)
         }
     }
@@ -134,6 +146,7 @@ struct RowCells: Sendable {
         case .hint: StatusCell.stop(cell, isSure: false)
         case .stopReason: StatusCell.stop(cell, isSure: true)
         case .stopDate: StatusCell.stopDate(cell)
+        case .stopAnswer: StatusCell.stopAnswer(cell)
         default: StatusCell.read(cell)
         }
     }
@@ -148,10 +161,16 @@ struct PeopleReader: Sendable {
     private var lastReading = ReasonReading.none
     /// Looks at the dates and reads nobody.
     var isObserving = false
+    /// The caller has named a column of references; those of Quell's own exports are always read.
+    private let readsRefs: Bool
+    /// The list is of people to write to.
+    let isAudience: Bool
 
     init(_ options: ListOptions) {
         createdAt = options.dates?.createdAt ?? DateColumn(nowMillis: options.nowMillis)
         until = options.dates?.until ?? DateColumn(isEnd: true)
+        readsRefs = options.ref != nil
+        isAudience = options.isAudience
     }
 
     /// What the cells so far have told of the dates.
@@ -183,11 +202,16 @@ struct PeopleReader: Sendable {
             }
         }
         let reason = reason(cells, line, &batch)
-        if person == nil, cells.state == .writable, cells.stop == .none {
+        if person == nil, cells.state == .writable, cells.stop == .none, !isAudience {
             return batch.skipped.add(line: line)
         }
         let createdAt = time(createdAt, text.extracting(cells[.createdAt]), line, &batch)
         let until = time(until, text.extracting(cells[.until]), line, &batch)
+        var ref: Range<Int>?
+        if readsRefs || person != nil, !cells[.ref].isEmpty {
+            ref = batch.append(text.extracting(cells[.ref]))
+        }
+        let isStopped = isAudience && cells.isStopped
         func append(_ place: Range<Int>, isAlternative: Bool = false) {
             batch.rows.append(
                 ListRow(
@@ -197,7 +221,9 @@ struct PeopleReader: Sendable {
                     reason: reason,
                     createdAtMillis: createdAt,
                     untilMillis: until,
-                    person: person
+                    person: person,
+                    ref: ref,
+                    isStopped: isStopped
                 )
             )
         }
@@ -301,12 +327,7 @@ extension Recipient {
         guard hex.count == 32 else { return nil }
         var halves = (high: UInt64(0), low: UInt64(0))
         for at in hex.indices {
-            let digit: UInt8
-            switch hex[at] {
-            case 0x30...0x39: digit = hex[at] - 0x30
-            case 0x41...0x46, 0x61...0x66: digit = (hex[at] | 0x20) - 0x57
-            default: return nil
-            }
+            guard let digit = hex[at].hexValue else { return nil }
             if at < 16 {
                 halves.high = halves.high << 4 | UInt64(digit)
             } else {

@@ -47,7 +47,7 @@ struct RowReader: Sendable {
             reading.format = .json
             if trimmed(sample, 0..<sample.count).isEmpty { throw .empty }
             let shape = try JSONShape(sample)
-            json = JSONReader(shape, column: options.column, isUTF8: isUTF8, people)
+            json = JSONReader(shape, options, isUTF8: isUTF8, people)
             start = 0
         } else {
             reading.format = .csv
@@ -55,6 +55,7 @@ struct RowReader: Sendable {
                 sample,
                 isWhole: isWhole,
                 column: options.column,
+                ref: options.ref,
                 reading: &reading
             )
             csv = CSVReader(layout, isUTF8: isUTF8, people)

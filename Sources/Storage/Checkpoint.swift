@@ -42,6 +42,14 @@ struct Checkpoint {
     private(set) var held: HeldSet
     /// What was found broken on the way.
     private(set) var damage = Damage()
+    /// Consents of which readers of the feed are still to be told.
+    var late: [Dot: MarkKey] = [:]
+    /// Of the mark that was merged last: as it was, and as it is.
+    private var passage = (before: Mark(), after: Mark())
+    /// Marks came as sums since the watermark was last raised.
+    private var hasLearned = false
+    /// Changes enter the feed: not while a directory that began empty is filled.
+    var isFed = true
 
     /// Goes on after `watermark`.
     init(
@@ -89,11 +97,15 @@ struct Checkpoint {
             }
         }
         order.sort { $0.key < $1.key }
-        let isRun = max(changes.count, order.count) > Limits.checkpointChangesCount
+        let refs = references(changes)
+        let most = max(changes.count, order.count, refs.count)
+        let isRun = most > Limits.checkpointChangesCount
         if isRun {
-            guard try mergeRun(changes, order, stops) else { return false }
+            guard try mergeRun(changes, order, stops), try keepRun(refs, stops) else {
+                return false
+            }
         }
-        try finish(changes, isRun ? nil : order, through: through, lost: lost)
+        try finish(changes, isRun ? nil : (order, refs), through: through, lost: lost)
         return true
     }
 
@@ -119,6 +131,7 @@ struct Checkpoint {
             let transaction = try WriteTransaction(environment)
             try mergeMarks(changes, slice, transaction, &damage, &toggles)
             try write(toggles, transaction)
+            try writeHistoryFrom(transaction)
             try transaction.commit()
             self.damage = damage
             tally.apply(&toggles)
@@ -139,7 +152,7 @@ struct Checkpoint {
     /// has merged them.
     private mutating func finish(
         _ changes: ArraySlice<LoggedChange>,
-        _ order: [Place]?,
+        _ batch: (order: [Place], refs: [ToldRef])?,
         through: UInt64,
         lost: Int
     ) throws(StorageError) {
@@ -147,7 +160,8 @@ struct Checkpoint {
         var damage = self.damage
         var toggles = tally.toggles
         let transaction = try WriteTransaction(environment)
-        if let order {
+        if let (order, refs) = batch {
+            for ref in refs { try keep(ref, transaction) }
             try mergeMarks(changes, order[...], transaction, &damage, &toggles)
             try mergeIndex(changes, transaction)
             try write(toggles, transaction)
@@ -158,15 +172,16 @@ struct Checkpoint {
             case .merged: break  // held once the set that comes with the last page says so
             case .holds(let set): held.formUnion(set)
             case .own(let note): try write(note, transaction)
-            case .suppress, .consent, .register, .list, .opaque: held.insert(entry.change.dot)
+            case .suppress, .consent, .register, .list, .opaque, .refs:
+                held.insert(entry.change.dot)
             }
             if let register = entry.change.register {
                 try merge(register, transaction, &damage)
             }
-            if case .consent(_, _, let evidence) = entry.change.body {
-                record.begin { entry.change.dot.encode(into: &$0) }
-                record.seal { $0.append(contentsOf: evidence) }
-                try transaction.put(record, in: tables.evidence)
+            if case .consent(let key, _, let evidence) = entry.change.body {
+                let millis = entry.change.time.wallMillis
+                let proof = Proof(key: key, dot: entry.change.dot, millis: millis, evidence)
+                try keep(proof, transaction)
             }
             if let request = entry.change.request {
                 try remember(request, of: entry.change, at: now, transaction)
@@ -174,13 +189,26 @@ struct Checkpoint {
         }
         try forgetRequests(before: now, transaction)
         try writeHeld(held, transaction)
+        let late = try enter(changes, through: through, transaction)
+        try writeHistoryFrom(transaction)
         try transaction.set(.watermark, to: through, in: tables.meta)
         if lost > 0 { try write(lost: lost, transaction, &damage) }
         try transaction.commit()
+        hasLearned = false
         self.held = held
         self.damage = damage
+        self.late = late
         tally.apply(&toggles)
         watermark = through
+    }
+
+    /// Since when every change was seen here by itself: from now on, where marks came as sums.
+    private func writeHistoryFrom(
+        _ transaction: borrowing WriteTransaction
+    ) throws(StorageError) {
+        let since = try transaction.number(.historyFrom, in: tables.meta)
+        guard hasLearned || since == nil else { return }
+        try transaction.set(.historyFrom, to: wallMillis(), in: tables.meta)
     }
 
     private func write(
@@ -193,7 +221,7 @@ struct Checkpoint {
         try transaction.set(.lost, to: before + UInt64(lost), in: tables.meta)
         try transaction.set(
             .restored,
-            to: "\(lost) records of log.mdb could not be read back",
+            to: "\(lost) records of the log could not be read back",
             in: tables.meta
         )
     }
@@ -216,6 +244,7 @@ struct Checkpoint {
         var at = order.startIndex
         while at < order.endIndex {
             let key = order[at].key
+            let first = at
             var mark = Mark()
             while at < order.endIndex, order[at].key == key {
                 mark.merge(changes[Int(order[at].at)].change.mark(Int(order[at].nth)))
@@ -230,7 +259,19 @@ struct Checkpoint {
                 if try !merge(mark, under: encoded, in: tables.aside, transaction, &apart) {
                     try put(mark, under: encoded, in: tables.aside, transaction, &apart)
                 }
+                continue
             }
+            // The first opt-out of a person is its own history.
+            let isAlone = at - first == 1 && !changes[Int(order[first].at)].change.isNote
+            if isAlone, passage.before.isEmpty { continue }
+            let happened = MarkPassage(
+                key: key,
+                before: passage.before,
+                arrivals: order[first..<at].map { (changes[Int($0.at)].change, Int($0.nth)) },
+                after: passage.after
+            )
+            try keepPast(happened, transaction)
+            hasLearned = hasLearned || happened.hasLearned
         }
     }
 
@@ -244,11 +285,14 @@ struct Checkpoint {
     ) throws(StorageError) -> Bool {
         switch try transaction.read(key, in: table, into: &buffer) {
         case .damaged: return false
-        case .absent: try put(mark, under: key, in: table, transaction, &toggles)
+        case .absent:
+            passage = (Mark(), mark)
+            try put(mark, under: key, in: table, transaction, &toggles)
         case .intact:
             guard let stored = decodedMark(buffer) else { return false }
             var merged = stored
             merged.merge(mark)
+            passage = (stored, merged)
             guard merged != stored else { return true }
             toggles.add(buffer.bytes.span, count: buffer.bytes.count)
             try put(merged, under: key, in: table, transaction, &toggles)

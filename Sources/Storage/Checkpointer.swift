@@ -58,17 +58,12 @@ struct Checkpointer {
                         owesMemory = false
                     }
                     handover.wait(millis: millis)
-                case .forgetDamage: try checkpoint.forgetDamage()
-                case .joined: try checkpoint.joined()
-                case .raise(let format):
-                    try checkpoint.raise(to: format)
-                    outlet.send(.raised(file: .state, format))
-                case .audit: if !checkpoint.tally.beginAudit() { outlet.send(.audited(nil)) }
-                case .adopt(let key):
-                    try checkpoint.adopt(key)
-                    try report(since: monotonicNanoseconds())
-                case .keep(let members): try checkpoint.keep(members: members)
-                case .fill(let next): fill = (next, MarkScan(filter: next.filter, key: nil))
+                case .errand(let errand):
+                    do throws(StorageError) { try run(errand) } catch {
+                        // Nobody asks a second time: a node that has joined would join again.
+                        if !error.latches { handover.putBack(errand) }
+                        throw error
+                    }
                 case .merge(let behind, let urgent):
                     let began = monotonicNanoseconds()
                     try mergeAll(changes[...])
@@ -77,12 +72,33 @@ struct Checkpointer {
                     if changes.isEmpty, urgent { try report(since: monotonicNanoseconds()) }
                     if urgent { try giveSketch() }
                     queue.trim(through: checkpoint.watermark, now: urgent)
+                    try prepareLog()
                     _ = try readMarks()
                 }
                 isStalled = false
             } catch {
                 stall(error)
             }
+        }
+    }
+
+    private mutating func run(_ errand: Handover.Errand) throws(StorageError) {
+        switch errand {
+        case .forgetDamage: try checkpoint.forgetDamage()
+        case .joined: try checkpoint.joined()
+        case .raise(let format):
+            try checkpoint.raise(to: format)
+            outlet.send(.raised(file: .state, format))
+        case .audit: if !checkpoint.tally.beginAudit() { outlet.send(.audited(nil)) }
+        case .adopt(let key):
+            try checkpoint.adopt(key)
+            try report(since: monotonicNanoseconds())
+        case .keep(let members): try checkpoint.keep(members: members)
+        case .note(let note): try checkpoint.keep(note)
+        case .cuts(let bytes): try checkpoint.keep(cuts: bytes)
+        case .trimFeed(let last):
+            if try checkpoint.trimFeed(through: last) { handover.putBack(errand) }
+        case .fill(let next): fill = (next, MarkScan(filter: next.filter, key: nil))
         }
     }
 
@@ -117,23 +133,38 @@ struct Checkpointer {
                 run.append(contentsOf: page.changes)
             }
             guard !handover.isPastDeadline else { return }
-            try merge(run[...], through: page.through, lost: lost)
+            // This life has vouched for what cannot be read; the next one says that it is gone.
+            guard lost == 0 else { throw .corrupt("the log cannot be read back") }
+            try merge(run[...], through: page.through)
             queue.trim(through: checkpoint.watermark, now: false)
+            try prepareLog()
             if page.isLast, run.isEmpty { return }
+        }
+    }
+
+    /// Keeps a segment ready that the log writer may write over.
+    private func prepareLog() throws(StorageError) {
+        do {
+            try log.segments.prepare()
+        } catch {
+            // On a full disk the log writer says so itself, once it needs one.
+            guard case .full = error else { throw error }
         }
     }
 
     private mutating func merge(
         _ changes: ArraySlice<LoggedChange>,
-        through: UInt64,
-        lost: Int = 0
+        through: UInt64
     ) throws(StorageError) {
         let began = monotonicNanoseconds()
         let handover = handover
-        let isDone = try checkpoint.merge(changes, through: through, lost: lost) {
+        let isDone = try checkpoint.merge(changes, through: through) {
             handover.isPastDeadline
         }
-        if isDone { try report(since: began) }
+        if isDone {
+            log.segments.free(through: checkpoint.watermark)
+            try report(since: began)
+        }
         // Opt-outs that came singly borrow little, and at their peak would pay for it every second.
         let marks = changes.reduce(0) { $0 + $1.change.markCount }
         if marks > 2 * Limits.checkpointEagerCount { owesMemory = true }

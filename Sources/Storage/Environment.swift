@@ -17,17 +17,17 @@ internal import Suppression
 /// An open environment.
 final class Environment: Sendable {
     private let address: UInt
-    private let owner: OwnerLock
+    private let owner: OwnerLock?
 
     /// Opens or creates the file and its named databases.
     ///
     /// - Parameters:
     ///   - mapBytes: address space, the hard bound of the file's size.
-    ///   - owner: kept locked until the environment has closed.
+    ///   - owner: kept locked until the environment has closed; nil where another one keeps it.
     init(
         path: String,
         mapBytes: Int,
-        owner: OwnerLock
+        owner: OwnerLock?
     ) throws(StorageError) {
         var env: OpaquePointer?
         try check(unsafe mdb_env_create(&env), "mdb_env_create")

@@ -4,6 +4,8 @@
 //     add(changes)   ... and this is what it stored
 //     next()         take all of it: when it has gathered for a moment, when it is much, when the
 //                    merge before is paid off with rest, or at once when somebody asked
+//     ask(errand)    whatever else the checkpointer does, before the next merge; what is long, when
+//                    none is due
 //
 // A request is answered by the merge that shows all that was committed when it came; between
 // `reached` and `add` that may be more than has been handed over.
@@ -24,24 +26,24 @@ final class Handover: Sendable {
         var isUrgent = false
         /// What was committed when the latest request came, and must be shown to answer it.
         var urgentThrough: UInt64 = 0
-        var forgetsDamage = false
-        var hasJoined = false
-        var format: UInt64?
-        var audits = false
+        /// At most one of a kind, in the order in which they were asked for.
+        var errands: [Errand] = []
         /// Copies of the sketch that were asked for.
         var freezesCount = 0
         /// Those of them that the merge under way answers; what is asked for during it waits for
         /// the next, which shows what was committed meanwhile.
         var freezesDue = 0
-        var sketchKey: SketchKey?
-        var members: [UInt8]?
-        var fill: Fill?
         /// When to stop even unfinished, once the store closes.
         var deadline: UInt64?
 
         mutating func beUrgent() {
             isUrgent = true
             urgentThrough = committedThrough
+        }
+
+        /// No merge is due.
+        mutating func rest(millis: Int32) -> Step {
+            errands.isEmpty ? .sleep(millis: millis) : .errand(errands.removeFirst())
         }
     }
 
@@ -52,26 +54,52 @@ final class Handover: Sendable {
         let through: UInt64
     }
 
+    /// What is done once, between two merges.
+    enum Errand {
+        /// The marks are what they should be: take back that they are not what was written.
+        case forgetDamage
+        /// The marks are whole: write that down.
+        case joined
+        /// Write this format from now on.
+        case raise(UInt64)
+        /// Read every mark again.
+        case audit
+        /// Keep the digest under this key.
+        case adopt(SketchKey)
+        /// Keep the member book.
+        case keep(members: [UInt8])
+        /// Keep the note of this life.
+        case note(LifeNote)
+        /// Keep where readers of the feed go on.
+        case cuts([UInt8])
+        /// Forget what the feed has up to here.
+        case trimFeed(UInt64)
+        /// Begin to fill a filter.
+        case fill(Fill)
+
+        /// Whether it waits until no merge is due: there may be a million changes to forget.
+        var isPatient: Bool { if case .trimFeed = self { true } else { false } }
+
+        /// Whether the other one need not be done any more, so that no more than ten wait.
+        func replaces(_ other: Errand) -> Bool {
+            switch (self, other) {
+            case (.forgetDamage, .forgetDamage), (.joined, .joined), (.raise, .raise),
+                (.audit, .audit), (.adopt, .adopt), (.keep, .keep), (.note, .note),
+                (.cuts, .cuts), (.trimFeed, .trimFeed), (.fill, .fill):
+                true
+            default: false
+            }
+        }
+    }
+
     /// What the checkpointer does next.
     enum Step {
         /// Nothing is due.
         case sleep(millis: Int32)
         /// Merge what was taken, or read the log when behind.
         case merge(behind: Bool, urgent: Bool)
-        /// The marks are what they should be.
-        case forgetDamage
-        /// The marks are whole.
-        case joined
-        /// Write this format from now on.
-        case raise(UInt64)
-        /// Read every mark again.
-        case audit
-        /// Take the cluster's sketch key.
-        case adopt(SketchKey)
-        /// Keep the member book.
-        case keep(members: [UInt8])
-        /// Begin to fill a filter.
-        case fill(Fill)
+        /// Something else first.
+        case errand(Errand)
         /// The store closes.
         case end
     }
@@ -129,28 +157,26 @@ final class Handover: Sendable {
         bell.ring()
     }
 
-    /// Asks to take back that the marks are not what was written.
-    func forgetDamage() {
-        work.withLock { $0.forgetsDamage = true }
+    /// Asks for an errand; a later one of its kind takes its place while it waits.
+    func ask(_ errand: Errand) {
+        work.withLock { work in
+            if let at = work.errands.firstIndex(where: errand.replaces) {
+                work.errands[at] = errand
+            } else {
+                work.errands.append(errand)
+            }
+        }
         bell.ring()
     }
 
-    /// Asks to write down that the marks are whole.
-    func joined() {
-        work.withLock { $0.hasJoined = true }
-        bell.ring()
-    }
-
-    /// Asks to write this format from now on.
-    func raise(to format: UInt64) {
-        work.withLock { $0.format = format }
-        bell.ring()
-    }
-
-    /// Asks to read every mark again.
-    func audit() {
-        work.withLock { $0.audits = true }
-        bell.ring()
+    /// Takes back an errand that found no room, unless a later one of its kind waits.
+    ///
+    /// Without the bell: the checkpointer itself gives it back, and rests before it tries again.
+    func putBack(_ errand: Errand) {
+        work.withLock { work in
+            guard !work.errands.contains(where: errand.replaces) else { return }
+            work.errands.insert(errand, at: 0)
+        }
     }
 
     /// Asks for a copy of the sketch that shows what is committed.
@@ -170,24 +196,6 @@ final class Handover: Sendable {
         }
     }
 
-    /// Asks to keep the digest under this key.
-    func adopt(_ key: SketchKey) {
-        work.withLock { $0.sketchKey = key }
-        bell.ring()
-    }
-
-    /// Asks to keep the member book; a later one replaces an earlier one that still waits.
-    func keep(members: [UInt8]) {
-        work.withLock { $0.members = members }
-        bell.ring()
-    }
-
-    /// Asks to fill a filter; one at a time.
-    func fill(_ filter: RecipientFilter, through sequence: UInt64) {
-        work.withLock { $0.fill = Fill(filter: filter, through: sequence) }
-        bell.ring()
-    }
-
     /// Asks to finish, and to stop at the deadline in any case.
     func close(deadline: UInt64) {
         work.withLock { $0.deadline = deadline }
@@ -202,31 +210,18 @@ final class Handover: Sendable {
         return work.withLock { work in
             let now = monotonicNanoseconds()
             if let deadline = work.deadline, now >= deadline { return .end }
-            if work.forgetsDamage {
-                work.forgetsDamage = false
-                return .forgetDamage
+            if let at = work.errands.firstIndex(where: { !$0.isPatient }) {
+                return .errand(work.errands.remove(at: at))
             }
-            if work.hasJoined {
-                work.hasJoined = false
-                return .joined
-            }
-            if let format = work.format.take() { return .raise(format) }
-            if work.audits {
-                work.audits = false
-                return .audit
-            }
-            if let key = work.sketchKey.take() { return .adopt(key) }
-            if let members = work.members.take() { return .keep(members: members) }
-            if let fill = work.fill.take() { return .fill(fill) }
             let hasWork = work.isBehind || !work.changes.isEmpty
             // Committed and not handed over yet: the bell rings in a moment.
             let urgent = work.isUrgent && (hasWork || watermark >= work.committedThrough)
             if !hasWork, work.deadline != nil { return .end }
-            guard hasWork || urgent else { return .sleep(millis: -1) }
+            guard hasWork || urgent else { return work.rest(millis: -1) }
             let due = max(work.since + lingerNanoseconds, work.restUntil)
             let isEager = work.changes.count >= Limits.checkpointEagerCount
             if !urgent, !work.isBehind, !isEager, work.deadline == nil, now < due {
-                return .sleep(millis: Int32(clamping: (due - now) / 1_000_000 + 1))
+                return work.rest(millis: Int32(clamping: (due - now) / 1_000_000 + 1))
             }
             swap(&work.changes, &changes)
             work.bytes = 0

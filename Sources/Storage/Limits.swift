@@ -4,8 +4,8 @@ public import Suppression
 
 extension Limits {
     /// Changes that one commit of the log carries at most. 256 in flight already reach 440 k
-    /// records/s (reference/performance.md 3). An import brings thousands at once, and on a disk
-    /// whose flush takes 5 ms only larger commits help; 2,048 are 300 KB and 2 ms of writing.
+    /// records/s. An import brings thousands at once, and on a disk whose flush takes 5 ms only
+    /// larger commits help; 2,048 are 300 KB and 2 ms of writing.
     public static let commitChangesCount = 2_048
     /// Bytes that one commit of the log carries at most: 1,024 pages, far below LMDB's 131,071.
     public static let commitBytes = 4 << 20
@@ -17,8 +17,8 @@ extension Limits {
     /// own; until then deletes ride along with appends and delay no acknowledgment.
     public static let trimIdleMillis: Int32 = 1_000
 
-    /// Changes that one checkpoint merges. Even if no two share a page, 5 tables x 5 levels plus
-    /// the 17 overflow pages of the largest change make 42 pages each: 86,016 < 131,071.
+    /// Changes that one checkpoint merges. Even if no two share a page, 6 tables x 5 levels plus
+    /// the 17 overflow pages of the largest change make 47 pages each: 96,256 < 131,071.
     public static let checkpointChangesCount = 2_048
     /// Changes that the checkpointer gathers from the log for one run when it is behind (DESIGN 5:
     /// at least 500 k): among 10 M marks a run of 2,048 writes a page a mark, this one half a page.
@@ -47,6 +47,16 @@ extension Limits {
     public static let handoverCount = overlayHalfCount
     /// Encoded bytes handed over in memory: 65,536 changes of the common 150 bytes, with room.
     public static let handoverBytes = 16 << 20
+    /// Runs of writes in one record of the feed: 4 KB, a page, and what a reader decodes at once.
+    static let feedRunsCount = 100
+    /// Records of the feed deleted in one commit: 4 MB of pages.
+    static let feedTrimCount = 1_024
+    /// Consents that may wait for a majority over a restart: each waits 0.3 s, and nobody gives
+    /// 10,000 a second. With more, as after hours without a majority, the feed begins anew.
+    static let lateConsentsCount = 4_096
+    /// Suppressions kept of one mark behind those that it names: whoever has a link may press its
+    /// button all day, and 3 KB tell as much as all of it.
+    static let pastOfMarkCount = 32
     /// Idempotency keys forgotten in one checkpoint: twice what it can add.
     public static let forgetRequestsCount = 2 * checkpointChangesCount
 
@@ -62,8 +72,12 @@ extension Limits {
     /// at most, 2 us, and merging costs each of them a thirty-second of that.
     static let overlayChainCount = 32
 
-    /// Bytes of address space for the log: a full overlay of the largest changes (8 GiB), eight
-    /// times, because a reader of an old snapshot keeps pages from reuse. The file is sparse.
+    /// Bytes of a segment of the log: four of the largest groups, and made in 52 ms.
+    public static let segmentBytes = 16 << 20
+    /// Segments that a start keeps: two are needed, and one more comes with each burst.
+    static let segmentsKeptCount = 4
+    /// Bytes of the log at most, and of address space for `log.mdb`: a full overlay of the largest
+    /// changes (8 GiB), eight times, because a reader of an old snapshot keeps pages from reuse.
     public static let logMapBytes = 64 << 30
     /// Bytes of address space for the state: 10^9 marks of about 250 bytes with their index
     /// entries, and twice that. The file grows only as far as it is used.
@@ -71,11 +85,15 @@ extension Limits {
     /// Readers of one environment: loops and the checkpointer; a machine of 250 cores fits.
     public static let readersCount: UInt32 = 254
 
+    /// Bytes of rows that a restore gathers for one transaction: their pages, about as many, are
+    /// what LMDB keeps in memory until it commits, and a commit flushes twice.
+    static let refillBytes = 32 << 20
+
     /// Bytes of a line of the recipient filter: what the processor fetches at once.
     public static let filterLineBytes = 64
     /// Fingerprints of 4 bytes in a line.
     public static let filterSlotsCount = filterLineBytes / 4
-    /// Bytes of a huge page, which spares one TLB miss a probe (reference/performance.md 1).
+    /// Bytes of a huge page, which spares one TLB miss a probe.
     static let hugePageBytes = 2 << 20
     /// Lines of the smallest table: 16 MiB of address space, touched as needed. 4.2 M slots take
     /// an import of 2.9 M people before the first scan for a larger one.

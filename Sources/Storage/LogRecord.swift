@@ -1,4 +1,4 @@
-// What lies in the table `log`, and reading it back.
+// What lies in the table `log`, and reading the log back, wherever it is written.
 //
 //     key    local sequence u64
 //     value  a change (its first byte is a version, never 0)                     | checksum
@@ -70,8 +70,31 @@ struct LogPage {
         }
     }
 
-    /// Reads up to a checkpoint's worth of records above `after`.
-    static func read(
+    /// Takes a change from a segment, whose sectors have proven it.
+    mutating func take(_ sequence: UInt64, _ value: Span<UInt8>) {
+        do {
+            let change = try Change(decoding: value)
+            changes.append(LoggedChange(sequence: sequence, change: change))
+        } catch {
+            damagedCount += 1  // as above
+        }
+    }
+
+    /// Reads some records above `after`: first what `log.mdb` still has, then the segments.
+    static func read(_ log: LogFile, after: UInt64) throws(StorageError) -> LogPage {
+        // Looked up before the table is: its records lie before those of any segment that is there.
+        let next = log.segments.next(after: after)
+        var page = try readKeyed(log, after: after)
+        guard page.isLast else { return page }
+        if page.through == after, page.lostCount == 0 {
+            return try log.segments.page(next, after: after)
+        }
+        page.isLast = false
+        return page
+    }
+
+    /// Reads up to a checkpoint's worth of records from `log.mdb`.
+    private static func readKeyed(
         _ log: LogFile,
         after: UInt64
     ) throws(StorageError) -> LogPage {

@@ -5,12 +5,14 @@
 //
 // Group commit: it commits at once when idle; what arrives while a commit is in flight makes the
 // next. Two arrays are swapped, so appending never waits for the disk, and the bell rings only when
-// the queue was empty (reference/performance.md 3).
+// the queue was empty.
 //
-// A full disk refuses the transaction in hand: LMDB has written no meta page, so its pages belong
-// to nobody and a later commit writes each of them anew. That holds even when the flush said ENOSPC
-// and the kernel dropped the pages. After EIO the same reasoning would have to trust a device that
-// has just failed, so every other code latches, and whatever is still queued is never answered.
+// A full disk refuses the group in hand, and nothing of it comes back: Segments/SegmentWriter.swift
+// says how. Until it is in segments the log is a table of LMDB, which has written no meta page
+// then, so its pages belong to nobody and a later commit writes each of them anew. That holds even
+// when the flush said ENOSPC and the kernel dropped the pages. After EIO the same reasoning would
+// have to trust a device that has just failed, so every other code latches, and whatever is still
+// queued is never answered.
 
 internal import Suppression
 internal import Synchronization
@@ -119,14 +121,26 @@ struct LogWriter {
     private var lastStored: UInt64
     /// What the file says that it is written in.
     private var format: UInt64
+    /// Where the log is written once it is in segments; nil while it is a table of `log.mdb`.
+    private var segments: SegmentWriter?
+    /// The last number in that table, if no more come.
+    private var lastKeyed: UInt64
+    /// It goes there as soon as the format allows.
+    private let mayMove: Bool
+    /// The last number that a full disk refused.
+    private var lastRefused: UInt64 = 0
     private var trimmed: UInt64 = 0
     private var group: [LoggedChange] = []
     private var record = Record()
+    private var records = SegmentGroup()
 
     /// Prepares a writer that goes on after `lastStored`.
     init(
         _ log: LogFile,
         format: UInt64,
+        segments: SegmentWriter?,
+        lastKeyed: UInt64,
+        mayMove: Bool,
         queue: LogQueue,
         handover: Handover,
         outlet: Outlet,
@@ -134,6 +148,9 @@ struct LogWriter {
     ) {
         self.log = log
         self.format = format
+        self.segments = segments
+        self.lastKeyed = lastKeyed
+        self.mayMove = mayMove
         self.queue = queue
         self.handover = handover
         self.outlet = outlet
@@ -149,25 +166,25 @@ struct LogWriter {
             if !batches.isEmpty { commitAll(batches, trimThrough: next.trimThrough) }
             if next.isTried { tryCommit() }
             if let format = next.format { raise(to: format) }
-            if trimmed < next.trimThrough, next.trimsNow || rested {
-                trimAll(through: next.trimThrough)
-            }
+            let trimThrough = min(next.trimThrough, lastKeyed)
+            if trimmed < trimThrough, next.trimsNow || rested { trimAll(through: trimThrough) }
             rested = false
             if !batches.isEmpty { continue }
             if next.closed { return }
-            let backlog = trimmed < next.trimThrough
+            let backlog = trimmed < min(next.trimThrough, lastKeyed)
             rested = !queue.wait(millis: backlog ? Limits.trimIdleMillis : -1)
         }
     }
 
     private mutating func commitAll(_ batches: [LogBatch], trimThrough: UInt64) {
+        let groupBytes = segments?.groupBytes ?? Limits.commitBytes
         var batch = 0
         var change = 0
         while batch < batches.count, outlet.isOpen {
             group.removeAll(keepingCapacity: true)
             var bytes = 0
             while batch < batches.count, group.count < Limits.commitChangesCount,
-                bytes < Limits.commitBytes
+                bytes < groupBytes
             {
                 let next = batches[batch].changes[change]
                 let sequence = batches[batch].firstSequence + UInt64(change)
@@ -187,23 +204,15 @@ struct LogWriter {
         guard let first = group.first?.sequence, let last = group.last?.sequence else { return }
         let began = monotonicNanoseconds()
         do throws(StorageError) {
-            let transaction = try WriteTransaction(log.environment)
-            var expected = lastStored + 1
-            for entry in group {
-                precondition(entry.sequence >= expected, "local sequences rise")
-                if entry.sequence > expected {
-                    record.set(gap: expected...(entry.sequence - 1))
-                    try transaction.put(record, in: log.tables.log, appending: true)
-                }
-                record.set(entry.change, at: entry.sequence, format: format)
-                try transaction.put(record, in: log.tables.log, appending: true)
-                expected = entry.sequence + 1
+            // The one place that decides where the log is written.
+            if segments == nil {
+                try storeKeyed(trimThrough: trimThrough)
+            } else {
+                try storeSegmented(through: last)
             }
-            let reached = try log.trim(through: trimThrough, in: transaction)
-            try transaction.commit()
             lastStored = last
-            trimmed = max(trimmed, reached)
         } catch {
+            lastRefused = last
             outlet.send(error.latches ? .failed(error) : .refused(sequences: first...last, error))
             return
         }
@@ -218,12 +227,47 @@ struct LogWriter {
         handover.add(group, bytes: bytes)
     }
 
+    /// Stores the group as records of `log.mdb`.
+    private mutating func storeKeyed(trimThrough: UInt64) throws(StorageError) {
+        let transaction = try WriteTransaction(log.environment)
+        var expected = lastStored + 1
+        for entry in group {
+            precondition(entry.sequence >= expected, "local sequences rise")
+            if entry.sequence > expected {
+                record.set(gap: expected...(entry.sequence - 1))
+                try transaction.put(record, in: log.tables.log, appending: true)
+            }
+            record.set(entry.change, at: entry.sequence, format: format)
+            try transaction.put(record, in: log.tables.log, appending: true)
+            expected = entry.sequence + 1
+        }
+        let reached = try log.trim(through: trimThrough, in: transaction)
+        try transaction.commit()
+        trimmed = max(trimmed, reached)
+    }
+
+    /// Stores the group in the newest segment.
+    private mutating func storeSegmented(through last: UInt64) throws(StorageError) {
+        records.removeAll()
+        var expected = lastStored + 1
+        for entry in group {
+            precondition(entry.sequence >= expected, "local sequences rise")
+            if entry.sequence > expected { records.add(gap: expected...(entry.sequence - 1)) }
+            records.add(entry.sequence) { entry.change.encode(into: &$0, isBrief: true) }
+            expected = entry.sequence + 1
+        }
+        try segments?.append(records, through: last, committed: last)
+    }
+
     /// The number first, then records that only a version which knows it can read.
     private mutating func raise(to next: UInt64) {
         do throws(StorageError) {
-            let transaction = try WriteTransaction(log.environment)
-            try transaction.set(.format, to: next, in: log.tables.meta)
-            try transaction.commit()
+            if segments == nil, next >= Format.segments, mayMove {
+                segments = try log.becomeSegments(as: next, after: lastStored)
+                lastKeyed = lastStored
+            } else {
+                try log.write(format: next)
+            }
             format = next
             outlet.send(.raised(file: .log, next))
         } catch {
@@ -232,9 +276,19 @@ struct LogWriter {
         }
     }
 
-    /// Writes a number that is there already: as many new pages as a small batch needs.
-    private func tryCommit() {
+    /// Writes what is there already, as many new pages as a small batch needs; or, in a segment,
+    /// which numbers were refused.
+    private mutating func tryCommit() {
         do throws(StorageError) {
+            guard segments == nil else {
+                if lastRefused > lastStored {
+                    records.removeAll()
+                    records.add(gap: (lastStored + 1)...lastRefused)
+                    try segments?.append(records, through: lastRefused, committed: nil)
+                    lastStored = lastRefused
+                }
+                return outlet.send(.writable)
+            }
             let transaction = try WriteTransaction(log.environment)
             // The number of the file, not of this life: it must never fall.
             let kept = try transaction.number(.trimmed, in: log.tables.meta) ?? 0
@@ -273,7 +327,7 @@ extension Store {
     /// Each answers with `raised`; a file whose disk is full does not, and is asked again.
     public func raise(to format: UInt64) {
         queue.raise(to: format)
-        handover.raise(to: format)
+        handover.ask(.raise(format))
     }
 }
 

@@ -1,7 +1,8 @@
 // The table `meta` of each environment: who this directory is and how far it got.
 //
 //     name (ASCII)  ->  number u64 | checksum        (`restored`, `born`: text | checksum;
-//                                          `own_*`, `members`: bytes | checksum)
+//                             `own_*`, `members`, `last_note`,
+//                             `feed_late`, `feed_cuts`: bytes | checksum)
 //
 // Both environments carry store id, node id and epoch, so that each can tell whether the other is
 // its own, and whether one of them was put back from a copy.
@@ -44,10 +45,26 @@ enum MetaName: String {
     case copied
     /// State only: 1 until a directory that began empty was found whole by others.
     case joining
+    /// State only: when this node last said that it lives, and what it had by then.
+    case lastNote = "last_note"
+    /// State only: 1 while a directory is filled from a backup, and absent before and after.
+    case filling
     /// State only: the member book, bytes of the shell's.
     case members
+    /// State only: the feed has what came after this number.
+    case feedStart = "feed_start"
+    /// State only: the feed has what came up to here.
+    case feedEnd = "feed_end"
+    /// State only: consents of which readers of the feed are still to be told.
+    case feedLate = "feed_late"
+    /// State only: where readers of other nodes go on, bytes of the shell's.
+    case feedCuts = "feed_cuts"
+    /// State only: since when every change was seen here by itself.
+    case historyFrom = "history_from"
     /// Log only: the highest number ever deleted.
     case trimmed
+    /// Log only: the newest generation of the segments; there since new records go to them.
+    case segments
 
     var key: [UInt8] { Array(rawValue.utf8) }
 
@@ -63,11 +80,18 @@ enum MetaName: String {
 
 /// The layouts of this version; see Docs/formats.md.
 public enum Format {
-    /// The newest one, N. Both files say which one they are written in; N and N - 1 are read, and
-    /// what was found is written until `raise`, so that the version before can be started again.
-    public static let newest: UInt64 = 2
+    /// The newest one, N. Both files say which one they are written in, and what was found is
+    /// written until `raise`, so that the version before can be started again.
+    public static let newest: UInt64 = 3
+    /// How many before the newest are read: the release before has not written its own one where
+    /// nobody finalized it.
+    static let olderCount: UInt64 = 2
     /// Since this one a log keeps merged states without the dots that their marks name.
     static let brief: UInt64 = 2
+    /// Since this one the log may lie in segments, and a start moves it there.
+    static let segments: UInt64 = 3
+    /// Since this one every node keeps what senders call people, and opens links that say it.
+    public static let refs: UInt64 = 3
 
     /// In which one a directory begins: it may belong to a cluster that is not through with an
     /// upgrade.
@@ -79,7 +103,9 @@ public enum Format {
         let number = UInt32(truncatingIfNeeded: found)
         let ours = UInt32(truncatingIfNeeded: newest)
         guard found <= newest else { throw .newerFormat(found: number, supported: ours) }
-        guard found + 1 >= newest else { throw .olderFormat(found: number, supported: ours) }
+        guard newest - found <= olderCount else {
+            throw .olderFormat(found: number, supported: ours)
+        }
     }
 }
 

@@ -39,8 +39,12 @@ struct Opening {
     let isCopied: Bool
     /// The state began empty, and nobody has found it whole since.
     let isJoining: Bool
+    /// The life that the log named before this one.
+    let logEpoch: UInt64
     /// What each file is written in.
     let formats: Formats
+    /// The newest generation of the log's segments that log.mdb names; nil without segments.
+    let generation: UInt64?
     let watermark: UInt64
 }
 
@@ -95,11 +99,18 @@ extension Opening {
                 environment: state,
                 tables: StateTables(try state.tables(StateTables.names))
             ),
-            log: LogFile(environment: log, tables: LogTables(try log.tables(LogTables.names)))
+            log: LogFile(
+                environment: log,
+                tables: LogTables(try log.tables(LogTables.names)),
+                segments: SegmentShelf(directory, store: life.storeID, life: life.epoch, options)
+            )
         )
         if logIdentity == nil {
-            try files.writeLog(life, epoch: 0, format: logFormat)
+            // What its segments still hold is read, though log.mdb is gone.
+            let hasSegments = !created && logFormat >= Format.segments
+            try files.writeLog(life, epoch: 0, format: logFormat, hasSegments: hasSegments)
         }
+        let generation = try files.log.generation()
         let watermark = try files.writeState(
             life,
             state: stateIdentity,
@@ -119,9 +130,29 @@ extension Opening {
             restored: doubt,
             isCopied: isCopied,
             isJoining: isJoining,
+            logEpoch: logIdentity?.epoch ?? 0,
             formats: Formats(state: life.format, log: logFormat),
+            generation: generation,
             watermark: watermark
         )
+    }
+
+    /// Begins to write the log in segments, if its format allows; nil while it does not, when a
+    /// full disk has no room for them yet, and where it may not move there.
+    func beginSegments(
+        _ found: SegmentsFound,
+        after last: UInt64,
+        mayMove: Bool
+    ) throws(StorageError) -> SegmentWriter? {
+        if generation != nil { return try log.begin(found, after: last) }
+        try log.segments.tidy(found)
+        guard formats.log >= Format.segments, mayMove else { return nil }
+        do {
+            return try log.becomeSegments(as: formats.log, after: last)
+        } catch {
+            guard case .full = error else { throw error }
+            return nil
+        }
     }
 
     /// The life that begins now.
@@ -184,6 +215,12 @@ extension Opening {
         let meta = try transaction.table("meta")
         guard let format = try transaction.number(.format, in: meta) else { return nil }
         try Format.admit(format, newest: options.format)
+        guard try transaction.number(.filling, in: meta) == nil else {
+            throw .unsupported(
+                "the data directory was being restored, and that did not end: remove it, and "
+                    + "restore again"
+            )
+        }
         guard let storeID = try transaction.number(.storeID, in: meta),
             let nodeID = try transaction.number(.nodeID, in: meta),
             let epoch = try transaction.number(.epoch, in: meta)
@@ -198,7 +235,12 @@ private struct Files {
     let log: LogFile
 
     /// Writes an identity into the log.
-    func writeLog(_ life: Identity, epoch: UInt64, format: UInt64) throws(StorageError) {
+    func writeLog(
+        _ life: Identity,
+        epoch: UInt64,
+        format: UInt64,
+        hasSegments: Bool = false
+    ) throws(StorageError) {
         let transaction = try WriteTransaction(log.environment)
         let identity = Identity(
             storeID: life.storeID,
@@ -207,6 +249,7 @@ private struct Files {
             format: format
         )
         try put(identity, transaction, log.tables.meta)
+        if hasSegments { try transaction.set(.segments, to: 0, in: log.tables.meta) }
         try transaction.commit()
     }
 
@@ -289,6 +332,49 @@ private struct Files {
 }
 
 extension LogFile {
+    /// Writes the log in segments from now on.
+    ///
+    /// Two of them lie there before `log.mdb` says so, which is the switch; until that is committed
+    /// they hold nothing, and a start removes them.
+    func becomeSegments(
+        as format: UInt64,
+        after last: UInt64
+    ) throws(StorageError) -> SegmentWriter {
+        let writer = try SegmentWriter(self, after: last)
+        try segments.prepare()
+        try write(format: format, generation: writer.generation)
+        return writer
+    }
+
+    /// Goes on in segments behind `last`, which the marks show; `found` is not needed any more.
+    func begin(_ found: SegmentsFound, after last: UInt64) throws(StorageError) -> SegmentWriter {
+        segments.add(found.kept, numbers: found.numbers, counter: found.counter)
+        segments.free(through: last)
+        let writer = try SegmentWriter(self, after: last)
+        try write(generation: writer.generation)
+        try segments.tidy(found)
+        return writer
+    }
+
+    /// Writes down the format, or where the newest records lie, or both at once.
+    func write(format: UInt64? = nil, generation: UInt64? = nil) throws(StorageError) {
+        let transaction = try WriteTransaction(environment)
+        if let format { try transaction.set(.format, to: format, in: tables.meta) }
+        if let generation { try transaction.set(.segments, to: generation, in: tables.meta) }
+        try transaction.commit()
+    }
+
+    /// The newest generation of the segments; nil while records go to the table.
+    func generation() throws(StorageError) -> UInt64? {
+        var buffer = Unsealed()
+        let found = try Snapshot(environment).read(
+            MetaName.segments.key,
+            in: tables.meta,
+            into: &buffer
+        )
+        return try metaNumber(found, buffer, .segments)
+    }
+
     /// The highest number ever deleted, 0 when none was.
     func trimmedThrough() throws(StorageError) -> UInt64 {
         var buffer = Unsealed()

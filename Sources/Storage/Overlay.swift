@@ -2,7 +2,7 @@
 //
 // One a loop, fed in order from its mailbox, pure. An entry may go only when the loop's *own*
 // snapshot is at or past its checkpoint; dropped any sooner, a loop that still reads the old
-// snapshot would allow what was acknowledged (DESIGN 3, models/overlay.py). Merging is idempotent,
+// snapshot would allow what was acknowledged (DESIGN 3). Merging is idempotent,
 // so an entry that stays too long costs memory and nothing else.
 //
 //     arrivals   1 ─ 2 ─ 3 ─ 4 ─ 5 ─ 6        in order of sequence, dropped from the front

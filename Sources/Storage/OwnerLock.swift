@@ -102,6 +102,9 @@ final class OwnerLock: Sendable {
     ]
 }
 
+/// Whether something lies under a path.
+func isThere(_ path: String) -> Bool { unsafe access(path, F_OK) == 0 }
+
 /// Makes the names in a directory durable; LMDB flushes its files, never their directory.
 func flush(directory: String) throws(StorageError) {
     let descriptor = unsafe open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)

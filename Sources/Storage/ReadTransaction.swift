@@ -24,7 +24,7 @@ public enum StoredMark: Equatable, Sendable {
     private let raw: OpaquePointer
     private let cursor: OpaquePointer
     private let environment: Environment
-    private let tables: StateTables
+    let tables: StateTables
     private var isLive = false
     /// Reused, so that a turn does not allocate.
     private var buffer = Unsealed()
@@ -224,11 +224,25 @@ public enum StoredMark: Equatable, Sendable {
         }
     }
 
-    /// The evidence that came with a consent; nil when there is none that can be read.
-    public func evidence(of dot: Dot) throws(StorageError) -> [UInt8]? {
+    /// How a person agreed to get mail again, as far as this node was told; damaged entries are
+    /// left out.
+    public func proofs(of person: Person) throws(StorageError) -> [Proof] {
+        precondition(isLive, "renew before reading")
+        var prefix: [UInt8] = []
+        person.encode(into: &prefix)
+        var found: [Proof] = []
         var buffer = Unsealed()
-        let found = try read(dot.key, in: tables.evidence, into: &buffer)
-        return found == .intact ? buffer.value : nil
+        var isTheirs = true
+        let walk = try unsafe Cursor(raw, tables.evidence)
+        let take = { (key: Span<UInt8>, value: Span<UInt8>) in
+            isTheirs = person.starts(key)
+            guard isTheirs, key.count == Proof.keyBytes else { return }
+            do { try buffer.open(key: key, value: value) } catch { return }
+            if let proof = Proof(buffer) { found.append(proof) }
+        }
+        var isThere = try walk.seek(prefix, take)
+        while isThere, isTheirs { isThere = try walk.next(take) }
+        return found
     }
 
     /// Every write that the snapshot holds; origins whose entry is damaged are left out.
@@ -254,13 +268,50 @@ public enum StoredMark: Equatable, Sendable {
         return found == .intact ? decodedRegister(buffer) : nil
     }
 
+    /// Walks a table as it lies there, from behind a key on, until the body says false.
+    ///
+    /// - Returns: false when the body ended the walk.
+    func walk(
+        _ table: KeyPath<StateTables, Table>,
+        after last: [UInt8],
+        _ body: (Span<UInt8>, Span<UInt8>) -> Bool
+    ) throws(StorageError) -> Bool {
+        precondition(isLive, "renew before reading")
+        var goesOn = true
+        func take(_ key: Span<UInt8>, _ value: Span<UInt8>) {
+            if !key.equals(last) { goesOn = body(key, value) }
+        }
+        let cursor = try unsafe Cursor(raw, tables[keyPath: table])
+        // LMDB has no empty keys to begin at.
+        var isThere = try last.isEmpty ? cursor.first(take) : cursor.seek(last, take)
+        while isThere, goesOn { isThere = try cursor.next(take) }
+        return goesOn
+    }
+
+    /// What all marks of this snapshot amount to, as it was written with them; nil before the
+    /// cluster's secret was known.
+    public func writtenDigest() throws(StorageError) -> MarkDigest? {
+        var buffer = Unsealed()
+        var found = try read(MetaName.digestSum.key, in: tables.meta, into: &buffer)
+        guard let sum = try metaNumber(found, buffer, .digestSum) else { return nil }
+        found = try read(MetaName.digestCheck.key, in: tables.meta, into: &buffer)
+        let check = try metaNumber(found, buffer, .digestCheck) ?? 0
+        return MarkDigest(sum: sum, check: UInt16(truncatingIfNeeded: check))
+    }
+
     /// Keys in `marks`, lifted ones included.
     public func marksCount() throws(StorageError) -> Int {
         precondition(isLive, "renew before reading")
         return try unsafe entryCount(tables.marks, of: raw)
     }
 
-    private func read(
+    /// A number of the table `meta`; nil when it was never written.
+    func number(_ name: MetaName) throws(StorageError) -> UInt64? {
+        var buffer = Unsealed()
+        return try metaNumber(try read(name.key, in: tables.meta, into: &buffer), buffer, name)
+    }
+
+    func read(
         _ key: [UInt8],
         in table: Table,
         into buffer: inout Unsealed
@@ -278,7 +329,7 @@ private typealias PersonPrefix = InlineArray<3, UInt64>
 
 extension Person {
     /// Whether a key is one of this person's.
-    fileprivate func starts(_ key: Span<UInt8>) -> Bool {
+    func starts(_ key: Span<UInt8>) -> Bool {
         guard key.count >= MarkKey.personBytes else { return false }
         return key.word(at: 0) == tenant.raw && key.word(at: 8) == recipient.high
             && key.word(at: 16) == recipient.low
@@ -286,6 +337,12 @@ extension Person {
 }
 
 extension Span<UInt8> {
+    fileprivate func equals(_ other: [UInt8]) -> Bool {
+        guard count == other.count else { return false }
+        for i in 0..<count where self[i] != other[i] { return false }
+        return true
+    }
+
     fileprivate func word(at offset: Int) -> UInt64 {
         var word: UInt64 = 0
         for i in offset..<(offset + 8) { word = word << 8 | UInt64(self[i]) }

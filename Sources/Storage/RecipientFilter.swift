@@ -161,6 +161,16 @@ public final class RecipientFilter: Sendable {
         return answer != .absent
     }
 
+    /// Whether a mark under this key was ever inserted, or one of a reason that stops as much.
+    public func hasSeen(_ key: MarkKey) -> Bool {
+        if overflowed.load(ordering: .acquiring) { return true }
+        let wanted = Fingerprint.of(key, at: key.scope)
+        let answer = walk(from: firstLine(key.person.recipient)) { slot in
+            slot & ~Fingerprint.askBit == wanted ? .denied : .absent
+        }
+        return answer != .absent
+    }
+
     /// Asks `judge` about each taken slot until it denies or a line has room.
     @inline(__always)
     private func walk(from first: UInt64, _ judge: (UInt32) -> FilterAnswer) -> FilterAnswer {
@@ -217,9 +227,7 @@ public final class RecipientFilter: Sendable {
 
     @discardableResult
     private func insert(_ key: MarkKey, at scope: Scope, asks: Bool) -> Inserted {
-        let wanted =
-            Fingerprint.hash(key.person, scope)
-            | (key.reason.blocks(.transactional) ? Fingerprint.classBit : 0)
+        let wanted = Fingerprint.of(key, at: scope)
         var line = firstLine(key.person.recipient)
         for _ in 0..<lineCount {
             let slots = unsafe slots(of: line)
@@ -292,6 +300,12 @@ enum Fingerprint {
         return hash == 0 ? 4 : hash
     }
 
+    /// What a mark puts into its slot, at a scope.
+    @inline(__always)
+    static func of(_ key: MarkKey, at scope: Scope) -> UInt32 {
+        hash(key.person, scope) | (key.reason.blocks(.transactional) ? classBit : 0)
+    }
+
     /// The three fingerprints that concern a message.
     struct Wanted {
         private let topic: UInt32
@@ -351,7 +365,7 @@ extension Change {
                 return !isPlain || !mark.covered.isEmpty
             } ?? false
         case .consent: true
-        case .list, .register, .holds, .own, .opaque: false
+        case .list, .register, .holds, .own, .refs, .opaque: false
         }
     }
 }

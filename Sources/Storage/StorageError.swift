@@ -3,8 +3,8 @@
 // The line between `full` and the rest is the one that matters: a full disk refuses one transaction
 // and leaves everything before it intact, so writing may go on later. After EIO it may not. A
 // failed flush can leave pages marked clean that never reached the disk, and LMDB itself notices
-// only a failed write of its meta page (reference/reliability.md 3), so the first error that is not
-// `full` latches: nothing is acknowledged by this process again.
+// only a failed write of its meta page, so the first error that is not `full` latches: nothing is
+// acknowledged by this process again (DESIGN 5).
 
 internal import CLMDB
 internal import Glibc
@@ -52,9 +52,9 @@ extension StorageError: CustomStringConvertible {
             return "the data has disk format \(found), this version reads up to \(supported): "
                 + "start the version that wrote it, or a newer one"
         case .olderFormat(let found, let supported):
-            return "the data has disk format \(found), this version reads \(supported - 1) and "
-                + "\(supported): start the version before this one and run "
-                + "`quell upgrade finalize`"
+            return "the data has disk format \(found), this version reads "
+                + "\(supported - UInt32(Format.olderCount)) to \(supported): start the version "
+                + "before this one and run `quell upgrade finalize`"
         case .readOnly(let path):
             return "\(path) is read-only: make it writable for this user, "
                 + "or use another directory"

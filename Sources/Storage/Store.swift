@@ -1,10 +1,10 @@
 // The store: two files, two threads, and the promise that "committed" means it.
 //
-//     append --> LogQueue --> LogWriter --> log.mdb          acknowledge here
+//     append --> LogQueue --> LogWriter --> N.log            acknowledge here
 //                                |
 //                             Handover --> Checkpointer --> state.mdb --> readers
 //
-// Appends of an event log commit in 0.5 ms whatever the size of the data; random keys in a B-tree
+// Appends of an event log commit in 0.2 ms whatever the size of the data; random keys in a B-tree
 // of 10 M marks take 27 ms for 256 (DESIGN 5). So a write is acknowledged from the log and shows in
 // the marks later, and every loop bridges the time between with its overlay.
 
@@ -15,8 +15,13 @@ internal import Synchronization
 public struct StoreOptions: Sendable {
     /// Address space for `state.mdb`, the hard bound of its size.
     public var stateMapBytes = Limits.stateMapBytes
-    /// Address space for `log.mdb`, the hard bound of its size.
+    /// The hard bound of the log's size, and address space for `log.mdb`.
     public var logMapBytes = Limits.logMapBytes
+    /// Where the format allows it the log moves into segments, which are made ahead of need and
+    /// take 32 MiB; false for a node that logs next to nothing.
+    public var movesLog = true
+    /// For tests: bytes of a segment of the log, whole blocks.
+    var segmentBytes = Limits.segmentBytes
     /// Wall clock in milliseconds, for forgetting idempotency keys.
     public var wallMillis: @Sendable () -> UInt64 = { wallClockMillis() }
     /// The newest format that this version reads and, once it is told to, writes.
@@ -58,6 +63,14 @@ public struct Opened: Sendable {
     public let registers: [Register]
     /// The member book as `keep` left it; nil if there is none that can be read.
     public let members: [UInt8]?
+    /// Where readers of the feed go on, as `keep(feedCuts:)` left it.
+    public let feedCuts: [UInt8]?
+    /// The feed has all that came after this local sequence.
+    public let feedStart: UInt64
+    /// Consents of which readers of the feed are still to be told.
+    public let lateConsents: [LateConsent]
+    /// What the life before noted last; nil for none.
+    public let lastNote: LifeNote?
     /// Everything up to here shows in the marks; the log has been replayed.
     public let watermark: UInt64
     /// The number of the next change to append.
@@ -102,6 +115,7 @@ public final class Store: Sendable {
     private init(
         _ opening: Opening,
         _ checkpoint: Checkpoint,
+        _ segments: SegmentWriter?,
         _ options: StoreOptions,
         _ sink: @escaping @Sendable (StoreEvent) -> Void
     ) throws(StorageError) {
@@ -113,10 +127,15 @@ public final class Store: Sendable {
         let outlet = Outlet(sink)
         let (state, log, format) = (opening.state, opening.log, opening.formats.log)
         let lastStored = checkpoint.watermark
+        let mayMove = options.movesLog
+        let lastKeyed = segments == nil ? nil : try log.extremes()?.upperBound ?? 0
         let writer = try Worker {
             var writer = LogWriter(
                 log,
                 format: format,
+                segments: segments,
+                lastKeyed: lastKeyed ?? .max,
+                mayMove: mayMove,
                 queue: queue,
                 handover: handover,
                 outlet: outlet,
@@ -176,6 +195,7 @@ public final class Store: Sendable {
             digest: written,
             wallMillis: options.wallMillis
         )
+        try checkpoint.openFeed()
         var isDone = false
         while !isDone {
             let page = try LogPage.read(opening.log, after: checkpoint.watermark)
@@ -183,16 +203,33 @@ public final class Store: Sendable {
             if page.through == checkpoint.watermark, page.lostCount == 0 { continue }
             try checkpoint.merge(page.changes[...], through: page.through, lost: page.lostCount)
         }
+        let segmentsFound =
+            if let generation = opening.generation {
+                try opening.log.segments.replay(
+                    into: &checkpoint,
+                    logEpoch: opening.logEpoch,
+                    generation: generation
+                )
+            } else {
+                try opening.log.segments.unused()
+            }
+        do {
+            try checkpoint.sortProofs()
+        } catch {
+            // On a full disk it waits for the next start.
+            guard case .full = error else { throw error }
+        }
         var damage = checkpoint.damage
         damage.heldOrigins = damagedOrigins
         let registers = try opening.state.registers(&damage)
         let members = try opening.state.memberBook()
+        let lastNote = try opening.state.lastNote()
         let (filter, found) = try opening.state.scan(key: written?.key, options.filterLines)
         checkpoint.tally.found(found.digest)
         damage.isUnequal = found.strangeCount > 0 || checkpoint.tally.isDoubted
-        var restored = opening.restored
+        var restored = opening.restored ?? segmentsFound.doubt
         if damage.logRecords > 0 {
-            restored = restored ?? "\(damage.logRecords) records of log.mdb could not be read back"
+            restored = restored ?? "\(damage.logRecords) records of the log could not be read back"
         }
         if damagedOrigins > 0 {
             restored = restored ?? "the held sets of \(damagedOrigins) origins are damaged"
@@ -201,7 +238,12 @@ public final class Store: Sendable {
         if let restored { try opening.state.write(doubt: restored) }
         let (notes, areWhole) = try opening.state.notes()
         if !areWhole { restored = restored ?? "what this node promised as a voter is damaged" }
-        let store = try Store(opening, checkpoint, options, sink)
+        let segments = try opening.beginSegments(
+            segmentsFound,
+            after: checkpoint.watermark,
+            mayMove: options.movesLog
+        )
+        let store = try Store(opening, checkpoint, segments, options, sink)
         return Opened(
             store: store,
             nodeID: opening.nodeID,
@@ -215,6 +257,10 @@ public final class Store: Sendable {
             heldSet: checkpoint.held,
             registers: registers,
             members: members,
+            feedCuts: try opening.state.feedCuts(),
+            feedStart: try opening.state.feedStart(),
+            lateConsents: checkpoint.late.map { LateConsent(dot: $0.key, key: $0.value) },
+            lastNote: lastNote,
             watermark: checkpoint.watermark,
             nextLocalSequence: checkpoint.watermark + 1,
             marksCount: try Snapshot(opening.state.environment).count(opening.state.tables.marks),
@@ -254,27 +300,36 @@ public final class Store: Sendable {
     /// Keeps the digest of the marks under this key from now on; known keys change nothing.
     ///
     /// Answered by `checkpointed`.
-    public func adopt(_ key: SketchKey) { handover.adopt(key) }
+    public func adopt(_ key: SketchKey) { handover.ask(.adopt(key)) }
 
     /// Keeps the member book for the next life; nothing answers, and nothing waits for it.
-    public func keep(members: [UInt8]) { handover.keep(members: members) }
+    public func keep(members: [UInt8]) { handover.ask(.keep(members: members)) }
+
+    /// Keeps a note of this life for the next one; nothing answers, and nothing waits for it.
+    public func keep(_ note: LifeNote) { handover.ask(.note(note)) }
+
+    /// Keeps where readers of the feed go on after a restart; nothing answers.
+    public func keep(feedCuts: [UInt8]) { handover.ask(.cuts(feedCuts)) }
+
+    /// Forgets what the feed has up to this local sequence; nothing answers.
+    public func trimFeed(through sequence: UInt64) { handover.ask(.trimFeed(sequence)) }
 
     /// Fills a filter with every mark; answered by `filled`. One at a time.
     ///
     /// Every change above `sequence` must reach the filter by another way.
     public func fill(_ filter: RecipientFilter, through sequence: UInt64) {
-        handover.fill(filter, through: sequence)
+        handover.ask(.fill(Handover.Fill(filter: filter, through: sequence)))
     }
 
     /// Takes back `Damage.isUnequal`, once repair has found the marks equal to those of others.
-    public func forgetDamage() { handover.forgetDamage() }
+    public func forgetDamage() { handover.ask(.forgetDamage) }
 
     /// Writes down that the marks are whole: the next life need not join again.
-    public func joined() { handover.joined() }
+    public func joined() { handover.ask(.joined) }
 
     /// Reads every mark again, in pages beside other work, verifies its checksum and compares the
     /// whole with the sketch in memory; answered by `audited`.
-    public func audit() { handover.audit() }
+    public func audit() { handover.ask(.audit) }
 
     /// Checkpoints what is committed, then answers with `frozen`: a copy of the sketch that no
     /// later write changes.
@@ -295,7 +350,7 @@ public final class Store: Sendable {
         do throws(StorageError) {
             let shown = try Snapshot(state.environment).watermark(state.tables)
             try log.trimAll(through: shown, before: deadline)
-            return try log.extremes() == nil
+            return try log.extremes() == nil && log.segments.isShown(through: shown)
         } catch {
             outlet.send(.failed(error))
             return false

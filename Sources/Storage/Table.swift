@@ -9,7 +9,7 @@ struct Table: Sendable {
 struct StateTables: Sendable {
     static let names = [
         "meta", "marks", "aside", "index", "held", "registers", "requests", "requests_by_time",
-        "evidence",
+        "evidence", "feed", "history",
     ]
 
     /// Format, identity, epoch, watermark.
@@ -28,8 +28,12 @@ struct StateTables: Sendable {
     let requests: Table
     /// Time and request id, so that the oldest are found first.
     let requestsByTime: Table
-    /// Dot of a consent -> its evidence.
+    /// Mark and dot of a consent -> when it was given, and its evidence.
     let evidence: Table
+    /// Tenant and local sequence -> which writes came.
+    let feed: Table
+    /// Mark and dot of a suppression that it names no more -> what that was.
+    let history: Table
 
     /// Takes the handles in the order of `names`.
     init(_ tables: [Table]) {
@@ -43,6 +47,8 @@ struct StateTables: Sendable {
         requests = tables[6]
         requestsByTime = tables[7]
         evidence = tables[8]
+        feed = tables[9]
+        history = tables[10]
     }
 }
 
@@ -69,8 +75,9 @@ struct StateFile: Sendable {
     let tables: StateTables
 }
 
-/// The log as a file.
+/// The log: the file that names it and, since format 3, the segments in which it is written.
 struct LogFile: Sendable {
     let environment: Environment
     let tables: LogTables
+    let segments: SegmentShelf
 }

@@ -8,7 +8,8 @@ public enum DotTarget: Equatable, Sendable {
     case mark(MarkKey)
     /// It set this register.
     case register(name: [UInt8])
-    /// The whole change as bytes: a list, which leads to many marks, or a kind of a newer version.
+    /// The whole change as bytes: a list, which leads to many marks, references, or a kind of a
+    /// newer version.
     case whole([UInt8])
     /// The entry's checksum is wrong: this node cannot say what it holds there.
     case damaged
@@ -28,7 +29,7 @@ extension DotTarget {
             case .register(let register): self = .register(name: register.name)
             }
         case .holds, .own: return nil
-        case .list, .opaque:
+        case .list, .refs, .opaque:
             var bytes: [UInt8] = []
             change.encode(into: &bytes)
             self = .whole(bytes)

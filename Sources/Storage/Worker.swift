@@ -46,7 +46,7 @@ struct Worker: ~Copyable, Sendable {
 
 /// Lets every other thread of this machine run first: for work that nobody waits for. Checks and
 /// acknowledgments come before the checkpoint, and what waits for it is bounded.
-func yieldToOthers() {
+public func yieldToOthers() {
     // A thread's own nice value on Linux, against POSIX (setpriority(2)); without it only slower.
     _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
 }

@@ -8,6 +8,7 @@
 //     kind 5 holds      a held set, as in HeldSet.swift
 //     kind 6 list       as in SuppressionList.swift
 //     kind 7 own        as in OwnNote.swift
+//     kind 8 refs       as in RefList.swift
 //     other             a newer version's: kept as bytes and forwarded
 //
 // Kinds 4 and 5 are a node's notes to itself about what a pull brought, kind 7 one about itself:
@@ -22,11 +23,14 @@ public struct RequestStamp: Equatable, Hashable, Sendable {
     public let id: Recipient
     /// Digest of the body: the same key with another body is a mistake of the caller (422).
     public let body: UInt64
+    /// Digest of what the body says, however it is written; nil from a peer, for it never travels.
+    public let meaning: UInt64?
 
-    /// Pairs the digests.
-    public init(id: Recipient, body: UInt64) {
+    /// Puts the digests together.
+    public init(id: Recipient, body: UInt64, meaning: UInt64? = nil) {
         self.id = id
         self.body = body
+        self.meaning = meaning
     }
 }
 
@@ -48,6 +52,8 @@ public struct Change: Equatable, Sendable {
         case holds(HeldSet)
         /// What this node remembers of itself; only in its own log.
         case own(OwnNote)
+        /// What a sender calls the people of the writes behind it.
+        case refs(RefList)
         /// A kind of a newer version, as its bytes.
         case opaque(kind: UInt8, [UInt8])
     }
@@ -80,7 +86,7 @@ public struct Change: Equatable, Sendable {
     public var isNote: Bool {
         switch body {
         case .merged, .holds, .own: true
-        case .suppress, .consent, .list, .register, .opaque: false
+        case .suppress, .consent, .list, .register, .refs, .opaque: false
         }
     }
 
@@ -90,7 +96,7 @@ public struct Change: Equatable, Sendable {
         switch body {
         case .suppress, .list: true
         case .merged(let merged): merged.mark.map { $0.mark.covered.isEmpty } ?? false
-        case .consent, .register, .holds, .own, .opaque: false
+        case .consent, .register, .holds, .own, .refs, .opaque: false
         }
     }
 
@@ -100,7 +106,7 @@ public struct Change: Equatable, Sendable {
         case .suppress, .consent: 1
         case .list(let list): list.count
         case .merged(let merged): merged.mark == nil ? 0 : 1
-        case .register, .holds, .own, .opaque: 0
+        case .register, .holds, .own, .refs, .opaque: 0
         }
     }
 
@@ -110,7 +116,7 @@ public struct Change: Equatable, Sendable {
         case .suppress(let key, _), .consent(let key, _, _): return key
         case .list(let list): return list.key(n)
         case .merged(let merged): if let mark = merged.mark { return mark.key }
-        case .register, .holds, .own, .opaque: break
+        case .register, .holds, .own, .refs, .opaque: break
         }
         preconditionFailure("this change is about no mark")
     }
@@ -124,7 +130,7 @@ public struct Change: Equatable, Sendable {
             let time = list.time(n, own: time)
             return Mark(SuppressingDot(dot: dot, time: time, source: list.source))
         case .merged(let merged): if let mark = merged.mark { return mark.mark }
-        case .register, .holds, .own, .opaque: break
+        case .register, .holds, .own, .refs, .opaque: break
         }
         preconditionFailure("this change is about no mark")
     }
@@ -135,7 +141,7 @@ public struct Change: Equatable, Sendable {
         case .suppress(_, let suppression): suppression.source == .imported
         case .list(let list): list.source == .imported
         case .merged(let merged): merged.isOfImports
-        case .consent, .register, .holds, .own, .opaque: false
+        case .consent, .register, .holds, .own, .refs, .opaque: false
         }
     }
 
@@ -144,9 +150,12 @@ public struct Change: Equatable, Sendable {
         switch body {
         case .register(let register): register
         case .merged(let merged): merged.register
-        case .suppress, .consent, .list, .holds, .own, .opaque: nil
+        case .suppress, .consent, .list, .holds, .own, .refs, .opaque: nil
         }
     }
+
+    /// What a sender calls people; nil for every other write.
+    public var refs: RefList? { if case .refs(let refs) = body { refs } else { nil } }
 
     /// Bytes on disk or wire, near enough to bound a commit or a frame.
     public var approximateBytes: Int {
@@ -159,6 +168,7 @@ public struct Change: Equatable, Sendable {
         case .merged(let merged): merged.approximateBytes
         case .holds(let set): 64 + set.entries.count * 20 + set.intervalCount * 16
         case .own(let note): 64 + note.bytes.count
+        case .refs(let refs): refs.entries.reduce(64) { $0 + 34 + $1.sealed.count }
         case .opaque(_, let bytes): 128 + bytes.count
         }
     }
@@ -195,6 +205,7 @@ public struct Change: Equatable, Sendable {
         case .merged(let merged): merged.encode(into: &out, isBrief: isBrief)
         case .holds(let set): set.encode(into: &out)
         case .own(let note): note.encode(into: &out)
+        case .refs(let refs): refs.encode(into: &out)
         case .opaque(_, let bytes): out.append(contentsOf: bytes)
         }
     }
@@ -208,6 +219,7 @@ public struct Change: Equatable, Sendable {
         case .merged: 4
         case .holds: 5
         case .own: 7
+        case .refs: 8
         case .opaque(let kind, _): kind
         }
     }
@@ -262,6 +274,7 @@ public struct Change: Equatable, Sendable {
         case 4: return .merged(try Merged(bytes, at: &cursor))
         case 5: return .holds(try HeldSet(bytes, at: &cursor))
         case 7: return .own(try OwnNote(bytes, at: &cursor))
+        case 8: return .refs(try RefList(bytes, at: &cursor))
         default:
             return .opaque(kind: kind, try cursor.take(cursor.remaining(bytes), of: bytes))
         }

@@ -112,6 +112,9 @@ public struct Person: Hashable, Comparable, Sendable {
     public static func < (a: Person, b: Person) -> Bool {
         (a.tenant, a.recipient) < (b.tenant, b.recipient)
     }
+
+    /// A digest is chance already: half of it tells people apart as well as all of it.
+    public func hash(into hasher: inout Hasher) { hasher.combine(recipient.low) }
 }
 
 /// A node: random 64 bits, made once per data directory.

@@ -14,6 +14,12 @@ public enum Limits {
     public static let listPeopleCount = 1_024
     /// Bytes of evidence that a consent may carry: a few short JSON fields.
     public static let evidenceBytes = 4_096
+    /// Bytes of a sender's reference: any customer number, also a UUID with a prefix.
+    public static let refBytes = 64
+    /// Bytes of a sealed one: version, key id, nonce and tag add 33.
+    public static let sealedRefBytes = refBytes + 33
+    /// References in one write: with their keys 59 KB, below `changeBytes`.
+    public static let refsCount = 448
     /// Dots that one consent may name: as many as one mark can hold.
     public static let consentDotsCount = markOriginsCount
     /// Bytes of a register's name: "stream/" + two ids in hex + a human name of 64 bytes.
@@ -44,4 +50,11 @@ public enum Limits {
     public static let breakerLongestNanos: UInt64 = 60_000_000_000
     /// Good calls after which a trial is over.
     public static let breakerTrialCount = 20
+    /// Senders whose failures a version remembers apart, 100 bytes each; of more, those that failed
+    /// longest ago are forgotten. 256 is a flood from many addresses, and everybody's breaker
+    /// counts that.
+    public static let breakerSendersCount = 256
+    /// Places for senders that were answered well: 8 KiB for each version on each loop, and more
+    /// than come back within a breaker's longest time.
+    public static let breakerRegularsCount = 1_024
 }

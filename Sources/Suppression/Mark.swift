@@ -24,7 +24,7 @@ public struct SuppressingDot: Equatable, Sendable {
     public let time: HybridTime
     /// Through which door.
     public let source: Source
-    /// Names an audit record, 0 for none.
+    /// Whose key it came with, by the leading 64 bits of its hash; 0 for nobody's.
     public let evidence: UInt64
     /// Seconds since 1970 after which this dot alone no longer suppresses; 0 for never.
     ///

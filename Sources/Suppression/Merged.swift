@@ -152,7 +152,7 @@ extension Change {
         switch body {
         case .merged(let merged): merged.dots
         case .holds, .own: []
-        case .suppress, .consent, .register, .list, .opaque: [dot]
+        case .suppress, .consent, .register, .list, .refs, .opaque: [dot]
         }
     }
 }

@@ -5,10 +5,14 @@
 // is: added to, it would end every node that hears of it, and each of them again at its next start.
 
 extension Limits {
-    /// Sequence numbers, of one life's writes and of the own log, end below this: 890 years at
-    /// 10,000 a second. 65,536 intervals of that length still have a sum below 2^64.
+    /// Sequence numbers, of one life's writes and of the own log, end below this.
+    ///
+    /// That is 890 years at 10,000 a second. 65,536 intervals of that length still have a sum below
+    /// 2^64.
     public static let sequencesEnd: UInt64 = 1 << 48
-    /// Generations of a register end below this. The high half is left to whoever numbers eras by
+    /// Generations of a register end below this.
+    ///
+    /// The high half is left to whoever numbers eras by
     /// seconds, until the year 2106; 2^32 generations of the last one stay free.
     public static let generationsEnd: UInt64 = 0xFFFF_FFFF_0000_0000
 }

@@ -52,21 +52,44 @@ public struct Reason: Hashable, Comparable, Sendable {
         .pause,
     ]
 
-    /// The word used in the CLI and the API; nil for a reason of a newer version.
-    public var name: String? {
+    /// What this version knows of one reason.
+    private struct Facts {
+        /// The word used in the CLI and the API.
+        let name: String
+        /// Its place in `known`.
+        let precedence: Int
+        /// Whether it stops receipts and password resets too.
+        let blocksAll: Bool
+        /// Whether it is never about one stream alone.
+        var isWide = false
+        /// Seconds until a mark ends when its writer names no end; nil for never.
+        var life: UInt64?
+    }
+
+    /// One row a reason; nil for one of a newer version, which blocks everything.
+    ///
+    /// A soft bounce ends after 14 days. A full mailbox is mostly emptied by then, services look at
+    /// about as long a time when they judge an address by its soft bounces, and one that still
+    /// refuses costs a single message before the next report.
+    private var facts: Facts? {
         switch self {
-        case .unsubscribe: "unsubscribe"
-        case .complaint: "complaint"
-        case .hardBounce: "hard_bounce"
-        case .softBounce: "soft_bounce"
-        case .manual: "manual"
-        case .imported: "import"
-        case .legal: "legal"
-        case .erasure: "erasure"
-        case .pause: "pause"
+        case .legal: Facts(name: "legal", precedence: 0, blocksAll: true, isWide: true)
+        case .erasure: Facts(name: "erasure", precedence: 1, blocksAll: true, isWide: true)
+        case .complaint: Facts(name: "complaint", precedence: 2, blocksAll: false, isWide: true)
+        case .unsubscribe: Facts(name: "unsubscribe", precedence: 3, blocksAll: false)
+        case .hardBounce: Facts(name: "hard_bounce", precedence: 4, blocksAll: true)
+        case .manual: Facts(name: "manual", precedence: 5, blocksAll: true)
+        case .imported: Facts(name: "import", precedence: 6, blocksAll: false)
+        case .softBounce:
+            Facts(name: "soft_bounce", precedence: 7, blocksAll: false, life: 1_209_600)
+        case .pause:
+            Facts(name: "pause", precedence: 8, blocksAll: false, life: Reason.pauseSeconds)
         default: nil
         }
     }
+
+    /// The word used in the CLI and the API; nil for a reason of a newer version.
+    public var name: String? { facts?.name }
 
     /// Finds a reason by its word.
     public init?(named name: String) {
@@ -75,53 +98,21 @@ public struct Reason: Hashable, Comparable, Sendable {
     }
 
     /// Smaller wins the reply; unknown reasons come last but still deny.
-    public var precedence: Int {
-        switch self {
-        case .legal: 0
-        case .erasure: 1
-        case .complaint: 2
-        case .unsubscribe: 3
-        case .hardBounce: 4
-        case .manual: 5
-        case .imported: 6
-        case .softBounce: 7
-        case .pause: 8
-        default: 9
-        }
-    }
+    public var precedence: Int { facts?.precedence ?? .max }
 
     /// Whether a live mark of this reason stops mail of this class.
     public func blocks(_ streamClass: StreamClass) -> Bool {
-        if streamClass == .marketing { return true }
-        switch self {
-        case .unsubscribe, .complaint, .softBounce, .imported, .pause: return false
-        default: return true
-        }
+        streamClass == .marketing || facts?.blocksAll ?? true
     }
 
     /// The scope that a mark of this reason is written at: some reasons are never narrow.
-    public func widened(_ scope: Scope) -> Scope {
-        switch self {
-        case .complaint, .legal, .erasure: .tenant
-        default: scope
-        }
-    }
+    public func widened(_ scope: Scope) -> Scope { facts?.isWide == true ? .tenant : scope }
 
     /// Only these two may end by themselves.
     public var mayExpire: Bool { defaultLifeSeconds != nil }
 
     /// Seconds until a mark of this reason ends when its writer names no end; nil for never.
-    ///
-    /// A soft bounce: 14 days. A full mailbox is mostly emptied by then, services look at about as
-    /// long a time when they judge an address by its soft bounces, and one that still refuses costs
-    /// a single message before the next report.
-    public var defaultLifeSeconds: UInt64? {
-        switch self {
-        case .softBounce: 1_209_600
-        case .pause: Reason.pauseSeconds
-        default: nil
-        }
-    }
+    public var defaultLifeSeconds: UInt64? { facts?.life }
 
     /// Seconds that a pause lasts: 30 days, as the pages say.
     public static var pauseSeconds: UInt64 { 2_592_000 }
@@ -150,6 +141,8 @@ public struct Source: Hashable, Sendable {
     public static let resp = Source(raw: 5)
     /// A deployed function.
     public static let function = Source(raw: 6)
+    /// A mail: an answer, a provider's complaint, a bounce.
+    public static let mail = Source(raw: 7)
 
     /// The word used in the API.
     public var name: String {
@@ -160,6 +153,7 @@ public struct Source: Hashable, Sendable {
         case .imported: "import"
         case .resp: "resp"
         case .function: "function"
+        case .mail: "mail"
         default: "unknown"
         }
     }

@@ -32,11 +32,9 @@ public struct SketchPath: Sendable {
 
     /// Begins at cell 0.
     public init(_ id: UInt64) {
-        // SplitMix64's mixture, so that ids that share their leading bits share nothing here.
-        var mixed = id &+ 0x9e37_79b9_7f4a_7c15
-        mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-        state = (mixed ^ (mixed >> 31)) | 1
+        // Mixed, so that ids that share their leading bits share nothing here.
+        var mixture = SplitMix(seed: id)
+        state = mixture.next() | 1
         cell = 0
     }
 

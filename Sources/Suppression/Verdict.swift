@@ -32,7 +32,7 @@ public enum Decision: UInt8, Sendable {
 }
 
 /// One check: which mail to whom.
-public struct Query: Sendable {
+public struct Query: Hashable, Sendable {
     /// The legal sender and the person.
     public let person: Person
     /// The stream of the message, or `.any` for any mail of the tenant; the topic is `.any` then.
@@ -69,9 +69,17 @@ public struct Verdict: Equatable, Sendable {
     public let reason: Reason?
     /// When the winning mark's oldest live dot was minted; nil when not known.
     public let since: HybridTime?
+    /// A function withholds the message until then, in milliseconds since 1970; nil otherwise.
+    public let notBeforeMillis: UInt64?
 
     /// Puts an answer together.
-    public init(decision: Decision, reason: Reason? = nil, since: HybridTime? = nil) {
+    public init(
+        decision: Decision,
+        reason: Reason? = nil,
+        since: HybridTime? = nil,
+        notBeforeMillis: UInt64? = nil
+    ) {
+        self.notBeforeMillis = notBeforeMillis
         self.decision = decision
         self.reason = reason
         self.since = since

@@ -2,6 +2,7 @@
 //
 //     cluster key      32 bytes in a file beside each node; rotated by the operator
 //       seals  cluster secret     32 bytes, minted at bootstrap, never changed
+//                makes  peppers and token masters of tenants
 //                seals  peppers, token masters and the like, inside registers
 //
 //     sealed   version 1 | nonce 12 (random) | ciphertext | tag 16
@@ -9,6 +10,8 @@
 // The step in between makes rotation cheap: a new cluster key re-seals one value, and nothing that
 // other nodes hold changes. What is sealed is bound to the register it lies in, so a value moved to
 // another name does not open.
+
+public import Suppression
 
 /// The key that nodes of one cluster share through a file.
 public struct ClusterKey: Sendable {
@@ -28,7 +31,7 @@ public struct ClusterKey: Sendable {
             switch hex[i] {
             case 0x20, 0x09, 0x0a, 0x0d: isOver = !digits.isEmpty
             case let byte:
-                guard !isOver, digits.count < 64, let digit = ClusterKey.digit(byte)
+                guard !isOver, digits.count < 64, let digit = byte.hexValue
                 else { return nil }
                 digits.append(digit)
             }
@@ -67,20 +70,12 @@ public struct ClusterKey: Sendable {
     private var secretKey: SealingKey {
         SealingKey(master: bytes, context: [], purpose: "quell-cluster-secret-1")
     }
-
-    private static func digit(_ byte: UInt8) -> UInt8? {
-        switch byte {
-        case 0x30...0x39: byte - 0x30
-        case 0x61...0x66: byte - 0x57
-        case 0x41...0x46: byte - 0x37
-        default: nil
-        }
-    }
 }
 
 /// The secret of a cluster for its whole life.
 public struct ClusterSecret: Equatable, Sendable {
-    let bytes: [UInt8]
+    /// The secret itself: for a sealed backup, never for a log.
+    public let bytes: [UInt8]
 
     /// What a sealed value is; each has its own key.
     public enum Purpose: String, Sendable {
@@ -88,6 +83,8 @@ public struct ClusterSecret: Equatable, Sendable {
         case pepper = "quell-sealed-pepper-1"
         /// A token master of a tenant.
         case tokenMaster = "quell-sealed-token-master-1"
+        /// What functions may use, and the keys of their callers.
+        case functionSecret = "quell-sealed-function-secret-1"
         /// A key that deploys functions.
         case deployKey = "quell-sealed-deploy-key-1"
     }
@@ -97,10 +94,16 @@ public struct ClusterSecret: Equatable, Sendable {
 
     init(bytes: [UInt8]) { self.bytes = bytes }
 
+    /// Takes 32 bytes out of a backup; nil for any other count.
+    public init?(restoring bytes: [UInt8]) {
+        guard bytes.count == 32 else { return nil }
+        self.bytes = bytes
+    }
+
     /// Seals a value for the register of this name.
     ///
     /// - Parameters:
-    ///   - secret: at most 4,096 bytes.
+    ///   - secret: at most 8,192 bytes.
     ///   - purpose: what it is.
     ///   - name: the register that will hold it.
     /// - Returns: other bytes every time.
@@ -125,6 +128,32 @@ public struct ClusterSecret: Equatable, Sendable {
     /// - Returns: the same bytes every time.
     public func derivedKey(_ use: StaticString) -> [UInt8] {
         SealingKey.bytes(bytes, [], "quell-cluster-secret/\(use)")
+    }
+
+    /// The pepper for a tenant that is added now, 32 bytes.
+    ///
+    /// Not a random one: a tenant may be added on two sides of a cut, and when they meet again one
+    /// of two peppers would win, with nobody left whom marks under the other one meant. Whoever has
+    /// this secret could open a random one as well.
+    public func pepper(of tenant: TenantID) -> [UInt8] {
+        var context: [UInt8] = []
+        context.append(bigEndian: tenant.raw)
+        return SealingKey.bytes(bytes, context, "quell-tenant-pepper-1")
+    }
+
+    /// The master of a token key that is made now.
+    ///
+    /// Not a random one, for the reason of peppers and one more: a link that was sent after a
+    /// backup names a key that the backup does not have, and must open all the same.
+    public func tokenMaster(of tenant: TenantID, id: UInt32) -> TokenMaster {
+        var context: [UInt8] = []
+        context.append(bigEndian: tenant.raw)
+        context.append(bigEndian: id)
+        let bytes = SealingKey.bytes(bytes, context, "quell-token-master-1")
+        guard let master = TokenMaster(bytes) else {
+            preconditionFailure("a derived key has 32 bytes, as a master does")
+        }
+        return master
     }
 
     private func key(_ purpose: Purpose) -> SealingKey {

@@ -5,7 +5,7 @@
 //
 // 256 random bits need no slow hash. The admin key is both a bearer key and a signing key: whoever
 // presents it can have registers signed, and nodes store only its hash and its public half, so a
-// stolen data directory can change no setting (DESIGN 8).
+// stolen data directory can change no setting (DESIGN 8). So is an API key that deploys functions.
 
 internal import Crypto
 public import Suppression
@@ -36,25 +36,24 @@ public struct ApiKey: Sendable {
 
     /// What is stored: SHA-256 of the text, 32 bytes.
     public var hash: [UInt8] { Array(SHA256.hash(data: Array(text.utf8))) }
+
+    /// What it signs with, where it may deploy functions.
+    public var signer: SettingSigner { SettingSigner(secret, "quell-deploy-ed25519-1") }
 }
 
 /// The key of an operator.
 public struct AdminKey: Sendable {
     static let prefix = Array("qa_".utf8)
     private let secret: [UInt8]
-    private let signing: Curve25519.Signing.PrivateKey
+    /// What it signs with.
+    public let signer: SettingSigner
 
     /// A fresh key.
     public static func random() -> AdminKey { AdminKey(secret: randomBytes(32)) }
 
     private init(secret: [UInt8]) {
         self.secret = secret
-        let seed = SealingKey.bytes(secret, [], "quell-admin-ed25519-1")
-        do {
-            signing = try Curve25519.Signing.PrivateKey(rawRepresentation: seed)
-        } catch {
-            preconditionFailure("every 32 bytes are an Ed25519 seed: \(error)")
-        }
+        signer = SettingSigner(secret, "quell-admin-ed25519-1")
     }
 
     /// Reads a presented key; nil when it cannot be one.
@@ -68,6 +67,33 @@ public struct AdminKey: Sendable {
 
     /// What a node stores to recognise the key: SHA-256 of the text, 32 bytes.
     public var hash: [UInt8] { Array(SHA256.hash(data: Array(text.utf8))) }
+
+    /// The Ed25519 public key, 32 bytes: the author of registers.
+    public var publicKey: [UInt8] { signer.publicKey }
+
+    /// Signs a setting.
+    public func signed(
+        name: [UInt8],
+        generation: UInt64,
+        final: Bool,
+        value: [UInt8]
+    ) -> Register {
+        signer.signed(name: name, generation: generation, final: final, value: value)
+    }
+}
+
+/// The half of a key that signs settings.
+public struct SettingSigner: Sendable {
+    private let signing: Curve25519.Signing.PrivateKey
+
+    fileprivate init(_ secret: [UInt8], _ purpose: String) {
+        let seed = SealingKey.bytes(secret, [], purpose)
+        do {
+            signing = try Curve25519.Signing.PrivateKey(rawRepresentation: seed)
+        } catch {
+            preconditionFailure("every 32 bytes are an Ed25519 seed: \(error)")
+        }
+    }
 
     /// The Ed25519 public key, 32 bytes: the author of registers.
     public var publicKey: [UInt8] { Array(signing.publicKey.rawRepresentation) }
@@ -121,11 +147,11 @@ private func signedMessage(_ register: Register) -> [UInt8] {
     Array("quell-register-1\0".utf8) + register.signedBytes()
 }
 
-private func keyText(_ secret: [UInt8], _ prefix: [UInt8]) -> String {
+func keyText(_ secret: [UInt8], _ prefix: [UInt8]) -> String {
     String(decoding: prefix + Base64URL.encode(secret), as: UTF8.self)
 }
 
-private func keySecret(_ text: Span<UInt8>, _ prefix: [UInt8]) -> [UInt8]? {
+func keySecret(_ text: Span<UInt8>, _ prefix: [UInt8]) -> [UInt8]? {
     guard text.count == prefix.count + 43 else { return nil }
     for i in 0..<prefix.count where text[i] != prefix[i] { return nil }
     return Base64URL.decode(text.extracting(prefix.count..<text.count))

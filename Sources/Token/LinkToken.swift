@@ -7,10 +7,14 @@
 //     +---------+------------+---------+--------+---------------------------------+-----+
 //      clear, authenticated              sealed by SealingKey "quell-link-1"
 //
-// 66 bytes are 88 characters with no bit to spare, so there is no character that could be changed
-// unnoticed. The clear header leads to the key: the tenant (a hash of the sender's name, who signs
-// the mail anyway) and one of its keys. Key ids are random and belong to a tenant, so two nodes
-// that make a key at the same time make two keys; nobody's links die of it.
+// With a reference of the sender's it is `u2`: 132 bytes, and 66 more are sealed, length u8 and the
+// reference with zeros behind it. So all links of one kind are of one length, and tell nothing of
+// what is in them.
+//
+// 66 bytes are 88 characters and 132 are 176, with no bit to spare, so there is no character that
+// could be changed unnoticed. The clear header leads to the key: the tenant (a hash of the sender's
+// name, who signs the mail anyway) and one of its keys. Key ids are random and belong to a tenant,
+// so two nodes that make a key at the same time make two keys; nobody's links die of it.
 //
 // There is no issue time: an unsubscribe link never expires, the same inputs give the same token (a
 // sender may compute it again), and a time would be one more thing to tell about a person. The
@@ -26,12 +30,17 @@ public struct LinkClaims: Equatable, Sendable {
     public let scope: Scope
     /// 0; bits are reserved for what a link may show.
     public let flags: UInt8
+    /// What the sender calls the person, at most `Limits.refBytes` of Suppression; empty for
+    /// nothing.
+    public let ref: [UInt8]
 
     /// Puts claims together.
-    public init(person: Person, scope: Scope, flags: UInt8 = 0) {
+    public init(person: Person, scope: Scope, flags: UInt8 = 0, ref: [UInt8] = []) {
+        precondition(ref.count <= Suppression.Limits.refBytes)
         self.person = person
         self.scope = scope
         self.flags = flags
+        self.ref = ref
     }
 }
 
@@ -43,18 +52,31 @@ public enum LinkToken {
     static let headerBytes = 13
     private static let tenantCharacters = 12
     static let version: UInt8 = 1
+    /// Length of a link token of version 2, which has a reference.
+    public static let longCharacterCount = 176
+    static let longVersion: UInt8 = 2
+    /// Sealed behind the claims: a length, and room for one byte more than the longest reference.
+    static let refPartBytes = 66
+
+    /// How long the token is that begins so: the second character has the version.
+    static func length(of text: Span<UInt8>) -> Int {
+        guard text.count > 1, text[0] == UInt8(ascii: "A") else { return characterCount }
+        return (UInt8(ascii: "g")...UInt8(ascii: "v")).contains(text[1])
+            ? longCharacterCount : characterCount
+    }
 
     /// Whose keys may open this text; nil when it cannot be a token at all.
     ///
     /// The first 12 characters are version and tenant to the bit; `open` reads the others, and
     /// reading all of them twice would cost a click 0.3 us.
     public static func tenant(of text: Span<UInt8>) -> TenantID? {
-        guard text.count == characterCount,
+        guard text.count == length(of: text),
             let bytes = Base64URL.decode(text.extracting(0..<tenantCharacters))
         else { return nil }
         var cursor = ByteCursor()
         do {
-            guard try cursor.u8(bytes.span) == version else { return nil }
+            let found = try cursor.u8(bytes.span)
+            guard found == version || found == longVersion else { return nil }
             return TenantID(raw: try cursor.u64(bytes.span))
         } catch {
             return nil
@@ -64,12 +86,13 @@ public enum LinkToken {
     static func header(
         _ text: Span<UInt8>
     ) throws(TokenError) -> (tenant: TenantID, key: UInt32, bytes: [UInt8]) {
-        guard text.count == characterCount, let bytes = Base64URL.decode(text) else {
+        guard text.count == length(of: text), let bytes = Base64URL.decode(text) else {
             throw .malformed
         }
         var cursor = ByteCursor()
         do {
-            guard try cursor.u8(bytes.span) == version else { throw TokenError.malformed }
+            let found = try cursor.u8(bytes.span)
+            guard found == version || found == longVersion else { throw TokenError.malformed }
             let tenant = TenantID(raw: try cursor.u64(bytes.span))
             return (tenant, try cursor.u32(bytes.span), bytes)
         } catch {

@@ -1,11 +1,12 @@
 // The two headers that make a mailbox provider show "Unsubscribe" (RFC 2369, RFC 8058).
 //
-//     List-Unsubscribe: <https://HOST/u/TOKEN>[, <mailto:ADDRESS?subject=u1.TOKEN>]
+//     List-Unsubscribe: <https://HOST/u/TOKEN>[, <mailto:MAILBOX@DOMAIN?subject=unsubscribe>]
 //     List-Unsubscribe-Post: List-Unsubscribe=One-Click
 //
 // The https form comes first, because the leftmost is preferred. Nothing is ever folded inside <>,
 // and the whole value keeps to 870 characters, the tightest budget among the big relays. mailto
-// appears only when somebody has configured an address that we read.
+// appears only where a domain is configured whose mail we read; its mailbox is sealed
+// (MailAddress.swift), so the subject may become what a mail program likes.
 
 /// Makes header values for one public URL.
 public struct ListUnsubscribe: Sendable {
@@ -13,33 +14,29 @@ public struct ListUnsubscribe: Sendable {
     public static let postValue = "List-Unsubscribe=One-Click"
 
     private let base: String
-    private let mailto: String?
+    /// Whose mail the cluster reads; nil for none.
+    public let mailDomain: String?
 
     /// Takes the base of links, without or with a trailing slash.
     ///
     /// - Parameters:
     ///   - publicURL: begins with `https://`, or `http://` for development.
-    ///   - mailto: a bare address that the cluster receives mail for, or nil.
+    ///   - mailDomain: a domain whose mail reaches the cluster, or nil.
     /// - Throws: `.badURL` for anything that could break out of header or brackets, `.tooLong`.
-    public init(publicURL: String, mailto: String? = nil) throws(TokenError) {
+    public init(publicURL: String, mailDomain: String? = nil) throws(TokenError) {
         let bytes = Array(publicURL.utf8)
         let isWeb = publicURL.hasPrefix("https://") || publicURL.hasPrefix("http://")
         guard isWeb, bytes.allSatisfy(ListUnsubscribe.isURLByte),
             !bytes.contains(0x3f), !bytes.contains(0x23), !publicURL.hasSuffix("//")
         else { throw .badURL }
         guard bytes.count <= Limits.publicURLCharacters else { throw .tooLong }
-        if let mailto {
-            let isAddress = mailto.utf8.filter { $0 == 0x40 }.count == 1
-            guard isAddress, mailto.utf8.allSatisfy(ListUnsubscribe.isURLByte),
-                !mailto.utf8.contains(0x3f), !mailto.utf8.contains(0x26)
-            else { throw .badURL }
-            guard mailto.utf8.count <= Limits.publicURLCharacters else { throw .tooLong }
-        }
+        guard mailDomain.map(ListUnsubscribe.isDomain) != false else { throw .badURL }
         base = publicURL.hasSuffix("/") ? String(publicURL.dropLast()) : publicURL
-        self.mailto = mailto
-        // 88 characters of token twice, "/u/", "?subject=u1." and brackets stay below the budget.
-        let fixed = base.utf8.count + (mailto?.utf8.count ?? 0) + 2 * LinkToken.characterCount + 40
-        precondition(fixed <= Limits.headerCharacters)
+        self.mailDomain = mailDomain
+        // The token with "/u/" and brackets, the mailbox with ", <mailto:@?subject=unsubscribe>".
+        let fixed = LinkToken.characterCount + SealedMailbox.characterCount + 40
+        let own = base.utf8.count + (mailDomain?.utf8.count ?? 0)
+        precondition(fixed + own <= Limits.headerCharacters)
     }
 
     /// The link of a token.
@@ -48,10 +45,33 @@ public struct ListUnsubscribe: Sendable {
     }
 
     /// The value of List-Unsubscribe for a token.
-    public func value(of token: [UInt8]) -> String {
-        guard let mailto else { return "<\(url(of: token))>" }
-        let text = String(decoding: token, as: UTF8.self)
-        return "<\(url(of: token))>, <mailto:\(mailto)?subject=u1.\(text)>"
+    ///
+    /// - Parameter mailbox: its sealed mailbox; left out without a domain.
+    public func value(of token: [UInt8], mailbox: [UInt8] = []) -> String {
+        guard let address = address(mailbox) else { return "<\(url(of: token))>" }
+        return "<\(url(of: token))>, <mailto:\(address)?subject=unsubscribe>"
+    }
+
+    /// A mailbox at the domain whose mail we read; nil without either.
+    public func address(_ mailbox: [UInt8]) -> String? {
+        guard let mailDomain, !mailbox.isEmpty else { return nil }
+        return "\(String(decoding: mailbox, as: UTF8.self))@\(mailDomain)"
+    }
+
+    /// Whether mail can be sent to a name.
+    public static func isDomain(_ name: String) -> Bool {
+        name.utf8.count <= Limits.domainCharacters
+            && name.split(separator: ".", omittingEmptySubsequences: false).allSatisfy(isLabel)
+    }
+
+    /// A label of a host name (RFC 1123, 2.1).
+    private static func isLabel(_ label: Substring) -> Bool {
+        guard let first = label.first, let last = label.last, first != "-", last != "-" else {
+            return false
+        }
+        return label.utf8.count < 64 && label.utf8.allSatisfy { byte in
+            0x30...0x39 ~= byte || 0x61...0x7a ~= byte || 0x41...0x5a ~= byte || byte == 0x2d
+        }
     }
 
     /// Printable ASCII without blanks, quotes, commas and angle brackets.

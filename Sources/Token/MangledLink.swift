@@ -10,9 +10,12 @@
 // have, leaves out all between them, and looks at what it has wherever something else follows:
 //
 //     characters so far   88: the token      87, 86: it without its last one or two - and _
+//                         of one with a reference, as its second character says, 176, 175, 174
 //
 // Each length is passed once, so there are never more than 1 + 2 + 4 texts to try. A token with a
 // letter too many, or with another in its place, gives none.
+
+import Suppression
 
 /// Reads links that are not spelled as they were made.
 public enum MangledLink {
@@ -32,7 +35,7 @@ public enum MangledLink {
         for byte in decoded(decoded(raw)) + [0x20] {
             if Base64URL.isCharacter(byte) {
                 kept.append(byte)
-                guard kept.count <= LinkToken.characterCount else { break }
+                guard kept.count <= LinkToken.length(of: kept.span) else { break }
                 isOpen = true
             } else {
                 // Mail programs fold; other control characters are nobody's.
@@ -46,7 +49,7 @@ public enum MangledLink {
 
     /// The text with as many last `-` and `_` as it lacks, if these are few.
     private static func completed(_ text: [UInt8]) -> [[UInt8]] {
-        let missing = LinkToken.characterCount - text.count
+        let missing = LinkToken.length(of: text.span) - text.count
         guard missing <= Limits.lostCharacters else { return [] }
         var texts = [text]
         for _ in 0..<missing { texts = texts.flatMap { [$0 + [0x2d], $0 + [0x5f]] } }
@@ -58,8 +61,8 @@ public enum MangledLink {
         var out: [UInt8] = []
         var at = 0
         while at < text.count {
-            if text[at] == 0x25, at + 2 < text.count, let high = digit(text[at + 1]),
-                let low = digit(text[at + 2])
+            if text[at] == 0x25, at + 2 < text.count, let high = text[at + 1].hexValue,
+                let low = text[at + 2].hexValue
             {
                 out.append(high << 4 | low)
                 at += 3
@@ -69,13 +72,5 @@ public enum MangledLink {
             }
         }
         return out
-    }
-
-    private static func digit(_ byte: UInt8) -> UInt8? {
-        switch byte {
-        case 0x30...0x39: byte - 0x30
-        case 0x41...0x46, 0x61...0x66: (byte | 0x20) - 0x57
-        default: nil
-        }
     }
 }

@@ -50,7 +50,7 @@ extension TokenKeyRing {
     public func openConsent(_ text: Span<UInt8>, of key: MarkKey) throws(TokenError) -> Dot {
         let (head, id, sealed) = try TokenKeyRing.split(text)
         let header = TokenKeyRing.bound(head, to: key)
-        let plain = try self.key(id).consent.open(sealed, header: header)
+        let plain = try trusted(id).consent.open(sealed, header: header)
         var cursor = ByteCursor()
         do {
             return try Dot(plain.span, at: &cursor)
@@ -98,7 +98,7 @@ extension TokenKeyRing {
     ) throws(TokenError) -> [UndoItem] {
         let (head, id, sealed) = try TokenKeyRing.split(text)
         let header = TokenKeyRing.bound(head, to: person)
-        let plain = try key(id).undo.open(sealed, header: header)
+        let plain = try trusted(id).undo.open(sealed, header: header)
         var cursor = ByteCursor()
         var items: [UndoItem] = []
         do {
@@ -119,13 +119,13 @@ extension TokenKeyRing {
         return items
     }
 
-    private static func head(_ id: UInt32) -> [UInt8] {
+    static func head(_ id: UInt32) -> [UInt8] {
         var head: [UInt8] = [idVersion]
         head.append(bigEndian: id)
         return head
     }
 
-    private static func bound(_ head: [UInt8], to key: MarkKey) -> [UInt8] {
+    static func bound(_ head: [UInt8], to key: MarkKey) -> [UInt8] {
         var header = head
         key.encode(into: &header)
         return header
@@ -140,9 +140,14 @@ extension TokenKeyRing {
     private static func split(
         _ text: Span<UInt8>
     ) throws(TokenError) -> (head: [UInt8], key: UInt32, sealed: [UInt8]) {
-        guard let bytes = Base64URL.decode(text), bytes.count > idHeaderBytes,
-            bytes[0] == idVersion
-        else { throw .malformed }
+        guard let bytes = Base64URL.decode(text) else { throw .malformed }
+        return try split(bytes)
+    }
+
+    static func split(
+        _ bytes: [UInt8]
+    ) throws(TokenError) -> (head: [UInt8], key: UInt32, sealed: [UInt8]) {
+        guard bytes.count > idHeaderBytes, bytes[0] == idVersion else { throw .malformed }
         let id = bytes[1..<idHeaderBytes].reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
         return (Array(bytes[..<idHeaderBytes]), id, Array(bytes[idHeaderBytes...]))
     }

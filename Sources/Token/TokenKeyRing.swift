@@ -1,10 +1,10 @@
 // The token keys of one tenant: links are made with the newest and opened with any.
 //
-// Every key is 32 random bytes with an id; what is used are keys derived from it, one pair a
+// Every key is 32 secret bytes with an id; what is used are keys derived from it, one pair a
 // purpose, so that a consent id can never be read as an undo token. Derivation costs some
 // microseconds and happens once, when a key is added; opening a link is then one HMAC-free pass of
-// about 2 us. Keys are retired by adding a newer one. Old ones stay for years: a link in a mail has
-// no expiry.
+// about 2 us. A newer key takes over the sealing, and one that leaked is retired. Old ones stay for
+// years: a link in a mail has no expiry.
 
 public import Suppression
 
@@ -36,15 +36,27 @@ public struct TokenKey: Sendable {
     public let id: UInt32
     /// When it was made, by the wall clock of whoever made it; orders keys for minting.
     public let createdSeconds: UInt64
+    /// Opens links and reads evidence, and nothing else any more: somebody else may have it.
+    public let isRetired: Bool
     let tenant: TenantID
     let link: SealingKey
     let consent: SealingKey
     let undo: SealingKey
+    let evidence: SealingKey
+    let ref: SealingKey
+    let mailbox: MailboxKey
 
     /// Derives the keys of all purposes.
-    public init(id: UInt32, createdSeconds: UInt64, master: TokenMaster, tenant: TenantID) {
+    public init(
+        id: UInt32,
+        createdSeconds: UInt64,
+        isRetired: Bool = false,
+        master: TokenMaster,
+        tenant: TenantID
+    ) {
         self.id = id
         self.createdSeconds = createdSeconds
+        self.isRetired = isRetired
         self.tenant = tenant
         var context: [UInt8] = []
         context.append(bigEndian: tenant.raw)
@@ -53,6 +65,9 @@ public struct TokenKey: Sendable {
         link = SealingKey(master: bytes, context: context, purpose: "quell-link-1")
         consent = SealingKey(master: bytes, context: context, purpose: "quell-consent-1")
         undo = SealingKey(master: bytes, context: context, purpose: "quell-undo-1")
+        evidence = SealingKey(master: bytes, context: context, purpose: "quell-evidence-1")
+        ref = SealingKey(master: bytes, context: context, purpose: "quell-ref-1")
+        mailbox = MailboxKey(master: bytes, context: context)
     }
 
     /// An id for a key that is about to be made.
@@ -67,10 +82,18 @@ public struct TokenKeyRing: Sendable {
     /// Whose keys these are.
     public let tenant: TenantID
     /// Oldest first.
-    private var keys: [TokenKey] = []
+    public private(set) var keys: [TokenKey] = []
+    /// What made the keys; nil where only those that were added open links.
+    private let secret: ClusterSecret?
 
-    /// A ring without keys opens and makes nothing.
-    public init(tenant: TenantID) { self.tenant = tenant }
+    /// A ring without keys makes nothing.
+    ///
+    /// - Parameter secret: opens links of keys that no register names: they were made after the
+    ///   backup from which this cluster began again, or their register is still on its way.
+    public init(tenant: TenantID, secret: ClusterSecret? = nil) {
+        self.tenant = tenant
+        self.secret = secret
+    }
 
     /// Whether nothing can be made or opened.
     public var isEmpty: Bool { keys.isEmpty }
@@ -85,8 +108,16 @@ public struct TokenKeyRing: Sendable {
         keys.sort { ($0.createdSeconds, $0.id) < ($1.createdSeconds, $1.id) }
     }
 
+    /// The key that seals.
     func newest() throws(TokenError) -> TokenKey {
-        guard let key = keys.last else { throw .unknownKey }
+        guard let key = keys.last(where: { !$0.isRetired }) else { throw .unknownKey }
+        return key
+    }
+
+    /// A key whose word lifts marks: with a retired one a thief would seal such words.
+    func trusted(_ id: UInt32) throws(TokenError) -> TokenKey {
+        let key = try key(id)
+        guard !key.isRetired else { throw .forged }
         return key
     }
 
@@ -95,7 +126,16 @@ public struct TokenKeyRing: Sendable {
         return key
     }
 
-    /// Makes a link token: 88 characters, the same for the same claims and key.
+    /// The key that opens links, and nothing else where no register names it.
+    func linkKey(_ id: UInt32) throws(TokenError) -> TokenKey {
+        if let key = keys.last(where: { $0.id == id }) { return key }
+        guard let secret else { throw .unknownKey }
+        let master = secret.tokenMaster(of: tenant, id: id)
+        return TokenKey(id: id, createdSeconds: 0, master: master, tenant: tenant)
+    }
+
+    /// Makes a link token: 88 characters, or 176 with a reference; the same for the same claims and
+    /// key.
     ///
     /// It ends in a letter or digit: a `-` or `_` at the end of a link is often taken for the
     /// text's, and one in 32 would end so. Sealing is deterministic, so the attempts are, too.
@@ -104,7 +144,8 @@ public struct TokenKeyRing: Sendable {
     public func mint(_ claims: LinkClaims) throws(TokenError) -> [UInt8] {
         precondition(claims.person.tenant == tenant)
         let key = try newest()
-        var header: [UInt8] = [LinkToken.version]
+        let version = claims.ref.isEmpty ? LinkToken.version : LinkToken.longVersion
+        var header: [UInt8] = [version]
         header.append(bigEndian: tenant.raw)
         header.append(bigEndian: key.id)
         var plain: [UInt8] = []
@@ -113,6 +154,12 @@ public struct TokenKeyRing: Sendable {
         plain.append(bigEndian: claims.person.recipient.high)
         plain.append(bigEndian: claims.person.recipient.low)
         plain.append(claims.flags)
+        if !claims.ref.isEmpty {
+            plain.append(UInt8(claims.ref.count))
+            plain.append(contentsOf: claims.ref)
+            let rest = LinkToken.refPartBytes - 1 - claims.ref.count
+            plain.append(contentsOf: repeatElement(0, count: rest))
+        }
         var token: [UInt8] = []
         for attempt in UInt8.min...UInt8.max {
             let sealed = key.link.seal(plain, header: header, attempt: attempt)
@@ -124,12 +171,12 @@ public struct TokenKeyRing: Sendable {
 
     /// Opens a link token made with any key of this ring, however old.
     ///
-    /// - Throws: `.unknownKey` for a key of this tenant that is not here (yet), `.forged` for
+    /// - Throws: `.unknownKey` for a key that is not here, in a ring without secret, `.forged` for
     ///   another tenant's token or any change, `.malformed` for what is no token.
     public func open(_ text: Span<UInt8>) throws(TokenError) -> LinkClaims {
         let (owner, id, bytes) = try LinkToken.header(text)
         guard owner == tenant else { throw .forged }
-        let plain = try key(id).link.open(
+        let plain = try linkKey(id).link.open(
             Array(bytes[LinkToken.headerBytes...]),
             header: Array(bytes[..<LinkToken.headerBytes])
         )
@@ -139,10 +186,18 @@ public struct TokenKeyRing: Sendable {
             let topic = TopicID(raw: try cursor.u32(plain.span))
             let high = try cursor.u64(plain.span)
             let recipient = Recipient(high: high, low: try cursor.u64(plain.span))
+            let flags = try cursor.u8(plain.span)
+            var ref: [UInt8] = []
+            if bytes[0] == LinkToken.longVersion {
+                let count = Int(try cursor.u8(plain.span))
+                guard count <= Suppression.Limits.refBytes else { throw TokenError.malformed }
+                ref = try cursor.take(count, of: plain.span)
+            }
             return LinkClaims(
                 person: Person(tenant: tenant, recipient: recipient),
                 scope: Scope(stream: stream, topic: topic),
-                flags: try cursor.u8(plain.span)
+                flags: flags,
+                ref: ref
             )
         } catch {
             throw .malformed

@@ -4,7 +4,8 @@
 //      "reason":"unsubscribe","suppressed":true,"since":"2026-11-21T03:51:00.123Z",
 //      "ids":["..."],"source":"one-click","pepper":"8f0c2a5e7b9d1346"}
 //
-// `until` follows `since` where the mark ends by itself: a pause, a soft bounce.
+// `until` follows `since` where the mark ends by itself: a pause, a soft bounce. `ref` stands at
+// the end where the sender has said what it calls the person.
 //
 // Addresses are not stored, so a person is the digest under the tenant's pepper, in hex: whoever
 // has the list of addresses and the pepper can join the two, nobody else can. Under another pepper
@@ -35,6 +36,8 @@ public struct ExportRow: Sendable {
     public let source: Source?
     /// Names the pepper of the digest, `Digester.fingerprint`; nil leaves the field out.
     public let pepper: UInt64?
+    /// What the sender calls the person; nil leaves the field out.
+    public let ref: [UInt8]?
 
     /// Puts a row together.
     public init(
@@ -47,7 +50,8 @@ public struct ExportRow: Sendable {
         untilMillis: UInt64? = nil,
         ids: [[UInt8]]?,
         source: Source?,
-        pepper: UInt64? = nil
+        pepper: UInt64? = nil,
+        ref: [UInt8]? = nil
     ) {
         self.recipient = recipient
         self.stream = stream
@@ -59,11 +63,12 @@ public struct ExportRow: Sendable {
         self.ids = ids
         self.source = source
         self.pepper = pepper
+        self.ref = ref
     }
 }
 
 extension [UInt8] {
-    /// Appends a row and its LF: at most some 430 bytes and 90 an id.
+    /// Appends a row and its LF: at most some 830 bytes and 90 an id.
     public mutating func appendExportRow(_ row: ExportRow) {
         appendJSON { json in
             json.beginObject()
@@ -86,6 +91,7 @@ extension [UInt8] {
             }
             json.field("source", row.source?.name)
             if let pepper = row.pepper { json.field("pepper", hexText(pepper)) }
+            if let ref = row.ref { json.name("ref", ref) }
             json.endObject()
         }
         append(0x0A)

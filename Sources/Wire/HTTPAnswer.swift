@@ -94,6 +94,18 @@ public struct HTTPAnswer {
         field(name, Array(value.utf8).span)
     }
 
+    /// Writes a field whose name is known only now; whoever calls has looked at it.
+    public mutating func field(name: Span<UInt8>, _ value: Span<UInt8>) {
+        precondition(stage == .fields, "fields stand between status and body")
+        put(name)
+        put(": ")
+        for index in value.indices {
+            let byte = value[index]
+            output.append(byte < 0x20 || byte == 0x7F ? 0x20 : byte)
+        }
+        put("\r\n")
+    }
+
     /// Completes with a body.
     public mutating func send(_ type: StaticString, _ body: Span<UInt8>) {
         field("Content-Type", type)
@@ -203,6 +215,7 @@ public struct HTTPAnswer {
         detail: String
     ) {
         if stage == .empty { start(status) }
+        if status == .unauthorized { field("WWW-Authenticate", "Bearer") }  // RFC 9110, 15.5.2
         openBody("application/problem+json")
         append("{\"type\":\"")
         append(type)

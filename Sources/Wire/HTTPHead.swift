@@ -15,6 +15,8 @@ public struct RequestHead: Sendable {
     public var hasBody = false
     /// The client waits for `100 Continue` before it sends the body.
     public var expectsContinue = false
+    /// The body is on its way and has 4 KiB at most: it costs less to read than to refuse.
+    public var isBodySmall = false
     /// The target as it came, in origin or absolute form.
     public var target = HTTPRange.absent
     /// From the first `/` to before `?`; `*` for OPTIONS of the whole server.

@@ -61,6 +61,16 @@ public struct HTTPStatus: Sendable, Equatable {
     public static let accepted = HTTPStatus(202, "HTTP/1.1 202 Accepted\r\n")
     /// Done, with nothing to say.
     public static let noContent = HTTPStatus(204, "HTTP/1.1 204 No Content\r\n")
+    /// For ever elsewhere; a POST may become a GET on the way.
+    public static let movedPermanently = HTTPStatus(301, "HTTP/1.1 301 Moved Permanently\r\n")
+    /// Elsewhere for now; likewise.
+    public static let found = HTTPStatus(302, "HTTP/1.1 302 Found\r\n")
+    /// Done; what to look at is elsewhere.
+    public static let seeOther = HTTPStatus(303, "HTTP/1.1 303 See Other\r\n")
+    /// Elsewhere for now, asked in the same way.
+    public static let temporaryRedirect = HTTPStatus(307, "HTTP/1.1 307 Temporary Redirect\r\n")
+    /// For ever elsewhere, asked in the same way.
+    public static let permanentRedirect = HTTPStatus(308, "HTTP/1.1 308 Permanent Redirect\r\n")
     /// Unchanged since the caller's copy.
     public static let notModified = HTTPStatus(304, "HTTP/1.1 304 Not Modified\r\n")
     /// Malformed.
@@ -118,7 +128,8 @@ public struct HTTPStatus: Sendable, Equatable {
     )
 
     private static let all: [HTTPStatus] = [
-        ok, created, accepted, noContent, notModified, badRequest, unauthorized, forbidden,
+        ok, created, accepted, noContent, movedPermanently, found, seeOther, notModified,
+        temporaryRedirect, permanentRedirect, badRequest, unauthorized, forbidden,
         notFound, methodNotAllowed, notAcceptable, requestTimeout, conflict, gone,
         contentTooLarge, uriTooLong, unsupportedMediaType, expectationFailed, unprocessable,
         tooManyRequests, headTooLarge, internalError, notImplemented, badGateway, unavailable,

@@ -101,8 +101,14 @@ public enum JSONValue: Equatable, Sendable {
     /// The text, when this is a string.
     public var string: String? { if case .string(let text) = self { text } else { nil } }
 
-    /// The whole number, when this is one.
-    public var integer: Int64? { if case .integer(let whole) = self { whole } else { nil } }
+    /// The whole number, when this is one; `26.0` and `2.6e1` are the same as `26`.
+    public var integer: Int64? {
+        switch self {
+        case .integer(let whole): whole
+        case .number(let double): Int64(exactly: double)
+        default: nil
+        }
+    }
 
     /// The number as a double, whole or not.
     public var double: Double? {
@@ -124,6 +130,19 @@ public enum JSONValue: Equatable, Sendable {
 
     /// Whether this is `null`.
     public var isNull: Bool { self == .null }
+
+    /// The same value with the names of every object in order: equal for all ways to write it.
+    public var canonical: JSONValue {
+        switch self {
+        case .array(let all): .array(all.map(\.canonical))
+        case .object(let all):
+            .object(
+                all.map { JSONMember(name: $0.name, value: $0.value.canonical) }
+                    .sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
+            )
+        case .null, .bool, .integer, .number, .string: self
+        }
+    }
 
     /// The value as one line of JSON.
     public var text: String {

@@ -259,8 +259,16 @@ extension JSONWriter {
         text.withUTF8Buffer { unsafe bytes.append(contentsOf: $0) }
     }
 
+    /// The program's own words are nearly always plain.
     private mutating func append(quoted text: StaticString) {
-        text.withUTF8Buffer { unsafe append(quoted: Span(_unsafeElements: $0)) }
+        text.withUTF8Buffer {
+            guard unsafe $0.allSatisfy(\.isPlainInJSON) else {
+                return unsafe append(quoted: Span(_unsafeElements: $0))
+            }
+            bytes.append(UInt8(ascii: "\""))
+            unsafe bytes.append(contentsOf: $0)
+            bytes.append(UInt8(ascii: "\""))
+        }
     }
 
     /// Copies runs that need no care in one go; only quotes, controls and broken UTF-8 stop a run.
@@ -270,7 +278,7 @@ extension JSONWriter {
         var index = 0
         while index < text.count {
             let byte = text[index]
-            if byte >= 0x20, byte < 0x80, byte != UInt8(ascii: "\""), byte != UInt8(ascii: "\\") {
+            if byte.isPlainInJSON {
                 index += 1
                 continue
             }
@@ -313,6 +321,13 @@ extension JSONWriter {
 
     private mutating func append(hex digit: UInt8) {
         bytes.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
+    }
+}
+
+extension UInt8 {
+    /// ASCII that a JSON string holds as it is.
+    fileprivate var isPlainInJSON: Bool {
+        self >= 0x20 && self < 0x80 && self != UInt8(ascii: "\"") && self != UInt8(ascii: "\\")
     }
 }
 

@@ -3,6 +3,7 @@
 //
 //     stream:topic                  SISMEMBER marketing:news a@b.c
 //     allow:stream:topic:address    GET allow:marketing:news:a@b.c
+//     after:stream:topic:address    the same, which also says when to ask again
 //
 // The positive form is the one to use: a wrong server, a flushed cache and a time-out all say "no
 // such key", and that means "do not send". Names hold no colon, but an address may (`"a:b"@c`), so
@@ -34,15 +35,20 @@ public struct RESPAllowKey: Sendable, Equatable {
     public let topic: RESPWord
     /// The address; not empty, and the only part that may hold a colon.
     public let address: RESPWord
+    /// It begins with `after`: the reply is a time.
+    public let asksWhen: Bool
 
-    /// Cuts a word; nil if it is no `allow:stream:topic:address`. `allow` is in lower case.
+    /// Cuts a word; nil if it is no `allow:stream:topic:address` and none with `after`, both in
+    /// lower case.
     public init?(_ word: RESPWord, in bytes: Span<UInt8>) {
         let start = Int(word.start)
         let end = Int(word.end)
-        guard word.count > 6, bytes[start] == 0x61, bytes[start + 1] == 0x6C,
-            bytes[start + 2] == 0x6C, bytes[start + 3] == 0x6F, bytes[start + 4] == 0x77,
-            bytes[start + 5] == 0x3A
-        else { return nil }
+        guard word.count > 6 else { return nil }
+        // Both have five letters and a colon.
+        var name: UInt64 = 0
+        for offset in 0..<6 { name = name << 8 | UInt64(bytes[start + offset]) }
+        guard name == 0x616C_6C6F_773A || name == 0x6166_7465_723A else { return nil }
+        asksWhen = name == 0x6166_7465_723A
         guard let second = firstColon(in: bytes, start + 6..<end), second > start + 6,
             let third = firstColon(in: bytes, second + 1..<end), third > second + 1,
             third + 1 < end

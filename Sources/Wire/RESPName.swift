@@ -18,6 +18,10 @@ public enum RESPName: UInt8, CaseIterable, Sendable {
     case sadd
     /// `SREM stream:topic address ...`, which nobody may
     case srem
+    /// `XREAD [COUNT n] [BLOCK ms] STREAMS changes id`
+    case xread
+    /// `XRANGE changes start + [COUNT n]`
+    case xrange
     /// `AUTH [tenant] key`, where `default` is no tenant but what clients send without one
     case auth
     /// `HELLO [version [AUTH tenant key] [SETNAME name]]`
@@ -26,7 +30,7 @@ public enum RESPName: UInt8, CaseIterable, Sendable {
     case ping
     /// `ECHO text`
     case echo
-    /// `CLIENT SETNAME|SETINFO|ID|GETNAME`
+    /// `CLIENT SETNAME|SETINFO|ID|GETNAME|TRACKING`
     case client
     /// `COMMAND [COUNT|DOCS ...]`
     case command
@@ -61,8 +65,8 @@ public enum RESPName: UInt8, CaseIterable, Sendable {
                 word, bytes)
         case 5:
             self = word.reads("host:", in: bytes)
-                ? .crossProtocol : Self.among([.multi, .hello, .reset], word, bytes)
-        case 6: self = Self.among([.exists, .client, .select], word, bytes)
+                ? .crossProtocol : Self.among([.multi, .hello, .reset, .xread], word, bytes)
+        case 6: self = Self.among([.exists, .client, .select, .xrange], word, bytes)
         case 7: self = Self.among([.command, .discard, .unwatch], word, bytes)
         case 9: self = Self.among([.sismember], word, bytes)
         case 10: self = Self.among([.smismember], word, bytes)
@@ -81,10 +85,13 @@ public enum RESPName: UInt8, CaseIterable, Sendable {
     }
 
     /// Asked of the service, not of the server.
-    public var isServed: Bool { rawValue <= RESPName.srem.rawValue }
+    public var isServed: Bool { rawValue <= RESPName.xrange.rawValue }
 
     /// Would change a set.
     public var isWrite: Bool { self == .sadd || self == .srem }
+
+    /// Follows changes: such a command waits, and is a run of its own.
+    public var isFeed: Bool { self == .xread || self == .xrange }
 
     /// Answered at once behind MULTI, where all others wait for EXEC.
     public var isImmediate: Bool {
@@ -109,6 +116,7 @@ public enum RESPName: UInt8, CaseIterable, Sendable {
         case .sismember: count == 3
         case .mget, .exists, .client: count >= 2
         case .smismember, .sadd, .srem: count >= 3
+        case .xread, .xrange: count >= 4
         case .auth: count == 2 || count == 3
         case .ping: count <= 2
         case .reset, .multi, .exec, .discard, .unwatch: count == 1
@@ -126,6 +134,8 @@ public enum RESPName: UInt8, CaseIterable, Sendable {
         case .smismember: "smismember"
         case .sadd: "sadd"
         case .srem: "srem"
+        case .xread: "xread"
+        case .xrange: "xrange"
         case .auth: "auth"
         case .hello: "hello"
         case .ping: "ping"

@@ -159,3 +159,18 @@ public struct RESPReplies {
         endLine()
     }
 }
+
+extension [UInt8] {
+    /// Appends a message of RESP3 that is no reply: what is kept under these keys may have changed;
+    /// nil for all keys.
+    public mutating func append(invalidated keys: [[UInt8]]?) {
+        append(contentsOf: ">2\r\n$10\r\ninvalidate\r\n".utf8)
+        guard let keys else { return append(contentsOf: "_\r\n".utf8) }
+        append(contentsOf: "*\(keys.count)\r\n".utf8)
+        for key in keys {
+            append(contentsOf: "$\(key.count)\r\n".utf8)
+            append(contentsOf: key)
+            append(contentsOf: "\r\n".utf8)
+        }
+    }
+}

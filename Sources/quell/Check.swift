@@ -11,31 +11,59 @@ struct Check: ParsableCommand {
             Exit code 0: every address may be mailed. 1: at least one may not. 2: the node cannot \
             know, so do not send now. Only 0 means send.
 
+            --file takes a list as `quell import` does, of any length. Each person gets a line, or \
+            with --into DIR one in DIR/may-send.txt, must-not.txt or ask-again.txt. These are \
+            there once the whole list was asked about; then send to may-send.txt alone.
+
             Without --topic it is about any mail of the stream, with --stream '*' about any mail \
             at all: whoever stopped some of it may not be mailed.
 
             EXAMPLE
               quell check ada@example.com --stream marketing --topic news
               quell check - --stream marketing < addresses.txt
+              quell check --file audience.csv --stream marketing --into split
             """
     )
 
     @Argument(help: "Addresses; - reads them from standard input, one a line.")
-    var addresses: [String]
+    var addresses: [String] = []
+    @Option(name: .long, help: "A list of people in place of ADDRESS; what `quell import` reads.")
+    var file: String?
+    @Option(name: .long, help: "Column of the addresses, by name or number. (default: found)")
+    var column: String?
+    @Option(name: .long, help: "With --file: the folder of the three lists.")
+    var into: String?
     @OptionGroup var scope: ScopeOptions
+    @Option(
+        name: .long,
+        help: "Your name for the message, where a function counts them: asked again it counts once."
+    )
+    var message: String?
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print the node's JSON.")
     var json = false
 
+    func validate() throws {
+        try Given.validate(addresses, file: file)
+        guard file != nil || into == nil && column == nil else {
+            throw ValidationError("--into and --column belong to --file.")
+        }
+    }
+
     func run() throws {
         let doors = try target.publicDoors()
-        let asked = try addresses == ["-"] ? lines() : addresses
+        if let file { return try ask(doors, file) }
+        let asked = try Given.addresses(addresses, file: file).map(\.text)
         var worst: FailureCode?
         for start in stride(from: 0, to: asked.count, by: ClientLimits.batchAddressesCount) {
             let end = min(asked.count, start + ClientLimits.batchAddressesCount)
             let batch = Array(asked[start..<end])
             let answer = try ask(doors, batch)
-            if json { print(try text(batch, answer)) } else { write(batch, answer) }
+            if json {
+                print(text(batch, answer.results, answer.stalenessMillis, answer.node))
+            } else {
+                write(batch, answer.results)
+            }
             for result in answer.results {
                 if !result.isKnown { worst = .unknown }
                 if result.isKnown, !result.mayBeSent, worst == nil { worst = .no }
@@ -44,48 +72,159 @@ struct Check: ParsableCommand {
         if let worst { finish(worst) }
     }
 
+    /// Asks about everybody in a list.
+    private func ask(_ doors: Target.Doors, _ file: String) throws {
+        var reader = try open(file)
+        var files: AudienceFiles?
+        if let into { files = try AudienceFiles(into, from: file) }
+        let asker = AudienceAsker(
+            doors,
+            stream: scope.stream,
+            topic: scope.topic,
+            message: message
+        )
+        let sender = PieceSender { piece, _, isWanted throws(Failure) in
+            try asker.ask(piece.audience, while: isWanted)
+        }
+        defer { sender.close() }
+        let meter = Meter(
+            totalBytes: Files.size(file),
+            isShown: isatty(2) == 1 && into != nil && !json
+        )
+        var tally = AudienceTally()
+        var fault: ListFault?
+        var isRead = false
+        while true {
+            while !isRead, sender.hasRoom {
+                do throws(ListFault) {
+                    guard let piece = try reader.next() else {
+                        isRead = true
+                        break
+                    }
+                    sender.send(piece)
+                } catch {
+                    fault = error
+                    isRead = true
+                }
+            }
+            guard let (piece, answer) = try sender.next() else { break }
+            for row in piece.rejected {
+                meter.clear()
+                note("\(file):\(row.line): \(row.why)")
+            }
+            tally.add(piece, answer)
+            let people = piece.audience.map { $0.spellings[0] }
+            if files != nil {
+                for (person, result) in zip(piece.audience, answer.results) {
+                    try files?.write(person, result)
+                }
+            } else if json {
+                print(text(people, answer.results, answer.stalenessMillis, answer.node))
+            } else {
+                write(people, answer.results)
+            }
+            meter.show(rows: tally.rows, since: 0, bytes: piece.readBytes)
+        }
+        meter.clear()
+        if let fault {
+            // Nothing was read at all: the wrong file, or an empty one.
+            throw Failure(tally.rows == 0 ? .usage : .rejectedRows, fault.description)
+        }
+        guard tally.rows > 0 else { throw Failure(.usage, "\(file) holds no address") }
+        if let obstacle = tally.obstacle { note("some are not known: \(obstacle)") }
+        if files != nil {
+            try files?.finish()
+            print(json ? tally.json(meter.seconds) : tally.words(meter.seconds))
+        }
+        if let code = tally.code { finish(code) }
+    }
+
+    private func open(_ file: String) throws(Failure) -> ListReader {
+        do throws(ListFault) {
+            return try ListReader(path: file, column: column, isAudience: true)
+        } catch { throw Failure(.configuration, error.description) }
+    }
+
     private func ask(_ doors: Target.Doors, _ batch: [String]) throws(Failure) -> CheckAnswer {
         try doors.call { client throws(ClientError) in
             let answer = client.check(
                 stream: scope.stream,
                 topic: scope.topic,
-                addresses: batch
+                addresses: batch,
+                message: message
             )
             if let failure = answer.failure { throw failure }
             return answer
         }
     }
 
-    private func write(_ batch: [String], _ answer: CheckAnswer) {
-        for (address, result) in zip(batch, answer.results) {
+    private func write(_ batch: [String], _ results: [CheckResult]) {
+        for (address, result) in zip(batch, results) {
             var line = "\(result.word)\t\(address)"
             if let reason = result.reason { line += "\t\(reason)" }
             if let since = result.since { line += " since \(since)" }
+            if let notBefore = result.notBefore { line += "\tnot before \(notBefore)" }
             print(line)
         }
     }
 
-    private func text(_ batch: [String], _ answer: CheckAnswer) throws -> String {
-        let results = zip(batch, answer.results).map { address, result in
-            JSONText.object([
+    private func text(
+        _ batch: [String],
+        _ results: [CheckResult],
+        _ stalenessMillis: Int64?,
+        _ node: String?
+    ) -> String {
+        let results = zip(batch, results).map { address, result -> String in
+            var members: [(String, JSONText.Value)] = [
                 ("address", .text(address)), ("decision", .text(result.word)),
                 ("reason", .maybe(result.reason)), ("since", .maybe(result.since)),
-            ])
+            ]
+            if let notBefore = result.notBefore { members.append(("not_before", .text(notBefore))) }
+            return JSONText.object(members)
         }
         return JSONText.object([
-            ("results", .list(results)), ("staleness_ms", .number(answer.stalenessMillis)),
-            ("node", .maybe(answer.node)),
+            ("results", .list(results)), ("staleness_ms", .number(stalenessMillis)),
+            ("node", .maybe(node)),
         ])
     }
+}
 
-    private func lines() throws(Failure) -> [String] {
-        var lines: [String] = []
-        while let line = readLine() {
-            if !line.isEmpty { lines.append(line) }
+/// How many of a list may be written to.
+private struct AudienceTally {
+    private(set) var rows = 0
+    private var counts = [0, 0, 0]
+    private var rejected = 0
+    private(set) var obstacle: String?
+
+    mutating func add(_ piece: ListPiece, _ answer: AudienceAnswer) {
+        rows += piece.count
+        rejected += piece.rejected.count
+        for result in answer.results {
+            counts[result.mayBeSent ? 0 : result.isFinal ? 1 : 2] += 1
         }
-        guard !lines.isEmpty else {
-            throw Failure(.usage, "standard input holds no address; write one a line")
-        }
-        return lines
+        guard !answer.results.allSatisfy(\.isKnown) else { return }
+        obstacle = answer.obstacle ?? "no node can vouch for what it knows now"
+    }
+
+    /// Only a list that may be written to as a whole ends with 0.
+    var code: FailureCode? {
+        if counts[2] > 0 { return .unknown }
+        if rejected > 0 { return .rejectedRows }
+        return counts[1] > 0 ? .no : nil
+    }
+
+    func words(_ seconds: Double) -> String {
+        let time = String(format: "%.1f", seconds)
+        return "\(counts[0]) may be sent, \(counts[1]) must not, \(counts[2]) to ask again, "
+            + "\(rejected) rejected, in \(time) s"
+    }
+
+    func json(_ seconds: Double) -> String {
+        func number(_ count: Int) -> JSONText.Value { .number(Int64(count)) }
+        return JSONText.object([
+            ("may_send", number(counts[0])), ("must_not", number(counts[1])),
+            ("ask_again", number(counts[2])), ("rejected", number(rejected)),
+            ("millis", number(Int(seconds * 1_000))),
+        ])
     }
 }

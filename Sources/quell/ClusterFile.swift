@@ -13,12 +13,16 @@ struct ClusterFile: Codable, Equatable, Sendable {
         var peer: String
         var policy: String
         var socketmap: String
+        /// Nil in a file of an earlier release.
+        var lmtp: String?
         var directory: String
+        /// `all` or `cache`; nil in a file of an earlier release, whose nodes hold all.
+        var holds: String?
         /// The full argv of the node itself: foreground, from any directory, no secret in it.
         var command: [String]
 
         enum CodingKeys: String, CodingKey {
-            case name, pid, http, admin, resp, peer, policy, socketmap, command
+            case name, pid, http, admin, resp, peer, policy, socketmap, lmtp, holds, command
             case directory = "data"
         }
     }

@@ -31,6 +31,8 @@ struct DevStart: ParsableCommand {
 
     @Option(name: .long, help: "Number of nodes, 1 to 9; the first 1, 3 or 5 vote.")
     var nodes = 3
+    @Option(name: .long, help: "Nodes that hold a cache and no marks, 0 to 9, behind the others.")
+    var caches = 0
     @Option(name: .long, help: "Directory of keys, data, logs and cluster.json.")
     var dir = ".quell/dev"
     @Option(
@@ -53,6 +55,10 @@ struct DevStart: ParsableCommand {
     @Option(name: .long, help: "As in `quell serve`.")
     var holds: String?
     @Option(name: .long, help: "As in `quell serve`.")
+    var mailDomain: String?
+    @Option(name: .long, help: "As in `quell serve`.")
+    var authservID: String?
+    @Option(name: .long, help: "As in `quell serve`.")
     var functions: String?
     @Option(name: .long, help: "As in `quell serve`.")
     var functionsDir: String?
@@ -61,10 +67,17 @@ struct DevStart: ParsableCommand {
         guard (1...9).contains(nodes) else {
             throw Failure(.usage, "--nodes \(nodes): choose 1 to 9")
         }
+        guard (0...9).contains(caches) else {
+            throw Failure(.usage, "--caches \(caches): choose 0 to 9")
+        }
+        guard holds != "cache" else {
+            throw Failure(.usage, "--holds cache: use --caches N; some nodes must hold all")
+        }
         var cluster = DevCluster(
             directory: dir,
             basePort: basePort ?? DevCluster.basePort(of: dir) ?? 8_100,
             nodesCount: nodes,
+            cachesCount: caches,
             forwarded: forwarded
         )
         try cluster.start()
@@ -77,6 +90,7 @@ struct DevStart: ParsableCommand {
             ("--staleness-bound", stalenessBound), ("--policy", policy),
             ("--public-url", publicURL), ("--loops", loops),
             ("--repair-interval", repairInterval), ("--holds", holds),
+            ("--mail-domain", mailDomain), ("--authserv-id", authservID),
             ("--functions", functions), ("--functions-dir", functionsDir.map(DevCluster.absolute)),
         ]
     }

@@ -23,6 +23,7 @@ struct DevCluster {
 
     private let basePort: Int
     private let nodesCount: Int
+    private let cachesCount: Int
     private let forwarded: [(flag: String, value: String?)]
     private var file: ClusterFile
     private var pids: [Int32] = []
@@ -33,9 +34,11 @@ struct DevCluster {
         directory: String,
         basePort: Int,
         nodesCount: Int,
+        cachesCount: Int,
         forwarded: [(flag: String, value: String?)]
     ) {
         self.nodesCount = nodesCount
+        self.cachesCount = cachesCount
         self.directory = DevCluster.absolute(directory)
         self.basePort = basePort
         self.forwarded = forwarded
@@ -78,11 +81,13 @@ struct DevCluster {
                     )
                 }
             }
-            guard old.nodes.count == nodesCount else {
+            // Cache nodes come and go.
+            let oldCount = old.nodes.count { $0.holds != "cache" }
+            guard oldCount == nodesCount else {
                 throw Failure(
                     .configuration,
-                    "\(directory) holds a cluster of \(old.nodes.count) nodes, not \(nodesCount); "
-                        + "pass --nodes \(old.nodes.count), or another --dir"
+                    "\(directory) holds a cluster of \(oldCount) nodes, not \(nodesCount); "
+                        + "pass --nodes \(oldCount), or another --dir"
                 )
             }
             file = old
@@ -95,7 +100,7 @@ struct DevCluster {
             let text = try Files.read(keys + "/admin.key", limitBytes: 1_024)
             file.adminKey = String(decoding: text.filter { $0 > 0x20 }, as: UTF8.self)
         }
-        file.nodes = try (0..<nodesCount).map { try node(index: $0) }
+        file.nodes = try (0..<nodesCount + cachesCount).map { try node(index: $0) }
     }
 
     /// The first 1, 3 or 5 of the nodes vote.
@@ -105,24 +110,32 @@ struct DevCluster {
     }
 
     private func node(index: Int) throws -> ClusterFile.Node {
-        let name = "n\(index + 1)"
+        let isCache = index >= nodesCount
+        let name = isCache ? "c\(index - nodesCount + 1)" : "n\(index + 1)"
         let base = basePort + 10 * index
         let home = "\(directory)/\(name)"
         var command = [
             try executable(), "serve", "--name", name, "--data", home, "--base-port", "\(base)",
-            "--zone", "z\(index + 1)", "--cluster-key", directory + "/keys/cluster.key",
+            "--zone", "z\(isCache ? (index - nodesCount) % nodesCount + 1 : index + 1)",
+            "--cluster-key", directory + "/keys/cluster.key", "--mail-listen", "127.0.0.1",
+            "--lmtp-listen", "127.0.0.1",
         ]
         if voters.contains(name) {
             command += ["--bootstrap", "--voters", voters.joined(separator: ",")]
         }
-        let others = (0..<nodesCount).filter { $0 != index }
+        // A cache node asks the first two: each begins with another one.
+        let others =
+            isCache
+            ? (0..<nodesCount).map { ($0 + index - nodesCount) % nodesCount }
+            : (0..<nodesCount).filter { $0 != index }
         let isAlone = voters == [name]
+        if isCache { command += ["--holds", "cache"] }
         if !others.isEmpty, !isAlone {
             let peers = others.map { "127.0.0.1:\(basePort + 10 * $0 + 3)" }
             command += ["--join", peers.joined(separator: ",")]
         }
         for (flag, value) in forwarded {
-            if let value { command += [flag, value] }
+            if let value, !(isCache && flag == "--holds") { command += [flag, value] }
         }
         func port(_ offset: Int) -> String { "127.0.0.1:\(base + offset)" }
         return ClusterFile.Node(
@@ -134,7 +147,9 @@ struct DevCluster {
             peer: port(3),
             policy: port(4),
             socketmap: port(5),
+            lmtp: port(6),
             directory: home,
+            holds: isCache ? "cache" : "all",
             command: command
         )
     }
@@ -182,7 +197,7 @@ struct DevCluster {
         let lines = String(decoding: log, as: UTF8.self).split(separator: "\n")
         let reason = lines.last { $0.hasPrefix("quell: ") }?.dropFirst(7) ?? "see \(logPath(node))"
         return Failure(
-            code == 78 ? .configuration : .internal,
+            FailureCode(rawValue: code) ?? .internal,
             "\(node.name) exited with \(code): \(reason)"
         )
     }
@@ -191,30 +206,29 @@ struct DevCluster {
     private func populate() throws -> String {
         guard let node = file.nodes.first else { return "" }
         let admin = try QuellClient(address: node.admin, key: file.adminKey)
-        // The first registers are written by the node itself right after it starts to listen.
-        for attempt in 0..<400 {
-            do {
-                _ = try admin.addTenant("demo")
-                break
-            } catch {
-                if attempt == 399 { throw error }
-                usleep(50_000)
-            }
+        try insist { _ = try admin.addTenant("demo") }
+        for name in ["marketing", "transactional"] {
+            try insist { _ = try admin.addStream(tenant: "demo", name: name, streamClass: name) }
         }
-        _ = try admin.addStream(tenant: "demo", name: "marketing", streamClass: "marketing")
-        _ = try admin.addStream(
-            tenant: "demo",
-            name: "transactional",
-            streamClass: "transactional"
-        )
         for (stream, topic) in DevCluster.topics {
-            _ = try admin.addTopic(tenant: "demo", stream: stream, name: topic)
+            try insist { _ = try admin.addTopic(tenant: "demo", stream: stream, name: topic) }
         }
-        let scopes = ["check", "suppress", "consent", "import", "export", "link"]
+        let scopes = ["check", "suppress", "consent", "import", "export", "link", "changes"]
         // A crash between this call and writing cluster.json loses the key text; a fresh name
         // works.
         let name = "dev-\(UInt32.random(in: 0...UInt32.max))"
-        return try admin.addKey(tenant: "demo", name: name, scopes: scopes).key
+        var key = ""
+        try insist { key = try admin.addKey(tenant: "demo", name: name, scopes: scopes).key }
+        return key
+    }
+
+    /// Writes a register, for 20 s: the first ones are the node's own, right after it starts to
+    /// listen, and on a busy machine a write may take longer than its caller waits.
+    private func insist(_ write: () throws -> Void) throws {
+        for _ in 0..<399 {
+            do { return try write() } catch { usleep(50_000) }
+        }
+        try write()
     }
 
     /// Waits until every node knows the demo tenant with all its streams and topics.
@@ -252,8 +266,12 @@ struct DevCluster {
     /// Says what runs and what to try first, with the real path.
     func greet(isMailReady: Bool) {
         guard let node = file.nodes.first, let quell = node.command.first else { return }
-        let count = file.nodes.count
-        let are = count == 1 ? "1 node is ready; its" : "\(count) nodes are ready; their"
+        let are: String
+        if cachesCount > 0 {
+            are = "\(nodesCount) nodes and \(cachesCount) with a cache are ready; their"
+        } else {
+            are = nodesCount == 1 ? "1 node is ready; its" : "\(nodesCount) nodes are ready; their"
+        }
         print("\(are) files are in \(directory)\n")
         do {
             let client = try QuellClient(address: node.http, key: file.apiKey)

@@ -12,6 +12,8 @@ enum FailureCode: Int32 {
     case rejectedRows = 65
     case unreachable = 69
     case `internal` = 70
+    /// The same start may succeed later; EX_TEMPFAIL of sysexits.h.
+    case passing = 75
     case notPermitted = 77
     case configuration = 78
 }

@@ -21,16 +21,27 @@ struct Leave: ParsableCommand {
     func run() throws {
         let doors = try options.target.adminDoors()
         var missed: String?
+        var state: String?
         for address in doors.addresses {
             do throws(ClientError) {
                 let client = try QuellClient(address: address, key: doors.key)
-                guard try client.status().name == name else { continue }
+                guard try client.status().name == name else {
+                    let rows = try client.members().rows
+                    state = rows.first { $0.name == name }?.state ?? state
+                    continue
+                }
                 let done = try client.leave()
                 return options.say(done, "\(name) has left")
             } catch {
                 guard case .unreachable(let why) = error else { throw Failure(error) }
                 missed = why
             }
+        }
+        if state == "alive" {
+            throw Failure(
+                .unreachable,
+                "\(name) is alive, but its admin address was not asked; name it by QUELL_ADMIN_URL"
+            )
         }
         let hint = missed.map { " (not reached: \($0))" } ?? ""
         throw Failure(.unreachable, "no node called \(name) answers\(hint); a dead one is evicted")

@@ -39,6 +39,26 @@ enum Files {
         try keepNames(of: path)
     }
 
+    /// Gives a file another name, in the place of whatever has that one.
+    static func move(_ path: String, to other: String) throws(Failure) {
+        guard unsafe rename(path, other) == 0 else { throw failure(other, errno) }
+    }
+
+    /// Whether two paths lead to one file that is there.
+    static func isSame(_ path: String, _ other: String) -> Bool {
+        var one = stat()
+        var two = stat()
+        guard unsafe stat(path, &one) == 0, unsafe stat(other, &two) == 0 else { return false }
+        return one.st_dev == two.st_dev && one.st_ino == two.st_ino
+    }
+
+    /// Bytes of a file; 0 for a pipe, and for what is not there.
+    static func size(_ path: String) -> Int {
+        var about = stat()
+        guard unsafe stat(path, &about) == 0, about.st_mode & S_IFMT == S_IFREG else { return 0 }
+        return Int(about.st_size)
+    }
+
     /// A file of its own, never one that somebody left there with a wider mode.
     private static func write(
         _ bytes: [UInt8],
@@ -66,7 +86,7 @@ enum Files {
     }
 
     /// Syncs the directory: a key that was shown as made must survive a power cut.
-    private static func keepNames(of path: String) throws(Failure) {
+    static func keepNames(of path: String) throws(Failure) {
         let slash = path.lastIndex(of: "/")
         let directory = slash.map { String(path[...$0]) } ?? "."
         let descriptor = unsafe open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)

@@ -21,15 +21,17 @@ struct Fn: ParsableCommand {
             """,
         subcommands: [
             FnBegin.self, FnBuild.self, FnTest.self, FnDev.self, FnPublish.self, FnDeploy.self,
-            FnCanary.self, FnShadow.self, FnPromote.self, FnRollback.self, FnStatus.self,
-            FnList.self, FnLogs.self,
+            FnCanary.self, FnShadow.self, FnPromote.self, FnRollback.self, FnRemove.self,
+            FnBan.self, FnStatus.self, FnList.self, FnVersions.self, FnLogs.self, FnSecret.self,
+            FnPrefix.self,
         ]
     )
 }
 
 /// The folder of a function.
 struct FnFolder: ParsableArguments {
-    @Argument(help: "Folder with function.yaml.") var folder: String
+    @Argument(help: "Folder with function.yaml; publish and deploy also take a .qfn.")
+    var folder: String
     @Flag(name: .long, help: "Print JSON.") var json = false
 
     /// Its manifest; the error names file, line and key.
@@ -50,18 +52,37 @@ struct BuiltFunction {
     let wasm: [UInt8]
     let seconds: Double
 
-    /// Builds the folder's sources.
+    /// Builds the folder's sources, or takes the module that its manifest names.
     init(_ project: FunctionProject) throws(Failure) {
         let started = ProcessInfo.processInfo.systemUptime
-        wasm = try Toolchain().build(
-            folder: DevCluster.absolute(project.folder),
-            name: project.name,
-            sources: DevCluster.absolute(project.sources),
-            stackBytes: project.stackBytes,
-            pages: project.memoryPages
-        )
+        if let module = project.module {
+            try Toolchain.make(project.folder + "/.build")
+            wasm = try Files.read(module, limitBytes: Toolchain.moduleBytes)
+        } else {
+            wasm = try Toolchain().build(
+                folder: DevCluster.absolute(project.folder),
+                name: project.name,
+                sources: DevCluster.absolute(project.sources),
+                stackBytes: project.stackBytes,
+                pages: project.memoryPages,
+                windows: project.windows
+            )
+        }
         self.project = project
         seconds = ProcessInfo.processInfo.systemUptime - started
+    }
+
+    /// The module with its names.
+    private var names: String {
+        project.module ?? "\(project.folder)/.build/\(project.name).names"
+    }
+
+    /// Why a fixture failed, with function and line where its call came to no end; nil: it passed.
+    func problem(_ report: FixtureReport) -> String? {
+        report.problem.map {
+            report.places.isEmpty
+                ? $0 : FaultNames.words($0, report.places, FaultNames(file: names))
+        }
     }
 
     /// Asks every fixture under the limits of production.
@@ -76,9 +97,14 @@ struct BuiltFunction {
     }
 
     /// The artifact, signed where a key is given.
-    func packed(_ deployerKey: [UInt8]?) throws(Failure) -> PackedFunction {
+    func packed(
+        _ deployerKey: [UInt8]?,
+        message: String? = nil
+    ) throws(Failure) -> PackedFunction {
         do throws(NodeFailure) {
-            return try project.packed(wasm, deployerKey: deployerKey)
+            let packed = try project.packed(wasm, message: message, deployerKey: deployerKey)
+            FaultNames.keep(names, of: packed.digest)
+            return packed
         } catch { throw Failure(.configuration, error.description) }
     }
 }
@@ -87,24 +113,34 @@ struct FnBegin: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "new",
         abstract: "Write the folder of a new function.",
-        discussion: "EXAMPLE\n  quell fn new greet"
+        discussion: """
+            It answers at /f/NAME/. With --like it begins as one of those that Quell comes with: \
+            cap, check, preferences, unsubscribe or webhook.
+
+            EXAMPLE
+              quell fn new greet
+              quell fn new our-page --like unsubscribe
+            """
     )
     @Argument(help: "1 to 32 of a-z 0-9 -, a letter first.") var name: String
+    @Option(name: .long, help: "A function that Quell comes with, to begin as.")
+    var like: String?
     @Flag(name: .long, help: "Print JSON.") var json = false
 
     func run() throws {
-        let isName = name.range(of: "^[a-z][a-z0-9-]{0,31}$", options: .regularExpression) != nil
-        guard isName, !["check", "preferences", "unsubscribe"].contains(name) else {
-            throw Failure(
-                .usage,
-                "\(name): use 1 to 32 of a-z 0-9 -, a letter first; check, preferences and "
-                    + "unsubscribe are taken (copy Functions/NAME for those)"
-            )
+        guard name.range(of: "^[a-z][a-z0-9-]{0,31}$", options: .regularExpression) != nil else {
+            throw Failure(.usage, "\(name): use 1 to 32 of a-z 0-9 -, a letter first")
         }
         guard !FileManager.default.fileExists(atPath: name) else {
             throw Failure(.configuration, "\(name): exists; choose another name or remove it")
         }
-        let files = FnTemplates.http(name)
+        // Functions of these names can be nothing else.
+        let kinds = ["check", "preferences", "unsubscribe"]
+        let model = like ?? (kinds.contains(name) ? name : nil)
+        let files =
+            try model.map { model throws(Failure) in
+                try FunctionKitSources.find().shipped(model, as: name)
+            } ?? FnTemplates.http(name)
         for (path, text) in files { try write("\(name)/\(path)", text) }
         let (kit, lack) = FnBegin.kit()
         if json {
@@ -116,8 +152,14 @@ struct FnBegin: ParsableCommand {
             )
         } else {
             for (path, _) in files { print("  \(name)/\(path)") }
-            print("What a handler sees is FunctionKit: \(kit ?? lack)")
-            print("Edit \(name)/Sources/\(FnTemplates.typeName(name)).swift, then:")
+            print(
+                kit.map { "What a handler sees is FunctionKit: \($0)" }
+                    ?? "It cannot be built here yet: \(lack)"
+            )
+            let source = files.first {
+                $0.path.hasPrefix("Sources/") && !$0.path.hasSuffix("/Entry.swift")
+            }
+            print("Edit \(name)/\(source?.path ?? "Sources"), then:")
             print("  quell fn test \(name)")
             print("  quell fn deploy \(name)")
         }
@@ -187,7 +229,7 @@ struct FnTest: ParsableCommand {
             let rows = reports.map { report in
                 JSONText.object([
                     ("fixture", .text(report.name)), ("passed", .flag(report.problem == nil)),
-                    ("problem", .maybe(report.problem)),
+                    ("problem", .maybe(built.problem(report))),
                     ("micros", .number(Int64(report.micros.rounded()))),
                     ("response_bytes", .number(Int64(report.responseBytes))),
                     ("peak_bytes", .number(report.peakBytes.map { Int64($0) })),
@@ -213,7 +255,7 @@ extension BuiltFunction {
     func report(_ reports: [FixtureReport]) {
         for report in reports {
             let time = String(format: "%.1f us", report.micros)
-            let outcome = report.problem.map { "FAILED: \($0)" } ?? "passed"
+            let outcome = problem(report).map { "FAILED: \($0)" } ?? "passed"
             let peak = report.peakBytes.map { "\t\(BuiltFunction.kibibytes($0)) KiB" } ?? ""
             print("\(report.name)\t\(outcome)\t\(time)\t\(report.responseBytes) bytes\(peak)")
         }

@@ -15,22 +15,42 @@ struct DeployOptions: ParsableArguments {
     @OptionGroup var target: Target
     @Option(
         name: .long,
-        help: "deployer.key. (default: QUELL_DEPLOYER_KEY, else keys/ beside cluster.json)"
+        help: """
+            File of the deployer's key, - for standard input. (default: QUELL_DEPLOYER_KEY, else \
+            keys/ beside cluster.json)
+            """
     )
     var deployerKey: String?
 
     /// The text of the deployer's key.
     func key() throws(Failure) -> [UInt8] {
+        let variable = "QUELL_DEPLOYER_KEY"
+        let named = ProcessInfo.processInfo.environment[variable]
+        // A variable may hold the key itself, which no argument may.
+        if deployerKey == nil, let named, FunctionProject.publicKey(of: Array(named.utf8)) != nil {
+            return Array(named.utf8)
+        }
         let path =
-            deployerKey ?? ProcessInfo.processInfo.environment["QUELL_DEPLOYER_KEY"]
+            deployerKey ?? named
             ?? URL(filePath: target.clusterPath).deletingLastPathComponent()
             .appending(path: "keys/deployer.key").path()
-        let text = try Files.read(path, limitBytes: 1_024)
+        let place = deployerKey == nil && named != nil ? variable : "--deployer-key"
+        let text = try Given.keyFile(path, in: place)
         guard FunctionProject.publicKey(of: text) != nil else {
-            throw Failure(.configuration, "\(path): no deployer key; `quell init DIR` makes one")
+            throw Failure(.configuration, "\(place): no deployer key; `quell init DIR` makes one")
         }
         return text
     }
+}
+
+/// What is said of a version.
+struct VersionNote: ParsableArguments {
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: "What to say of this version to whoever looks at it."
+    )
+    var message: String?
 }
 
 /// What a deploy has come to.
@@ -67,7 +87,10 @@ struct Deployment {
             print(json)
         } else {
             for place in places { print("\(place.node)\t\(place.state)") }
-            let digest = activated.digest.map { String($0.prefix(12)) } ?? "built-in"
+            let first =
+                ["check", "preferences", "unsubscribe"].contains(activated.name)
+                ? "built-in" : "serves no more"
+            let digest = activated.digest.map { String($0.prefix(12)) } ?? first
             let trial = activated.trial.map { trial in
                 ", \(trial.kind) \(trial.digest.prefix(12)) for \(trial.percent) %"
             }
@@ -154,20 +177,21 @@ struct Deployer {
 
     /// Asks every loop of every node that can be reached, until all run the new version.
     private func proved(_ activated: ActivatedFunction) throws(Failure) -> Deployment {
-        var states: [VersionPlace] = []
+        var done = Deployment(activated: activated, places: [], millis: millis)
         for _ in 0..<200 {
-            states = doors.addresses.compactMap { probe($0, activated) }
-            if states.allSatisfy({ $0.state != "behind" }) { break }
+            var states = doors.addresses.compactMap { probe($0, activated) }
+            let digest = activated.trial?.digest ?? activated.digest
+            if let digest, doors.addresses.count == 1 {
+                // One door alone is known: what it hears of the others, which takes a moment.
+                states += try places(digest).filter { place in
+                    !states.contains { $0.node == place.node }
+                }
+            }
+            done = Deployment(activated: activated, places: states, millis: millis)
+            if done.isEverywhere || states.contains(where: { $0.state == "failed" }) { break }
             usleep(25_000)
         }
-        if let digest = activated.trial?.digest ?? activated.digest, doors.addresses.count == 1 {
-            // One door alone is known: what it hears of the others.
-            let others = try places(digest).filter { place in
-                !states.contains { $0.node == place.node }
-            }
-            states += others
-        }
-        return Deployment(activated: activated, places: states, millis: millis)
+        return done
     }
 
     private func probe(_ address: String, _ activated: ActivatedFunction) -> VersionPlace? {
@@ -204,9 +228,10 @@ struct FnPublish: ParsableCommand {
     )
     @OptionGroup var folder: FnFolder
     @OptionGroup var options: DeployOptions
+    @OptionGroup var note: VersionNote
 
     func run() throws {
-        let packed = try BuiltFunction(try folder.project()).proved(try options.key())
+        let packed = try folder.packed(options, note.message)
         let done = try options.target.adminDoors().call { client throws(ClientError) in
             try client.publishFunction(packed.bytes)
         }
@@ -229,11 +254,13 @@ struct FnDeploy: ParsableCommand {
 
             EXAMPLE
               quell fn deploy greet --json
-              quell fn deploy greet --canary 10
+              quell fn deploy greet/.build/greet.qfn
+              quell fn deploy greet --canary 10 --message "Shorter page"
             """
     )
     @OptionGroup var folder: FnFolder
     @OptionGroup var options: DeployOptions
+    @OptionGroup var note: VersionNote
     @Option(name: .long, help: "Let it answer this share of recipients only, in percent.")
     var canary: Int?
     @Option(name: .long, help: "Ask it this share of requests beside what serves, in percent.")
@@ -248,8 +275,7 @@ struct FnDeploy: ParsableCommand {
 
     func run() throws {
         let doors = try options.target.adminDoors()
-        let key = try options.key()
-        let packed = try BuiltFunction(try folder.project()).proved(key)
+        let packed = try folder.packed(options, note.message)
         let trial =
             canary.map { (kind: FunctionTrial.canary, percent: $0) }
             ?? shadow.map { (kind: FunctionTrial.shadow, percent: $0) }
@@ -261,26 +287,135 @@ struct FnRollback: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rollback",
         abstract: "Let the version serve again that served before, or end a trial.",
-        discussion: "It compiles nothing.\n\nEXAMPLE\n  quell fn rollback greet"
+        discussion: """
+            It compiles nothing. The next rollback goes further back, never to what this one left.
+
+            EXAMPLE
+              quell fn rollback greet
+              quell fn rollback greet --to 1acd071cca60
+            """
+    )
+    @Argument(help: "The function.") var name: String
+    @Option(
+        name: .long,
+        help: "A published version, by 8 digits or more. (default: the one before)"
+    )
+    var to: String?
+    @OptionGroup var change: FnChange
+
+    func run() throws {
+        try change.run { client throws(ClientError) in
+            try client.rollBackFunction(name, to: to)
+        }
+    }
+}
+
+struct FnRemove: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rm",
+        abstract: "Have no version of a function serve.",
+        discussion: """
+            /f/NAME/ answers 404 then. `check`, `preferences` and `unsubscribe` are again what the \
+            nodes came with. `quell fn rollback` brings back what served.
+
+            EXAMPLE
+              quell fn rm greet
+            """
     )
     @Argument(help: "The function.") var name: String
     @OptionGroup var change: FnChange
 
     func run() throws {
-        try change.run { client throws(ClientError) in try client.rollBackFunction(name) }
+        try change.run { client throws(ClientError) in try client.removeFunction(name) }
+    }
+}
+
+struct FnBan: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "ban",
+        abstract: "End a version for ever, on every node.",
+        discussion: """
+            It ends at once, and neither a rollback nor voters bring it back. In its place serves \
+            the version before, or what the nodes came with.
+
+            EXAMPLE
+              quell fn ban 1acd071cca60
+            """
+    )
+    @Argument(help: "The version, by 8 digits of its digest or more.") var digest: String
+    @OptionGroup var look: FnLook
+
+    func run() throws {
+        let done = try look.target.adminDoors().call { client throws(ClientError) in
+            try client.banFunction(digest: digest)
+        }
+        if look.json { return print(done.json) }
+        guard !done.name.isEmpty else {
+            return print(
+                """
+                \(done.digest) is banned, but no node that was asked has such a version.
+                If you meant one that serves, take its digest from `quell fn list`.
+                """
+            )
+        }
+        print("\(done.name) \(done.digest.prefix(12)) is banned")
+        guard done.hasServed else { return }
+        guard !done.isLast else {
+            return print(
+                """
+                Nothing serves \(done.name) now: there was no version before it.
+                `quell fn rollback \(done.name) --to DIGEST` lets another one serve; \
+                `quell fn list` shows them.
+                """
+            )
+        }
+        let successor = done.successor.map { String($0.prefix(12)) } ?? "what the nodes came with"
+        print("\(done.name) \(successor) serves")
+    }
+}
+
+extension FnFolder {
+    /// What a folder becomes, or a file that was built before: that one is neither built nor tried
+    /// again, and signed only if nobody has.
+    fileprivate func packed(
+        _ options: DeployOptions,
+        _ message: String?
+    ) throws(Failure) -> PackedFunction {
+        guard folder.hasSuffix(".qfn") else {
+            let key = try options.key()
+            return try BuiltFunction(try project()).proved(key, message: message)
+        }
+        var packed: PackedFunction
+        do throws(NodeFailure) {
+            packed = try PackedFunction(prebuilt: folder)
+            if let message {
+                let built = packed.digest
+                try packed.say(message)
+                FaultNames.keep(from: built, of: packed.digest)
+            }
+        } catch { throw Failure(.configuration, error.description) }
+        guard !packed.isSigned else { return packed }
+        let key = try options.key()
+        do throws(NodeFailure) {
+            try packed.sign(key)
+        } catch { throw Failure(.configuration, error.description) }
+        return packed
     }
 }
 
 extension BuiltFunction {
     /// The signed artifact, once every fixture has passed.
-    func proved(_ deployerKey: [UInt8]) throws(Failure) -> PackedFunction {
+    func proved(
+        _ deployerKey: [UInt8],
+        message: String? = nil
+    ) throws(Failure) -> PackedFunction {
         for report in try tried() {
-            guard let problem = report.problem else { continue }
+            guard let problem = problem(report) else { continue }
             throw Failure(
                 .configuration,
                 "\(project.folder)/\(report.name): \(problem); nothing was deployed"
             )
         }
-        return try packed(deployerKey)
+        return try packed(deployerKey, message: message)
     }
 }

@@ -20,8 +20,9 @@ struct FnLook: ParsableArguments {
 struct FnList: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List functions and what serves of each.",
-        discussion: "EXAMPLE\n  quell fn list"
+        abstract: "List functions, what serves of each and where, and banned versions.",
+        discussion: "EXAMPLE\n  quell fn list",
+        aliases: ["ls"]
     )
     @OptionGroup var look: FnLook
 
@@ -29,8 +30,68 @@ struct FnList: ParsableCommand {
         let listing = try look.listing()
         if look.json { return print(listing.json) }
         for row in listing.functions {
-            print("\(row.name)\t\(row.source)\tgeneration \(row.generation)\t\(row.digest)")
+            let message = listing.versions.first { $0.digest == row.digest }?.message ?? ""
+            var words = [row.name, row.source, "generation \(row.generation)", row.digest]
+            if !row.routes.isEmpty || !message.isEmpty {
+                words.append(row.routes.joined(separator: " "))
+            }
+            if !message.isEmpty { words.append(FnVersions.line(message)) }
+            print(words.joined(separator: "\t"))
         }
+        for row in listing.banned { print("\(row.name)\tbanned\t\t\(row.digest)") }
+    }
+}
+
+struct FnVersions: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "versions",
+        abstract: "List the versions that nodes have: when, by whom, and what was said of each.",
+        discussion: "EXAMPLE\n  quell fn versions greet"
+    )
+    @Argument(help: "One function. (default: all)") var name: String?
+    @OptionGroup var look: FnLook
+
+    func run() throws {
+        let listing = try look.listing()
+        if let name { try listing.check(name) }
+        let rows = listing.versions.filter { name ?? $0.name == $0.name }
+        guard !look.json else {
+            let texts = rows.map { row in
+                JSONText.object([
+                    ("name", .text(row.name)), ("digest", .text(row.digest)),
+                    ("version", .text(row.version)), ("published", .text(row.published)),
+                    ("signed_by", .list(row.signers.map { JSONText.quoted($0) })),
+                    ("state", .text(state(row, listing))), ("message", .text(row.message)),
+                ])
+            }
+            return print(JSONText.object([("versions", .list(texts))]))
+        }
+        for row in rows {
+            let words = [
+                row.name, String(row.digest.prefix(12)), state(row, listing), row.version,
+                row.published, row.signers.joined(separator: ", "), FnVersions.line(row.message),
+            ]
+            print(words.joined(separator: "\t"))
+        }
+    }
+
+    /// What becomes of it, as the registers say.
+    private func state(_ row: VersionRow, _ listing: FunctionListing) -> String {
+        let activation = listing.activations.first { $0.name == row.name }
+        if activation?.digest == row.digest { return "active" }
+        return activation?.trial.flatMap { $0.digest == row.digest ? $0.kind : nil } ?? "kept"
+    }
+
+    /// Text of somebody else on one line of a terminal: what would move its cursor, change its
+    /// colours or turn the direction of writing is shown, not done.
+    static func line(_ text: String) -> String {
+        text.unicodeScalars.map { scalar in
+            switch scalar.value {
+            case 0..<0x20, 0x7f..<0xa0, 0x2028...0x202e, 0x2066...0x2069:
+                scalar.escaped(asASCII: true)
+            default: String(scalar)
+            }
+        }.joined()
     }
 }
 
@@ -45,18 +106,48 @@ struct FnStatus: ParsableCommand {
 
     func run() throws {
         let listing = try look.listing()
+        if let name { try listing.check(name) }
         if look.json { return print(listing.json) }
         for row in listing.functions where name ?? row.name == row.name {
+            let calls = row.isCounted ? "\t\(row.calls) calls on \(listing.node)" : ""
             let error = row.error.map { "\tlast error: \($0)" } ?? ""
-            print("\(row.name)\t\(row.source)\t\(row.calls) calls on \(listing.node)\(error)")
+            print("\(row.name)\t\(row.source)\(calls)\(error)")
         }
         for row in listing.activations where name ?? row.name == row.name { show(row) }
         for row in listing.versions where name ?? row.name == row.name {
-            print("\(row.name)\t\(row.digest.prefix(12))\tpublished \(row.published)")
+            let signed = row.signers.isEmpty ? "" : " by \(row.signers.joined(separator: ", "))"
+            let said = row.message.isEmpty ? "" : "\t\(FnVersions.line(row.message))"
+            let words = "\(row.version)\tpublished \(row.published)\(signed)\(said)"
+            print("\(row.name)\t\(row.digest.prefix(12))\t\(words)")
             for place in row.places {
                 print("  \(place.node)\t\(place.state)\(place.why.map { "\t\($0)" } ?? "")")
             }
         }
+    }
+}
+
+extension FunctionListing {
+    /// Whether it serves, has served or was published.
+    fileprivate func knows(_ name: String) -> Bool {
+        functions.contains { $0.name == name } || versions.contains { $0.name == name }
+            || activations.contains { $0.name == name }
+    }
+
+    /// Throws for a function that is not there, or of which the key may see nothing.
+    fileprivate func check(_ name: String) throws(Failure) {
+        guard knows(name) else { throw Failure(unknown: name) }
+        try checkSight(of: name)
+    }
+
+    fileprivate func checkSight(of name: String) throws(Failure) {
+        guard functions.contains(where: { $0.name == name && $0.isHidden }) else { return }
+        throw Failure(.notPermitted, "\(name) is none of the functions that this key deploys")
+    }
+}
+
+extension Failure {
+    fileprivate init(unknown name: String) {
+        self.init(.no, "\(name): no such function; `quell fn list` shows them")
     }
 }
 
@@ -86,42 +177,115 @@ extension FnStatus {
 struct FnLogs: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "logs",
-        abstract: "Show the last lines that a function logged, node by node.",
-        discussion: "EXAMPLE\n  quell fn logs greet"
+        abstract: "Show what a function logged last and how its calls failed, on all nodes.",
+        discussion: "EXAMPLE\n  quell fn logs greet --follow"
     )
+    private static let pauseSeconds = 0.5
+
+    /// What is shown once, however often a node says it.
+    private struct Line: Hashable {
+        let node: String
+        let at: String
+        let text: String
+        /// Tells lines apart that say the same at one time.
+        let source: String
+    }
+
     @Argument(help: "The function.") var name: String
+    @Flag(name: .long, help: "Go on with what comes, across deploys and restarts.")
+    var follow = false
     @OptionGroup var look: FnLook
 
     func run() throws {
+        var shown: [String: Set<Line>] = [:]
+        let start = try lines()
+        var found = start.found
+        guard !found.isEmpty else {
+            throw Failure(.unreachable, "no node can be reached; is one running?")
+        }
+        guard let runners = start.runners else { throw Failure(unknown: name) }
+        for node in runners.subtracting(found.keys).sorted() {
+            note("note: without \(node), which is not reached or not named in QUELL_ADMIN_URL")
+        }
+        let first = sorted(found.flatMap(\.value))
+        guard follow else {
+            if look.json {
+                let rows = first.map(json)
+                print(JSONText.object([("name", .text(name)), ("lines", .list(rows))]))
+            } else {
+                for line in first { print(text(line)) }
+            }
+            return
+        }
+        while true {
+            let fresh = found.flatMap { node, lines in
+                lines.filter { shown[node]?.contains($0) != true }
+            }
+            for line in sorted(fresh) { print(look.json ? json(line) : text(line)) }
+            fflush(nil)
+            // Of a node that cannot be reached now, what it said last is still known.
+            for (node, lines) in found { shown[node] = Set(lines) }
+            Thread.sleep(forTimeInterval: FnLogs.pauseSeconds)
+            found = try lines().found
+        }
+    }
+
+    /// What each node that can be reached says, and which nodes have the function; nil where none
+    /// knows it.
+    private func lines() throws -> (found: [String: [Line]], runners: Set<String>?) {
         let doors = try look.target.adminDoors()
-        var rows: [String] = []
-        var reached = 0
+        var found: [String: [Line]] = [:]
+        var runners: Set<String>?
         for address in doors.addresses {
             let listing: FunctionListing
             do throws(ClientError) {
                 listing = try QuellClient(address: address, key: doors.key).functions()
             } catch {
-                guard case .unreachable = error else { throw Failure(error) }
-                continue
+                switch error {
+                case .unreachable, .refused(status: 503, _, _): continue
+                default: throw Failure(error)
+                }
             }
-            reached += 1
-            let lines = listing.functions.first { $0.name == name }?.log ?? []
-            for line in lines {
-                rows.append(
-                    look.json
-                        ? JSONText.object([("node", .text(listing.node)), ("line", .text(line))])
-                        : "\(listing.node)\t\(line)"
-                )
+            try listing.checkSight(of: name)
+            if listing.knows(name) {
+                let places = listing.versions.filter { $0.name == name }.flatMap(\.places)
+                runners = (runners ?? []).union(places.map(\.node))
             }
+            let node = listing.node
+            let function = listing.functions.first { $0.name == name }
+            found[node] =
+                (function?.faults ?? []).map {
+                    Line(node: node, at: $0.last, text: words($0), source: $0.digest)
+                }
+                + (function?.log ?? []).map {
+                    Line(node: node, at: $0.at, text: $0.text, source: "\($0.digest) \($0.number)")
+                }
         }
-        guard reached > 0 else {
-            throw Failure(.unreachable, "no node can be reached; is one running?")
-        }
-        if look.json {
-            print(JSONText.object([("name", .text(name)), ("lines", .list(rows))]))
-        } else {
-            for row in rows { print(row) }
-        }
+        return (found, runners)
+    }
+
+    private func sorted(_ lines: [Line]) -> [Line] {
+        // RFC 3339 in UTC sorts as text; what one node says at one time stays in its order.
+        lines.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }
+            .map(\.element)
+    }
+
+    private func text(_ line: Line) -> String { "\(line.node)\t\(line.at)\t\(line.text)" }
+
+    private func json(_ line: Line) -> String {
+        JSONText.object([
+            ("node", .text(line.node)), ("at", .text(line.at)), ("line", .text(line.text)),
+        ])
+    }
+
+    /// One way in which calls fail, with function and line where this machine has built the
+    /// version.
+    private func words(_ fault: FaultRow) -> String {
+        let names = FaultNames(digest: fault.digest)
+        let times = fault.count == 1 ? "once" : "\(fault.count) times"
+        return "fault \(FaultNames.words(fault.cause, fault.places, names)); "
+            + "\(times) in \(fault.digest.prefix(12)); "
+            + "first by \(fault.request)"
     }
 }
 
@@ -137,7 +301,12 @@ struct DeployerVerb: ParsableCommand {
             abstract: "Trust a deployer key.",
             discussion: "EXAMPLE\n  quell deployer add keys/deployer.key --name ci"
         )
-        @Argument(help: "deployer.key, or the 64 hexadecimal digits of a public key.")
+        @Argument(
+            help: """
+                File of the deployer's key, - for standard input; or the 64 hexadecimal digits of \
+                a public key.
+                """
+        )
         var key: String
         @Option(name: .long, help: "What people call the key.") var name = "deployer"
         @OptionGroup var options: RegisterOptions
@@ -146,14 +315,18 @@ struct DeployerVerb: ParsableCommand {
             let isPublic = key.count == 64 && key.allSatisfy(\.isHexDigit)
             let text =
                 isPublic
-                ? key : FunctionProject.publicKey(of: try Files.read(key, limitBytes: 1_024))
+                ? key : FunctionProject.publicKey(of: try Given.keyFile(key, in: "deployer add"))
             guard let text else {
-                throw Failure(.configuration, "\(key): no deployer key; `quell init` makes one")
+                throw Failure(.configuration, "that is no deployer key; `quell init` makes one")
             }
             let done = try options.call { client throws(ClientError) in
                 try client.addDeployer(key: text, name: name)
             }
             options.say(done, "\(text) may deploy")
+            // Both halves of a key are 64 digits, and nobody could deploy with the wrong one.
+            if isPublic {
+                note("note: taken as a public key; for the text of a deployer.key pass its file")
+            }
         }
     }
 

@@ -67,8 +67,8 @@ enum FnTemplates {
         """
         // Greets whoever the path names: /f/\(name)/Ada.
         //
-        // Text is bytes here, and constant text StaticString: comparing Strings would pull 80 KB of
-        // Unicode tables into the module.
+        // Text is bytes here, and constant text StaticString: comparing Strings pulls 70 KB of
+        // Unicode tables into the module, for which function.yaml must have room.
 
         import FunctionKit
 
@@ -83,9 +83,11 @@ enum FnTemplates {
                     body.append(contentsOf: request.path)
                 }
                 body.append("!\\n")
-                var type: [UInt8] = []
-                type.append("text/plain; charset=utf-8")
-                return Response(status: 200, contentType: type, body: body)
+                return Response(
+                    status: 200,
+                    contentType: "text/plain; charset=utf-8",
+                    body: body
+                )
             }
         }
 

@@ -22,6 +22,7 @@ struct Import: ParsableCommand {
               quell import unsubscribed.csv --stream marketing --topic news
               quell import bounces.ndjson --stream '*' --reason hard_bounce
               quell import marks.ndjson
+              quell import wrong.csv --stream marketing --undo 2026-12-22T09:30:00Z
             """
     )
 
@@ -35,10 +36,23 @@ struct Import: ParsableCommand {
     var reason: String?
     @Option(name: .long, help: "Column of the addresses, by name or number. (default: found)")
     var column: String?
+    @Option(
+        name: .long,
+        help: "Column of your own name for each person, such as a number; told with changes."
+    )
+    var refColumn: String?
     @Option(name: .long, help: "csv or ndjson. (default: by what the list is)")
     var format: String?
     @Flag(name: .long, help: "Say what would be read, and send nothing; needs no cluster.")
     var dryRun = false
+    @Option(
+        name: .long,
+        help: """
+            Take the list back: lift what lists have written about its people from this time on, \
+            such as 2030-01-31T12:00:00Z.
+            """
+    )
+    var undo: String?
     @Flag(name: .long, help: "Begin at the first row, whatever an earlier run has done.")
     var restart = false
     @OptionGroup var target: Target
@@ -49,7 +63,7 @@ struct Import: ParsableCommand {
         let format = try listFormat()
         if dryRun {
             let survey = ImportSurvey(file: file, reason: reason ?? "import", isJSON: json)
-            return try survey.run(column: column, format: format)
+            return try survey.run(column: column, ref: refColumn, format: format)
         }
         var run = try ImportRun(self, format, try target.publicDoors())
         do {
@@ -60,7 +74,8 @@ struct Import: ParsableCommand {
         } catch let fault as ListFault {
             run.meter.clear()
             let count = run.total.people
-            let rest = count == 0 ? "" : "; \(count) people before that are suppressed"
+            let done = undo == nil ? "suppressed" : "done"
+            let rest = count == 0 ? "" : "; \(count) people before that are \(done)"
             throw Failure(.rejectedRows, fault.description + rest)
         } catch {
             run.meter.clear()
@@ -70,7 +85,13 @@ struct Import: ParsableCommand {
         run.meter.clear()
         run.journal.remove()
         run.write()
-        guard run.total.people > 0 else {
+        if undo != nil, run.total.invalid == 0, run.total.already > 0 || run.total.accepted == 0 {
+            if run.total.people == 0 {
+                note("no list stands against these people there; look at --stream and --topic")
+            }
+            finish(.no)
+        }
+        guard run.total.people > 0 || undo != nil else {
             throw Failure(.rejectedRows, "\(file): suppresses nobody; read as \(run.summary)")
         }
         if run.total.invalid > 0 { finish(.rejectedRows) }

@@ -20,6 +20,7 @@ struct ImportProgress: Codable, Equatable {
     var skipped = LeftOut()
     var datesLeftOut = LeftOut()
     var reasonsLeftOut = LeftOut()
+    var refsLeftOut = LeftOut()
 
     /// People who are suppressed now.
     var people: Int { accepted + already }
@@ -33,6 +34,7 @@ struct ImportProgress: Codable, Equatable {
         skipped.add(answer.skipped)
         datesLeftOut.add(piece.datesLeftOut)
         reasonsLeftOut.add(piece.reasonsLeftOut)
+        refsLeftOut.add(answer.refsLeftOut)
     }
 
     static func + (first: ImportProgress, next: ImportProgress) -> ImportProgress {
@@ -44,6 +46,7 @@ struct ImportProgress: Codable, Equatable {
         sum.skipped.add(next.skipped)
         sum.datesLeftOut.add(next.datesLeftOut)
         sum.reasonsLeftOut.add(next.reasonsLeftOut)
+        sum.refsLeftOut.add(next.refsLeftOut)
         return sum
     }
 }

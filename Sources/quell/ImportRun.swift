@@ -38,7 +38,7 @@ struct ImportRun {
             options: [
                 command.stream ?? "", command.topic, command.reason ?? "", command.column ?? "",
                 command.format ?? "",
-            ]
+            ] + (command.refColumn.map { ["ref", $0] } ?? []) + (command.undo.map { [$0] } ?? [])
         )
         if command.restart { journal.remove() }
         earlier = journal.read()
@@ -58,10 +58,24 @@ struct ImportRun {
     /// state since then counts it as new.
     /// - Returns: false when it did, and the list must be sent from its first row.
     mutating func send() throws -> Bool {
-        var reader = try ListReader(path: command.file, column: command.column, format: format)
+        var reader = try ListReader(
+            path: command.file,
+            column: command.column,
+            ref: command.refColumn,
+            format: format
+        )
         let (stream, topic, reason) = (command.stream, command.topic, command.reason)
-        let sender = PieceSender(doors) { client, piece throws(ClientError) in
-            try client.importPiece(piece, stream: stream, topic: topic, reason: reason)
+        let undo = command.undo
+        let sender = PieceSender { [doors] piece, client, isWanted throws(Failure) in
+            try doors.insist(&client, while: isWanted) { open throws(ClientError) in
+                try open.importPiece(
+                    piece,
+                    stream: stream,
+                    topic: topic,
+                    reason: reason,
+                    undo: undo
+                )
+            }
         }
         defer { sender.close() }
         var fault: ListFault?
@@ -123,20 +137,26 @@ struct ImportRun {
     /// The last line: this run, and beside it what earlier ones had done.
     func write() {
         let seconds = meter.seconds
-        total.noteLeftOut(file: command.file, reason: command.reason ?? "import")
+        if command.undo == nil {
+            total.noteLeftOut(file: command.file, reason: command.reason ?? "import")
+        }
         guard !command.json else { return print(total.json(earlier: earlier, seconds: seconds)) }
         let rate = seconds > 0 ? Int(Double(now.rows) / seconds) : now.rows
         let time = String(format: "%.1f", seconds)
-        let before = earlier.rows > 0 ? "; earlier runs: \(earlier.words)" : ""
-        print("\(now.words), in \(time) s (\(rate) rows/s)\(before)")
+        let before = earlier.rows > 0 ? "; earlier runs: \(words(earlier))" : ""
+        print("\(words(now)), in \(time) s (\(rate) rows/s)\(before)")
+    }
+}
+
+extension ImportRun {
+    private func words(_ done: ImportProgress) -> String {
+        command.undo == nil
+            ? "\(done.accepted) newly suppressed, \(done.already) already, \(done.invalid) rejected"
+            : "\(done.accepted) lifted, \(done.already) stand from before, \(done.invalid) rejected"
     }
 }
 
 extension ImportProgress {
-    fileprivate var words: String {
-        "\(accepted) newly suppressed, \(already) already, \(invalid) rejected"
-    }
-
     /// Says what of the list went nowhere, though its people did not lose by it.
     func noteLeftOut(file: String, reason: String) {
         func say(_ what: LeftOut, _ words: String) {
@@ -145,6 +165,7 @@ extension ImportProgress {
         say(skipped, "skipped from here on: the row says that mail is wanted, or it has ended")
         say(datesLeftOut, "suppressed from here on without their date, which cannot be read")
         say(reasonsLeftOut, "suppressed from here on as `\(reason)`: their reason cannot be read")
+        say(refsLeftOut, "suppressed from here on without their `ref`: 1 to 64 bytes, no @")
     }
 
     fileprivate func json(earlier: ImportProgress, seconds: Double) -> String {
@@ -154,6 +175,7 @@ extension ImportProgress {
             ("invalid", number(invalid)), ("skipped", number(skipped.count)),
             ("dates_left_out", number(datesLeftOut.count)),
             ("reasons_left_out", number(reasonsLeftOut.count)),
+            ("refs_left_out", number(refsLeftOut.count)),
             ("earlier_rows", number(earlier.rows)), ("earlier_accepted", number(earlier.accepted)),
             ("millis", number(Int(seconds * 1_000))),
         ])

@@ -9,15 +9,23 @@ struct ImportSurvey {
     let reason: String
     let isJSON: Bool
 
-    func run(column: String?, format: ListReader.Format?) throws {
+    func run(column: String?, ref: String?, format: ListReader.Format?) throws {
         var found = ImportProgress()
         var reasons: [String: Int] = [:]
-        var reader = try open(column, format)
+        var digests = 0
+        var reader = try open(column, ref, format)
         while let piece = try next(&reader) {
             for row in piece.rejected { note("\(file):\(row.line): \(row.why)") }
             // Nobody was asked whether they are suppressed already.
             found.add(piece, ImportAnswer(accepted: piece.peopleCount))
             for (name, count) in piece.reasons { reasons[name ?? reason, default: 0] += count }
+            digests += piece.exportedCount
+        }
+        if digests > 0 {
+            note(
+                "\(digests) rows name people by digest: only the cluster that exported them, or a "
+                    + "restored one, takes them"
+            )
         }
         write(found, reasons.sorted { ($1.value, $0.key) < ($0.value, $1.key) }, reader)
         if found.invalid > 0 || found.people == 0 { finish(.rejectedRows) }
@@ -25,12 +33,14 @@ struct ImportSurvey {
 
     private func open(
         _ column: String?,
+        _ ref: String?,
         _ format: ListReader.Format?
     ) throws(Failure) -> ListReader {
         do throws(ListFault) {
             return try ListReader(
                 path: file,
                 column: column,
+                ref: ref,
                 format: format,
                 checksAddresses: true
             )

@@ -1,4 +1,4 @@
-// `quell init`: the three keys of a new cluster.
+// `quell init`: the keys of a new cluster, alone or with a configuration.
 
 import ArgumentParser
 import Foundation
@@ -7,29 +7,66 @@ import Token
 
 struct Init: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Make the keys of a new cluster.",
+        abstract: "Make the configuration and the keys of a new cluster.",
         discussion: """
+            With DIR it makes the keys alone.
+
             EXAMPLE
-              quell init keys
-              quell serve --bootstrap --cluster-key keys/cluster.key
+              quell init
+              quell serve --config quell.yaml
             """
     )
 
-    @Argument(help: "Directory for the keys; created if it is missing.")
-    var directory: String
+    @Argument(help: "Directory for keys alone; created if it is missing.")
+    var directory: String?
+    @Flag(name: .long, help: "Only the recovery key, for a cluster that has none; with DIR.")
+    var recovery = false
+    @OptionGroup var first: FirstConfiguration
 
     func run() throws {
+        if recovery {
+            guard let directory else {
+                throw Failure(.usage, "--recovery: name the folder for the key")
+            }
+            try KeyFiles.create(KeyFiles.recovery(), in: directory)
+            print("\(directory)/recovery.key  opens backups; move it away from every node, now")
+            print("\(directory)/recovery.pub  for `quell recover lock \(directory)/recovery.pub`")
+            return
+        }
+        guard let directory else { return try first.write() }
         try KeyFiles.create(in: directory)
         print("\(directory)/cluster.key   opens the cluster's secrets; every node needs it")
         print("\(directory)/admin.key     manages tenants, streams, topics and keys; for operators")
         print("\(directory)/deployer.key  signs functions; for whoever deploys them")
-        print("Keep all three out of backups of the data directory.")
+        print("\(directory)/recovery.key  opens backups; move it away from every node, now")
+        print("\(directory)/recovery.pub  its public half, for the node that founds the cluster")
+        print("Without recovery.key no backup can be read. Keep it where a lost site takes it not.")
     }
 }
 
 enum KeyFiles {
-    /// Creates cluster.key, admin.key and deployer.key, each 0600; refuses to overwrite.
+    /// Creates cluster.key, admin.key, deployer.key and the recovery key.
     static func create(in directory: String) throws(Failure) {
+        // An Ed25519 seed is 32 random bytes (RFC 8032, 5.1.5).
+        let seed = (0..<32).map { _ in UInt8.random(in: 0...255) }
+        let files = [
+            ("cluster.key", ClusterKey.random().hex), ("admin.key", AdminKey.random().text),
+            ("deployer.key", seed.map { String(format: "%02x", $0) }.joined()),
+        ]
+        try create(files + recovery(), in: directory)
+    }
+
+    /// Both halves of a new recovery key.
+    static func recovery() -> [(String, String)] {
+        let key = RecoveryKey.random()
+        return [("recovery.key", key.text), ("recovery.pub", key.lock.hex)]
+    }
+
+    /// Creates files of one line, each 0600; refuses to overwrite any of them.
+    static func create(
+        _ files: [(String, String)],
+        in directory: String
+    ) throws(Failure) {
         do {
             try FileManager.default.createDirectory(
                 atPath: directory,
@@ -39,12 +76,6 @@ enum KeyFiles {
         } catch {
             throw Failure(.configuration, "\(directory): cannot be created; choose another place")
         }
-        // An Ed25519 seed is 32 random bytes (RFC 8032, 5.1.5).
-        let seed = (0..<32).map { _ in UInt8.random(in: 0...255) }
-        let files = [
-            ("cluster.key", ClusterKey.random().hex), ("admin.key", AdminKey.random().text),
-            ("deployer.key", seed.map { String(format: "%02x", $0) }.joined()),
-        ]
         for (name, _) in files where unsafe access("\(directory)/\(name)", F_OK) == 0 {
             throw Failure(
                 .configuration,

@@ -15,8 +15,7 @@ struct Suppress: ParsableCommand {
             """
     )
 
-    @Argument(help: "The address.")
-    var address: String
+    @OptionGroup var given: AddressArgument
     @OptionGroup var scope: ScopeOptions
     @Option(
         name: .long,
@@ -35,53 +34,112 @@ struct Suppress: ParsableCommand {
             """
     )
     var until: String?
+    @Option(name: .long, help: "Your own name for the person, told with each change. One address.")
+    var ref: String?
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print the node's JSON.")
     var json = false
 
     func run() throws {
-        let done = try target.publicDoors().call { client throws(ClientError) in
-            try client.suppress(
-                address: address,
-                stream: scope.stream,
-                topic: scope.topic,
-                reason: reason,
-                until: until
+        let doors = try target.publicDoors()
+        var notes: Set<String> = []
+        let all = try given.all()
+        guard ref == nil || all.count == 1 else { throw Failure.refOfMany }
+        var refused: [String] = []
+        var isOneStored = false
+        for address in all {
+            let done: Suppressed
+            do throws(Failure) {
+                done = try doors.call { client throws(ClientError) in
+                    try client.suppress(
+                        address: address.text,
+                        stream: scope.stream,
+                        topic: scope.topic,
+                        reason: reason,
+                        until: until,
+                        ref: ref
+                    )
+                }
+            } catch {
+                // One line that is no address must not leave those behind it in the mail.
+                guard all.count > 1, error.code == .usage else { throw error }
+                refused.append("\(address.name): \(error.description)")
+                // Where nobody gets through, the stream or the reason is wrong and not the line.
+                if refused.count == 10, !isOneStored { throw Failure(.usage, refused[0]) }
+                continue
+            }
+            isOneStored = true
+            if json {
+                print(done.json)
+                continue
+            }
+            let place = "\(scope.stream):\(scope.topic)"
+            let end = done.until.map { " until \($0)" } ?? ""
+            print("suppressed \(address.name) in \(place)\(end) (\(done.durability))")
+            if let why = done.note, notes.insert(why).inserted { note(why) }
+        }
+        guard refused.isEmpty else {
+            for line in refused { note(line) }
+            throw Failure(
+                .rejectedRows,
+                "\(refused.count) of \(all.count) addresses are not suppressed; see above"
             )
         }
-        if json { return print(done.json) }
-        let end = done.until.map { " until \($0)" } ?? ""
-        print("suppressed \(address) in \(scope.stream):\(scope.topic)\(end) (\(done.durability))")
-        if let why = done.note { note(why) }
     }
 }
 
 struct Show: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Show every mark of an address.",
-        discussion: "EXAMPLE\n  quell show ada@example.com"
+        abstract: "Show every mark of an address, or all that happened to it.",
+        discussion: """
+            EXAMPLE
+              quell show ada@example.com
+              quell show ada@example.com --history
+            """
     )
 
-    @Argument(help: "The address.")
-    var address: String
+    @OptionGroup var given: AddressArgument
+    @Flag(name: .long, help: "What happened, in order, as all nodes together saw it.")
+    var history = false
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print the node's JSON.")
     var json = false
 
     func run() throws {
-        let listing = try target.publicDoors().call { client throws(ClientError) in
-            try client.show(address: address)
+        let doors = try target.publicDoors()
+        let addresses = try given.all()
+        if history { return try HistoryReport(doors, isJSON: json).write(addresses) }
+        for address in addresses {
+            let listing = try doors.call { client throws(ClientError) in
+                try client.show(address: address.text)
+            }
+            if json {
+                print(listing.json)
+                continue
+            }
+            if listing.rows.isEmpty {
+                print("nothing is known of \(address.name)")
+            } else if addresses.count > 1 {
+                print("\(address.name):")
+            }
+            write(listing.rows)
         }
-        if json { return print(listing.json) }
-        if listing.rows.isEmpty { print("nothing is known of \(address)") }
-        for mark in listing.rows {
+    }
+
+    private func write(_ marks: [ShownMark]) {
+        for mark in marks {
             let state = mark.isSuppressed ? "suppressed" : mark.until == nil ? "lifted" : "ended"
             let place = "\(mark.stream ?? "?"):\(mark.topic ?? "?")"
             let since = mark.since.map { " since \($0)" } ?? ""
             let until = mark.until.map { mark.isSuppressed ? " until \($0)" : " \($0)" } ?? ""
             let source = mark.source.map { " by \($0)" } ?? ""
-            print("\(place)\t\(mark.reason)\t\(state)\(since)\(until)\(source)")
+            let ref = mark.ref.map { ", \($0)" } ?? ""
+            print("\(place)\t\(mark.reason)\t\(state)\(since)\(until)\(source)\(ref)")
             for id in mark.ids { print("\tid \(id)") }
+            for consent in mark.consents {
+                let since = consent.at.map { " \($0)" } ?? ""
+                print("\tconsent\(since) \(consent.evidence)")
+            }
         }
     }
 }
@@ -91,7 +149,8 @@ struct Consent: ParsableCommand {
         abstract: "Lift marks by naming them; the only verb that does.",
         discussion: """
             Without --observed nothing is lifted: the ids are printed, and the exit code is 1. \
-            Look at them, then pass each one that the person agreed to lift.
+            Look at them, then pass each one that the person agreed to lift. The exit code is 1 \
+            as well where something still stands that was not named.
 
             EXAMPLE
               quell consent ada@example.com --stream marketing --topic news --method phone
@@ -100,8 +159,7 @@ struct Consent: ParsableCommand {
             """
     )
 
-    @Argument(help: "The address.")
-    var address: String
+    @OptionGroup var given: AddressArgument
     @OptionGroup var scope: ScopeOptions
     @Option(name: .long, help: "Reason of the mark to lift.")
     var reason = "unsubscribe"
@@ -124,9 +182,11 @@ struct Consent: ParsableCommand {
             }
             proof.append((name: parts[0], value: parts[1]))
         }
-        let outcome = try target.publicDoors().call { client throws(ClientError) in
+        let address = try given.one()
+        let doors = try target.publicDoors()
+        let outcome = try doors.call { client throws(ClientError) in
             try client.consent(
-                address: address,
+                address: address.text,
                 stream: scope.stream,
                 topic: scope.topic,
                 reason: reason,
@@ -135,20 +195,52 @@ struct Consent: ParsableCommand {
             )
         }
         switch outcome {
-        case .covered(let count, let text):
-            if json { return print(text) }
-            print("lifted \(count) of \(address) in \(scope.stream):\(scope.topic) (\(reason))")
+        case .covered(let count, let left, let text):
+            let place = "\(scope.stream):\(scope.topic) (\(reason))"
+            if json {
+                print(text)
+            } else if left.isEmpty {
+                print("lifted \(count) of \(address.name) in \(place)")
+            } else {
+                print("\(address.name) still stands in \(place); these were not named:")
+                for id in left { print("  --observed \(id)") }
+            }
+            if !left.isEmpty { finish(.no) }
         case .idsNeeded(let ids):
             if json {
                 let quoted = ids.map { "\"\($0)\"" }
                 print(JSONText.object([("ids", .list(quoted))]))
             } else if ids.isEmpty {
-                print("nothing stands against \(address) there; nothing to lift")
+                let place = "\(scope.stream):\(scope.topic)"
+                print("no \(reason) stands against \(address.name) in \(place)")
+                try writeOthers(address, doors)
             } else {
                 print("nothing was lifted; name what the person agreed to lift:")
                 for id in ids { print("  --observed \(id)") }
             }
             finish(.no)
+        }
+    }
+}
+
+extension Consent {
+    /// What stands elsewhere, or for another reason: the person still gets no mail for it.
+    private func writeOthers(_ address: GivenAddress, _ doors: Target.Doors) throws {
+        let marks: [ShownMark]
+        do throws(Failure) {
+            marks = try doors.call { client throws(ClientError) in
+                try client.show(address: address.text).rows.filter(\.isSuppressed)
+            }
+        } catch {
+            // A key that may lift need not be one that may see all.
+            guard error.code == .notPermitted else { throw error }
+            return print("other reasons may; a key of scope suppress shows them: `quell show`")
+        }
+        if marks.isEmpty { return print("nothing else does; there is nothing to lift") }
+        print("what stands is lifted with")
+        for mark in marks {
+            let (stream, topic) = (mark.stream ?? "?", mark.topic ?? "?")
+            print("  --stream '\(stream)' --topic '\(topic)' --reason \(mark.reason)")
         }
     }
 }
@@ -160,22 +252,43 @@ struct MakeLink: ParsableCommand {
         discussion: "EXAMPLE\n  quell link ada@example.com --stream marketing --topic news"
     )
 
-    @Argument(help: "The address.")
-    var address: String
+    @OptionGroup var given: AddressArgument
     @OptionGroup var scope: ScopeOptions
+    @Option(name: .long, help: "Your own name for the person, sealed in the link. One address.")
+    var ref: String?
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print the node's JSON.")
     var json = false
 
     func run() throws {
+        let asked = try given.all().map(\.text)
+        guard ref == nil || asked.count == 1 else { throw Failure.refOfMany }
+        guard asked.count <= ClientLimits.batchAddressesCount else {
+            throw Failure(.usage, "at most \(ClientLimits.batchAddressesCount) addresses at once")
+        }
         let listing = try target.publicDoors().call { client throws(ClientError) in
-            try client.links(stream: scope.stream, topic: scope.topic, addresses: [address])
+            try client.links(
+                stream: scope.stream,
+                topic: scope.topic,
+                addresses: asked,
+                refs: ref.map { [$0] }
+            )
         }
         if json { return print(listing.json) }
-        for link in listing.rows {
+        for (number, link) in listing.rows.enumerated() {
+            if number > 0 { print() }
             print(link.url)
-            print("\nList-Unsubscribe: \(link.listUnsubscribe)")
-            print("List-Unsubscribe-Post: \(link.listUnsubscribePost)")
+            print()
+            for field in link.headers { print("\(field.name): \(field.value)") }
+            if let path = link.returnPath { print("\nMAIL FROM:<\(path)>") }
         }
     }
+}
+
+extension Failure {
+    /// One name for several people.
+    fileprivate static let refOfMany = Failure(
+        .usage,
+        "--ref names one person; for many, import a list with --ref-column"
+    )
 }

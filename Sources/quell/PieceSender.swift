@@ -9,27 +9,27 @@ import Client
 import Foundation
 import Synchronization
 
-final class PieceSender: Sendable {
-    typealias Call = @Sendable (QuellClient, ListPiece) throws(ClientError) -> ImportAnswer
+final class PieceSender<Answer: Sendable>: Sendable {
+    /// Delivers a piece over the client that it keeps, while it is wanted.
+    typealias Call =
+        @Sendable (ListPiece, inout QuellClient?, () -> Bool) throws(Failure) -> Answer
 
     private struct State {
         var waiting: [(Int, ListPiece)] = []
-        var done: [Int: Result<(ListPiece, ImportAnswer), Failure>] = [:]
+        var done: [Int: Result<(ListPiece, Answer), Failure>] = [:]
         var sent = 0
         var taken = 0
         var isClosed = false
     }
 
-    private static let lanesCount = 2
+    private static var lanesCount: Int { 2 }
 
     private let state = Mutex(State())
     private let arrived = DispatchSemaphore(value: 0)
     private let finished = DispatchSemaphore(value: 0)
-    private let doors: Target.Doors
     private let call: Call
 
-    init(_ doors: Target.Doors, _ call: @escaping Call) {
-        self.doors = doors
+    init(_ call: @escaping Call) {
         self.call = call
         for _ in 0..<PieceSender.lanesCount {
             Thread { [self] in runLane() }.start()
@@ -48,9 +48,9 @@ final class PieceSender: Sendable {
     }
 
     /// Waits for the next piece's answer; nil when none is on its way.
-    func next() throws -> (ListPiece, ImportAnswer)? {
+    func next() throws -> (ListPiece, Answer)? {
         while true {
-            let found = state.withLock { state -> Result<(ListPiece, ImportAnswer), Failure>?? in
+            let found = state.withLock { state -> Result<(ListPiece, Answer), Failure>?? in
                 if state.taken == state.sent { return .some(nil) }
                 guard let result = state.done.removeValue(forKey: state.taken) else { return nil }
                 state.taken += 1
@@ -83,18 +83,17 @@ final class PieceSender: Sendable {
     private func deliver(
         _ piece: ListPiece,
         _ client: inout QuellClient?
-    ) -> Result<(ListPiece, ImportAnswer), Failure> {
+    ) -> Result<(ListPiece, Answer), Failure> {
         do throws(Failure) {
-            let answer = try doors.insist(&client, while: { !state.withLock { $0.isClosed } }) {
-                [call] open throws(ClientError) in try call(open, piece)
-            }
+            let answer = try call(piece, &client) { !state.withLock { $0.isClosed } }
             return .success((piece, answer))
         } catch { return .failure(error) }
     }
 }
 
 extension Target.Doors {
-    private static let attemptsCount = 60
+    /// Longer than a node takes to start again.
+    private static let patienceSeconds = 30.0
     private static let pauseSeconds = 0.5
 
     /// Runs a call on the first node that can be reached, and waits for one: a node that restarts
@@ -107,8 +106,10 @@ extension Target.Doors {
         _ call: (QuellClient) throws(ClientError) -> R
     ) throws(Failure) -> R {
         var last = Failure(.unreachable, "no node is named")
-        for attempt in 0..<Target.Doors.attemptsCount {
-            if attempt > 0 { Thread.sleep(forTimeInterval: Target.Doors.pauseSeconds) }
+        let began = Date()
+        var hasSaid = false
+        // Where nodes are reached and cannot store, each has waited for a minute already.
+        while Date().timeIntervalSince(began) < Target.Doors.patienceSeconds {
             if !isWanted() { throw last }
             for address in addresses {
                 do throws(ClientError) {
@@ -128,6 +129,9 @@ extension Target.Doors {
                     guard last.code == .unreachable else { throw last }
                 }
             }
+            if !hasSaid { note("waiting: \(last.description)") }
+            hasSaid = true
+            Thread.sleep(forTimeInterval: Target.Doors.pauseSeconds)
         }
         throw last
     }

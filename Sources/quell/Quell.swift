@@ -13,20 +13,32 @@ import Node
         subcommands: [
             Init.self, Serve.self, Dev.self, Check.self, Suppress.self, Consent.self, Show.self,
             MakeLink.self, Import.self, Export.self, Status.self, Members.self, Repair.self,
-            TenantVerb.self, StreamVerb.self, TopicVerb.self, KeyVerb.self, DeployerVerb.self,
-            Voters.self, Leave.self, Evict.self, UpgradeVerb.self, Fn.self, FunctionChild.self,
+            TenantVerb.self, StreamVerb.self, TopicVerb.self, KeyVerb.self, LinkKeyVerb.self,
+            AdminKeyVerb.self,
+            DeployerVerb.self, ContextVerb.self, Doctor.self, Voters.self, Leave.self, Evict.self,
+            UpgradeVerb.self, Backup.self, RestoreVerb.self, Recover.self, Forward.self, Audit.self,
+            Lint.self, Fn.self, FunctionChild.self, MailChildVerb.self,
         ]
     )
 
     static func main() {
+        Crash.tellNothing()
         do {
             var command = try parseAsRoot()
             try command.run()
         } catch let failure as Failure {
-            FileHandle.standardError.write(Data("quell: \(failure.description)\n".utf8))
-            Glibc.exit(failure.code.rawValue)
+            end(failure.code.rawValue, "quell: \(failure.description)")
         } catch {
-            exit(withError: error)
+            let code = exitCode(for: error)
+            // Help and version are no failures, and go to standard output.
+            if code.isSuccess { exit(withError: error) }
+            end(code.rawValue, fullMessage(for: error))
         }
+    }
+
+    /// What went wrong may hold words of the command line, and those a key.
+    private static func end(_ code: Int32, _ line: String) -> Never {
+        if !line.isEmpty { note(Given.withoutKeys(line)) }
+        Glibc.exit(code)
     }
 }

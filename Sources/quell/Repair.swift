@@ -36,7 +36,7 @@ struct Repair: ParsableCommand {
         defer { meter.end() }
         let (peer, isDry, isDeep) = (peer, dryRun, deep)
         var last = "no node is named"
-        for address in doors.addresses {
+        for address in doors.ordered {
             do throws(ClientError) {
                 let client = try QuellClient(
                     address: address,

@@ -15,7 +15,8 @@ struct Serve: ParsableCommand {
               quell init keys
               quell serve --bootstrap --name n1 --data /var/lib/quell --cluster-key keys/cluster.key
 
-            SIGTERM finishes what is in flight, checkpoints and exits 0.
+            SIGTERM finishes what is in flight, checkpoints and exits 0. A start that may succeed \
+            later, as a port is in use or the disk is full, exits 75, a wrong configuration 78.
             """
     )
 
@@ -29,6 +30,16 @@ struct Serve: ParsableCommand {
     var basePort: String?
     @Option(name: .long, help: "Address that listeners bind. (default: 127.0.0.1)")
     var listen: String?
+    @Option(name: .long, help: "Address that the admin port binds. (default: as --listen)")
+    var adminListen: String?
+    @Option(name: .long, help: "Address that the doors for Postfix bind. (default: closed)")
+    var mailListen: String?
+    @Option(name: .long, help: "Address that the door for mails binds. (default: closed)")
+    var lmtpListen: String?
+    @Option(name: .long, help: "Domain whose mail reaches that door.")
+    var mailDomain: String?
+    @Option(name: .long, help: "Mail server whose Authentication-Results are believed.")
+    var authservID: String?
     @Option(name: .long, help: "Host under which others reach this node.")
     var advertise: String?
     @Flag(name: .long, help: "Allow plain HTTP beyond loopback.")
@@ -47,12 +58,24 @@ struct Serve: ParsableCommand {
     var clusterKey: String?
     @Option(name: .long, help: "File with the admin key; read at bootstrap. (default: beside it)")
     var adminKeyFile: String?
-    @Option(name: .long, help: "all: a full copy; cache: verdicts only. (default: all)")
+    @Option(name: .long, help: "all: a full copy; cache: marks for seconds. (default: all)")
     var holds: String?
+    @Option(name: .long, help: "Most that a cache keeps. (default: 64MiB)")
+    var cacheMemory: String?
     @Option(name: .long, help: "Serving loops. (default: cores)")
     var loops: String?
+    @Option(name: .long, help: "Silence after which a kept connection ends. (default: 620s)")
+    var idleTimeout: String?
+    @Option(name: .long, help: "Whose X-Forwarded-For is believed. (default: loopback)")
+    var trustedProxies: String?
+    @Option(name: .long, help: "Whose connections begin with a PROXY header. (default: none)")
+    var proxyProtocol: String?
     @Option(name: .long, help: "Oldest proof that still allows. (default: 60s)")
     var stalenessBound: String?
+    @Option(name: .long, help: "After 10 minutes off: serve, or hold. (default: serve)")
+    var afterDark: String?
+    @Option(name: .long, help: "How long off is long. (default: 10m)")
+    var darkAfter: String?
     @Option(name: .long, help: "Between background repairs, 0 for never. (default: 60s)")
     var repairInterval: String?
     @Option(name: .long, help: "Bytes of others' pages taken in a second. (default: 8MiB)")
@@ -65,6 +88,8 @@ struct Serve: ParsableCommand {
     var functions: String?
     @Option(name: .long, help: "Folder with unsubscribe.wasm and check.wasm.")
     var functionsDir: String?
+    @Option(name: .long, help: "Most that functions may keep to count. (default: 64MiB)")
+    var stateMemory: String?
     @Option(name: .long, help: "debug, info, notice, warning or error. (default: info)")
     var logLevel: String?
 
@@ -82,6 +107,7 @@ struct Serve: ParsableCommand {
         } catch {
             switch error {
             case .configuration(let line): throw Failure(.configuration, line)
+            case .passing(let line): throw Failure(.passing, line)
             case .broken(let line): throw Failure(.internal, line)
             }
         }
@@ -90,14 +116,22 @@ struct Serve: ParsableCommand {
     private var flags: [ConfigKey: String] {
         let given: [(ConfigKey, String?)] = [
             (.name, name), (.dataDirectory, directory), (.basePort, basePort), (.listen, listen),
-            (.advertise, advertise), (.insecureListen, insecureListen ? "true" : nil),
+            (.adminListen, adminListen), (.mailListen, mailListen),
+            (.lmtpListen, lmtpListen), (.mailDomain, mailDomain), (.authservID, authservID),
+            (.advertise, advertise),
+            (.insecureListen, insecureListen ? "true" : nil),
             (.zone, zone), (.region, region), (.join, join),
             (.bootstrap, bootstrap ? "true" : nil), (.voters, voters), (.clusterKey, clusterKey),
-            (.adminKeyFile, adminKeyFile), (.holds, holds), (.loops, loops),
-            (.stalenessBound, stalenessBound), (.repairInterval, repairInterval),
+            (.adminKeyFile, adminKeyFile), (.holds, holds),
+            (.cacheMemory, cacheMemory), (.loops, loops),
+            (.idleTimeout, idleTimeout), (.trustedProxies, trustedProxies),
+            (.proxyProtocol, proxyProtocol),
+            (.stalenessBound, stalenessBound), (.afterDark, afterDark),
+            (.darkAfter, darkAfter),
+            (.repairInterval, repairInterval),
             (.pullRate, pullRate), (.policy, policy), (.publicURL, publicURL),
             (.functions, functions),
-            (.functionsFolder, functionsDir), (.logLevel, logLevel),
+            (.functionsFolder, functionsDir), (.stateMemory, stateMemory), (.logLevel, logLevel),
         ]
         return Dictionary(
             uniqueKeysWithValues: given.compactMap { key, value in value.map { (key, $0) } }

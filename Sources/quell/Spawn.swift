@@ -5,6 +5,7 @@
 
 import Foundation
 import Glibc
+import Node
 
 enum Spawn {
     /// POSIX_SPAWN_SETSID of <spawn.h>, which the Glibc module does not export.
@@ -42,7 +43,11 @@ enum Spawn {
         unsafe posix_spawnattr_setflags(&attributes, ownSessionFlag)
         var arguments: [UnsafeMutablePointer<CChar>?] = unsafe command.map { unsafe strdup($0) }
         unsafe arguments.append(nil)
-        var environment: [UnsafeMutablePointer<CChar>?] = unsafe [nil]
+        var environment: [UnsafeMutablePointer<CChar>?] = unsafe [nil, nil]
+        // One that was told to be another release starts its own kind.
+        if let release = ProcessInfo.processInfo.environment[Release.variable] {
+            unsafe environment[0] = strdup("\(Release.variable)=\(release)")
+        }
         var pid: pid_t = 0
         let code = unsafe posix_spawn(
             &pid,
@@ -53,6 +58,7 @@ enum Spawn {
             &environment
         )
         for index in unsafe arguments.indices { unsafe free(arguments[index]) }
+        unsafe free(environment[0])
         guard code == 0 else {
             throw Failure(
                 .internal,

@@ -8,7 +8,8 @@ struct Status: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Show every node: ready, lease, marks, and whether all are equal.",
         discussion: """
-            Exit code 1: the nodes are not equal. 2: a node was not reached.
+            Exit code 0: every node that was asked and every voter is ready, and their marks are \
+            equal. 1: not so. 2: a node was not reached. Who has left or was evicted does not count.
 
             EXAMPLE
               quell status --json
@@ -32,14 +33,16 @@ struct Status: ParsableCommand {
             let rows: JSONText.Value = .list(seen.nodes.map(\.json))
             let members: [(String, JSONText.Value)] = [
                 ("equal", .flag(seen.isReached && seen.isEqual)),
+                ("ready", .flag(seen.isReached && seen.isReady)),
                 ("asked", .number(seen.times)), ("nodes", rows),
+                ("gone", .list(seen.gone.map { JSONText.quoted($0.name) })),
             ]
             print(JSONText.object(members))
         } else {
             write(seen)
         }
         if !seen.isReached { finish(.unknown) }
-        if !seen.isEqual { finish(.no) }
+        if !seen.isEqual || !seen.isReady { finish(.no) }
     }
 
     private func write(_ seen: Survey) {
@@ -51,6 +54,7 @@ struct Status: ParsableCommand {
                 "\(node.name)\t\(state)\t\(node.role)\t\(node.zone)\t\(lease)\t"
                     + "\(node.marksCount) marks\t\(debts(of: node))\tid \(node.nodeID)"
             )
+            if let why = node.why { print("\t\(why)") }
             if let joining = node.joining {
                 print(
                     "\tjoining: \(joining.percent) % of \(joining.of) writes, "
@@ -60,6 +64,13 @@ struct Status: ParsableCommand {
             }
         }
         for why in seen.missed { print("not reached: \(why)") }
+        for node in seen.gone {
+            print("\(node.name)\tEVICTED\tstill runs and serves nobody: \(Survey.advice(on: node))")
+        }
+        // One that was asked is said not to be reached.
+        for voter in seen.lostVoters where seen.isReached {
+            print("\(voter.name)\tNOT READY\t\(voter.state) voter")
+        }
         if seen.isReached, seen.nodes.count > 1 {
             print(
                 seen.isEqual
@@ -87,6 +98,10 @@ struct Survey {
 
     private(set) var nodes: [NodeStatus] = []
     private(set) var missed: [String] = []
+    /// Those that answered and are no members any more; they count in nothing.
+    private(set) var gone: [NodeStatus] = []
+    /// Voters that did not answer their peers, whether they were asked here or not.
+    private(set) var lostVoters: [MemberRow] = []
     private(set) var times: Int64 = 0
 
     /// Asks for the first time.
@@ -95,25 +110,58 @@ struct Survey {
     /// Every node answered.
     var isReached: Bool { missed.isEmpty }
 
+    /// Nodes that were asked, and all voters, do their work.
+    var isReady: Bool { nodes.allSatisfy(\.isReady) && lostVoters.isEmpty }
+
     /// Those that answered hold the same marks.
     var isEqual: Bool { Set(nodes.map { "\($0.marksCount) \($0.digest ?? "")" }).count == 1 }
+
+    /// What to do with a node that was ruled out and still runs.
+    static func advice(on node: NodeStatus) -> String {
+        guard let owed = node.owed, owed > 0 else { return "stop it" }
+        return "it OWES \(owed) writes to the voters: keep its disk"
+    }
 
     /// Asks every node, and forgets what they said before.
     mutating func ask(_ doors: Target.Doors) throws {
         nodes = []
         missed = []
         times += 1
+        var members: [MemberRow] = []
+        var silent: [(address: String, why: String)] = []
         for address in doors.addresses {
             do throws(ClientError) {
-                nodes.append(try QuellClient(address: address, key: doors.key).status())
+                let client = try QuellClient(address: address, key: doors.key)
+                let node = try client.status()
+                nodes.append(node)
+                // Who was ruled out hears of nobody any more, and a cache node is no member.
+                if members.isEmpty, !node.isEvicted, !node.isCache {
+                    members = try client.members().rows
+                }
             } catch {
                 guard case .unreachable(let why) = error else { throw Failure(error) }
-                missed.append(why)
+                silent.append((address, why))
             }
         }
         if nodes.isEmpty {
-            throw Failure(.unreachable, "\(missed.first ?? "no node"); is the node running?")
+            throw Failure(.unreachable, "\(silent.first?.why ?? "no node"); is the node running?")
         }
+        lostVoters = members.filter { $0.role == "voter" && $0.state != "alive" }
+        missed = silent.filter { !Survey.isGone($0.address, members) }.map(\.why)
+        let ids = Set(members.filter(\.isGone).map(\.nodeID))
+        gone = members.isEmpty ? [] : nodes.filter { $0.isEvicted || ids.contains($0.nodeID) }
+        let out = Set(gone.map(\.nodeID))
+        nodes.removeAll { out.contains($0.nodeID) }
+    }
+
+    /// Whether only nodes that are no members any more had this admin address, which is two below
+    /// that of their links unless a port was set by itself.
+    private static func isGone(_ address: String, _ members: [MemberRow]) -> Bool {
+        let parts = address.split(separator: ":")
+        guard parts.count > 1, let port = parts.last.flatMap({ Int($0) }) else { return false }
+        let host = address.dropLast(parts[parts.count - 1].count)
+        let there = members.filter { $0.address == "\(host)\(port + 2)" }
+        return !there.isEmpty && there.allSatisfy(\.isGone)
     }
 }
 

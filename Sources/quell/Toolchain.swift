@@ -1,7 +1,8 @@
 // From a folder of Swift to a core wasm module, with the toolchain's own Embedded Swift.
 //
 //     kit: Suppression, FunctionKit, shim.c ─► once ─► ~/.cache/quell/kit-*/
-//     DIR/Sources/*.swift ─► swiftc ─► wasm-ld with the kit ─► DIR/.build/NAME.wasm
+//     DIR/Sources/*.swift ─► swiftc ─► wasm-ld with the kit ─┬─► DIR/.build/NAME.wasm
+//                                                            └─► NAME.names (FaultNames.swift)
 //
 // The steps and flags are those of Scripts/wasm.sh. Same sources, same bytes, wherever the folder
 // is: paths are mapped away, inputs are sorted, everything is stripped. The kit lies beside the
@@ -9,6 +10,7 @@
 
 import Foundation
 import Glibc
+import Node
 
 /// Where the kit's sources are.
 struct FunctionKitSources {
@@ -71,6 +73,35 @@ struct FunctionKitSources {
         where !FileManager.default.fileExists(atPath: path) { return nil }
     }
 
+    /// The files of a function that Quell comes with, under another name where it may have one.
+    func shipped(
+        _ model: String,
+        as name: String
+    ) throws(Failure) -> [(path: String, text: String)] {
+        let names = ["cap", "check", "preferences", "unsubscribe", "webhook"]
+        // They lie beside the shim, here as in the source tree.
+        let folder = URL(filePath: shim).deletingLastPathComponent().path() + model
+        guard names.contains(model), let paths = FileManager.default.subpaths(atPath: folder) else {
+            throw Failure(.usage, "\(model): choose one of \(names.joined(separator: ", "))")
+        }
+        var files: [(path: String, text: String)] = []
+        for path in paths.sorted() where !path.hasPrefix(".") {
+            // Folders have no contents, and encoded requests belong to the function's own tests.
+            guard !path.hasSuffix(".req"), !path.hasSuffix(".res"),
+                let bytes = FileManager.default.contents(atPath: "\(folder)/\(path)")
+            else { continue }
+            var text = String(decoding: bytes, as: UTF8.self)
+            if model == "webhook" {
+                text = text.replacing("/f/webhook/", with: "/f/\(name)/")
+                if path == "function.yaml" {
+                    text = text.replacing("\nname: webhook\n", with: "\nname: \(name)\n")
+                }
+            }
+            files.append((path, text))
+        }
+        return files + [(".gitignore", "/.build/\n")]
+    }
+
     /// The running program, whatever it was called as.
     static func program() throws(Failure) -> String {
         do {
@@ -81,24 +112,52 @@ struct FunctionKitSources {
 
 /// The toolchain, and what it builds.
 struct Toolchain {
+    /// Bytes of a module that is read; a manifest allows fewer.
+    static let moduleBytes = 16_777_216
     private let bin: String
     private let kit: FunctionKitSources
 
     /// Finds swiftc in PATH and its neighbours beside it.
     init() throws(Failure) {
         kit = try FunctionKitSources.find()
-        let path = ProcessInfo.processInfo.environment["PATH"] ?? ""
-        let found = path.split(separator: ":").map { "\($0)/swiftc" }.first {
-            FileManager.default.isExecutableFile(atPath: $0)
-        }
-        guard let found else {
+        guard let found = Toolchain.tools() else {
             throw Failure(.configuration, "no swiftc in PATH; install Swift 6.3 from swift.org")
         }
-        bin = URL(filePath: found).resolvingSymlinksInPath().deletingLastPathComponent().path()
+        bin = found
         for tool in ["clang", "wasm-ld"]
         where !FileManager.default.isExecutableFile(atPath: bin + tool) {
             throw Failure(.configuration, "\(bin) has no \(tool); install the toolchain whole")
         }
+    }
+
+    /// The folder of the toolchain's programs, a slash at its end; nil where none is in PATH.
+    static func tools() -> String? {
+        let path = ProcessInfo.processInfo.environment["PATH"] ?? ""
+        let found = path.split(separator: ":").map { "\($0)/swiftc" }.first {
+            FileManager.default.isExecutableFile(atPath: $0)
+        }
+        return found.map {
+            URL(filePath: $0).resolvingSymlinksInPath().deletingLastPathComponent().path()
+        }
+    }
+
+    /// What a program prints; nil where it cannot be run, or fails.
+    static func output(_ program: String, _ arguments: [String]) -> String? {
+        let process = Process()
+        process.executableURL = URL(filePath: program)
+        process.arguments = arguments
+        let pipe = Pipe()
+        process.standardInput = FileHandle.nullDevice
+        process.standardOutput = pipe
+        process.standardError = FileHandle.nullDevice
+        let said: Data?
+        do {
+            try process.run()
+            said = try pipe.fileHandleForReading.readToEnd()
+        } catch { return nil }
+        process.waitUntilExit()
+        guard process.terminationStatus == 0 else { return nil }
+        return String(decoding: said ?? Data(), as: UTF8.self)
     }
 
     /// Builds a function; the compiler's own words are the error.
@@ -109,31 +168,63 @@ struct Toolchain {
         name: String,
         sources: String,
         stackBytes: Int,
-        pages: Int
+        pages: Int,
+        windows: (request: Int, response: Int)
     ) throws(Failure) -> [UInt8] {
         let out = folder + "/.build"
         let kit = try builtKit(under: out)
-        do {
-            try FileManager.default.createDirectory(
-                atPath: out,
-                withIntermediateDirectories: true
-            )
-        } catch { throw Failure(.configuration, "\(out): cannot be made; check the folder") }
+        try Toolchain.make(out)
         let inputs = try swiftFiles(sources)
         let guest = "Guest_" + name.map { $0 == "-" ? "_" : "\($0)" }.joined()
         try compile(guest, inputs, kit: kit, into: out, from: folder)
+        let shim = try builtShim(windows, kit: kit, into: out)
         let wasm = "\(out)/\(name).wasm"
-        try run(
-            "wasm-ld",
-            [
-                "--no-entry", "--gc-sections", "--strip-all", "--stack-first", "-z",
-                "stack-size=\(stackBytes)", "--initial-memory=\(pages * 65_536)",
-                "--max-memory=\(pages * 65_536)", "--export-memory",
-                "\(out)/\(guest).o", "\(kit)/FunctionKit.o", "\(kit)/Suppression.o",
-                "\(kit)/shim.o", "-o", wasm,
-            ]
+        // Twice the same module, once without its names.
+        for (names, path) in [(["--strip-all"], wasm), ([], "\(out)/\(name).names")] {
+            let words =
+                [
+                    "--no-entry", "--gc-sections", "--stack-first", "-z",
+                    "stack-size=\(stackBytes)", "--initial-memory=\(pages * 65_536)",
+                    "--max-memory=\(pages * 65_536)", "--export-memory",
+                    "\(out)/\(guest).o", "\(kit)/FunctionKit.o", "\(kit)/Suppression.o",
+                    shim,
+                ] + unicodeTables + ["-o", path] + names
+            do throws(Failure) {
+                try run("wasm-ld", words)
+            } catch { throw Toolchain.explained(error, folder, pages) }
+        }
+        return try Files.read(wasm, limitBytes: Toolchain.moduleBytes)
+    }
+
+    /// Makes a folder, and those above it.
+    static func make(_ folder: String) throws(Failure) {
+        do {
+            try FileManager.default.createDirectory(
+                atPath: folder,
+                withIntermediateDirectories: true
+            )
+        } catch { throw Failure(.configuration, "\(folder): cannot be made; check the folder") }
+    }
+
+    /// What the linker says of a module whose constants alone fill its memory, as the manifest
+    /// calls it.
+    private static func explained(_ failure: Failure, _ folder: String, _ pages: Int) -> Failure {
+        let words = "initial memory too small, "
+        guard let found = failure.description.range(of: words),
+            let bytes = Int(failure.description[found.upperBound...].prefix { $0.isNumber })
+        else { return failure }
+        return Failure(
+            .configuration,
+            "\(folder)/function.yaml: limits.memory_pages: is \(pages) and the module begins with "
+                + "\(bytes) bytes; write \(bytes / 65_536 + 1) or more"
         )
-        return try Files.read(wasm, limitBytes: 16_777_216)
+    }
+
+    /// What comparing and hashing Strings takes; of an archive only that is linked which is used.
+    private var unicodeTables: [String] {
+        let folder = bin + "../lib/swift/embedded/wasm32-unknown-none-wasm"
+        let path = folder + "/libswiftUnicodeDataTables.a"
+        return FileManager.default.fileExists(atPath: path) ? [path] : []
     }
 
     /// Builds the kit unless it was built before, from the same sources with the same toolchain.
@@ -143,22 +234,18 @@ struct Toolchain {
         let place = "\(Toolchain.cache(out))/kit-\(try stamp())"
         if FileManager.default.fileExists(atPath: place) { return place }
         let beside = "\(place).\(getpid())"
-        do {
-            try FileManager.default.createDirectory(
-                atPath: beside,
-                withIntermediateDirectories: true
-            )
-        } catch { throw Failure(.configuration, "\(beside): cannot be made; check the folder") }
+        try Toolchain.make(beside)
         for (name, folder) in [("Suppression", kit.suppression), ("FunctionKit", kit.functionKit)] {
-            try compile(name, try swiftFiles(folder), kit: beside, into: beside, from: folder)
+            try compile(
+                name,
+                try swiftFiles(folder),
+                kit: beside,
+                into: beside,
+                from: folder,
+                as: "quell/\(name)"
+            )
         }
-        try run(
-            "clang",
-            [
-                "--target=wasm32-unknown-unknown", "-Os", "-fno-builtin", "-ffreestanding",
-                "-Wall", "-Werror", "-c", kit.shim, "-o", beside + "/shim.o",
-            ]
-        )
+        try compileShim([], beside + "/shim.o")
         if unsafe rename(beside, place) == 0 { return place }
         guard FileManager.default.fileExists(atPath: place) else {
             throw Failure(.configuration, "\(place): cannot be made; check the folder")
@@ -166,8 +253,38 @@ struct Toolchain {
         return beside
     }
 
+    /// The kit's shim, or one with larger windows where the manifest asks for them.
+    private func builtShim(
+        _ windows: (request: Int, response: Int),
+        kit: String,
+        into out: String
+    ) throws(Failure) -> String {
+        let usual = FunctionProject.usualWindows
+        guard windows.request > usual.request || windows.response > usual.response else {
+            return kit + "/shim.o"
+        }
+        try compileShim(
+            [
+                "-DIN_BYTES=\(max(windows.request, usual.request))",
+                "-DOUT_BYTES=\(max(windows.response, usual.response))",
+            ],
+            out + "/shim.o"
+        )
+        return out + "/shim.o"
+    }
+
+    private func compileShim(_ sizes: [String], _ object: String) throws(Failure) {
+        try run(
+            "clang",
+            [
+                "--target=wasm32-unknown-unknown", "-Os", "-fno-builtin", "-ffreestanding",
+                "-Wall", "-Werror", "-g",
+            ] + sizes + ["-c", kit.shim, "-o", object]
+        )
+    }
+
     /// XDG_CACHE_HOME, else ~/.cache, else the function's own folder.
-    private static func cache(_ out: String) -> String {
+    static func cache(_ out: String) -> String {
         let environment = ProcessInfo.processInfo.environment
         if let named = environment["XDG_CACHE_HOME"], named.hasPrefix("/") {
             return named + "/quell"
@@ -180,7 +297,7 @@ struct Toolchain {
 
     /// Names what the kit is built from: the toolchain, and every file by size and time.
     private func stamp() throws(Failure) -> String {
-        var lines = [bin]
+        var lines = [bin, "with names"]
         let files = try swiftFiles(kit.suppression) + (try swiftFiles(kit.functionKit))
         for path in files + [kit.shim] {
             do {
@@ -201,7 +318,8 @@ struct Toolchain {
         _ inputs: [String],
         kit: String,
         into objects: String,
-        from folder: String
+        from folder: String,
+        as place: String = "."
     ) throws(Failure) {
         try run(
             "swiftc",
@@ -214,7 +332,9 @@ struct Toolchain {
                 "-enable-upcoming-feature", "InternalImportsByDefault",
                 "-Xfrontend", "-disable-stack-protector",
                 "-Xfrontend", "-disable-incremental-llvm-codegen",
-                "-file-prefix-map", "\(folder)=.", "-I", kit, "-module-name", module,
+                // Or names of files begin with the folder in which somebody typed the command.
+                "-g", "-file-prefix-map", "\(folder)=\(place)", "-file-compilation-dir", "/",
+                "-I", kit, "-module-name", module,
                 "-emit-module", "-emit-module-path", "\(objects)/\(module).swiftmodule", "-c",
             ] + inputs + ["-o", "\(objects)/\(module).o"]
         )

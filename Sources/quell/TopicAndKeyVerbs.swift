@@ -75,18 +75,29 @@ struct KeyVerb: ParsableCommand {
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Make an API key; its text is shown once.",
-            discussion: "EXAMPLE\n  quell key add worker --scopes check,link"
+            discussion: """
+                EXAMPLE
+                  quell key add worker --scopes check,link
+                  quell key add ci --scopes deploy --functions greet
+                """
         )
         @Argument(help: "1 to 64 of a-z 0-9 . _ -") var name: String
-        @Option(name: .long, help: "Of: check, suppress, consent, import, export, link.")
+        @Option(name: .long, help: "Of: check, suppress, consent, import, export, link; or deploy.")
         var scopes: String
+        @Option(name: .long, help: "What a key of scope deploy may deploy: NAME,NAME.")
+        var functions: String?
         @OptionGroup var options: TenantOptions
 
         func run() throws {
             let tenant = try options.name()
             let words = scopes.split(separator: ",").map(String.init)
             let made = try options.register.call { client throws(ClientError) in
-                try client.addKey(tenant: tenant, name: name, scopes: words)
+                try client.addKey(
+                    tenant: tenant,
+                    name: name,
+                    scopes: words,
+                    functions: functions?.split(separator: ",").map(String.init) ?? []
+                )
             }
             print(options.register.json ? made.json : made.key)
         }

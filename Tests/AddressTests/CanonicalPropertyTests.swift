@@ -1,24 +1,13 @@
 // Laws of the canonical form over generated addresses; a seed makes every failure repeatable.
 
+import Suppression
 import Testing
 
 @testable import Address
 
-/// SplitMix64 (Steele et al., 2014): small, seeded, good enough for tests.
-struct Seeded: RandomNumberGenerator {
-    var state: UInt64
-    mutating func next() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var z = state
-        z = (z ^ (z >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        z = (z ^ (z >> 27)) &* 0x94d0_49bb_1331_11eb
-        return z ^ (z >> 31)
-    }
-}
-
 @Suite struct CanonicalPropertyTests {
     /// Any scalar of the planes in use, so that every script and oddity of Unicode takes its turn.
-    private func scalar(_ random: inout Seeded) -> Unicode.Scalar {
+    private func scalar(_ random: inout SplitMix) -> Unicode.Scalar {
         while true {
             let value = UInt32.random(in: 0x21...0x1FFFF, using: &random)
             if let scalar = Unicode.Scalar(value) { return scalar }
@@ -39,7 +28,7 @@ struct Seeded: RandomNumberGenerator {
 
     @Test("canonical(canonical(x)) == canonical(x), for mixed local parts and domains")
     func idempotentMixed() {
-        var random = Seeded(state: 1)
+        var random = SplitMix(seed: 1)
         var accepted = 0
         for _ in 0..<30_000 {
             var text = "\(scalar(&random))"
@@ -86,7 +75,7 @@ struct Seeded: RandomNumberGenerator {
     @Test("the plain path says what the careful path says, or nothing")
     func pathsAgree() {
         let alphabet = Array("aZ09.@-_+\"\\ <>()[]xn,;!#:~".utf8)
-        var random = Seeded(state: 2)
+        var random = SplitMix(seed: 2)
         var plain = 0
         for round in 0..<200_000 {
             // Every second address is sound but for a chance byte, or the plain path would never

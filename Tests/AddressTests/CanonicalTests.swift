@@ -1,5 +1,4 @@
-// Every class of reference/domain.md 3.4: what is one mailbox has one form, what is none is
-// refused.
+// The canonical form, class by class: what is one mailbox has one form, what is none is refused.
 
 import Testing
 

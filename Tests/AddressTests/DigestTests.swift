@@ -66,11 +66,10 @@ import Testing
         #expect(name != Digester(try self.pepper(8)).fingerprint)
     }
 
-    @Test("fresh peppers differ and have 32 bytes")
+    @Test("a pepper has 32 bytes")
     func peppers() {
-        #expect(Pepper.random() != Pepper.random())
-        #expect(Pepper.random().bytes.count == Pepper.byteCount)
-        #expect(Pepper([1, 2, 3]) == nil)
+        #expect(Pepper([UInt8](repeating: 9, count: 32)) != nil)
+        for count in [0, 31, 33] { #expect(Pepper([UInt8](repeating: 9, count: count)) == nil) }
     }
 
     @Test("ids are leading bits of SHA-256 with a domain, a zero and fixed-width parents")

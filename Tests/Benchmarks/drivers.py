@@ -31,7 +31,10 @@ def redis_benchmark(port, marks, requests, seconds, login=()):
 
 @dataclasses.dataclass
 class Wrk:
-    """One run of wrk; latencies in milliseconds."""
+    """One run of wrk; latencies in milliseconds.
+
+    The mean is what pgbench calls `latency average`: time over requests, for each connection. wrk's
+    own adds what a stall kept from being sent, which no other client here does."""
 
     requests: int
     rate: float
@@ -55,7 +58,7 @@ def wrk(port, requests, connections, seconds):
     if said["wrong"] or not said["requests"]:
         raise Failed(f"wrk: {said['requests']} answers, {said['wrong']} wrong or missing")
     rate = said["requests"] / said["seconds"]
-    return Wrk(said["requests"], rate, said["mean"], said["p50"], said["p99"])
+    return Wrk(said["requests"], rate, 1e3 * connections / rate, said["p50"], said["p99"])
 
 
 @dataclasses.dataclass

@@ -27,9 +27,8 @@ end
 function done(summary, latency)
     local errors = summary.errors
     io.write(string.format(
-        '\n{"requests": %d, "seconds": %.6f, "mean": %.6f, "p50": %.6f, "p99": %.6f, ' ..
-            '"wrong": %d}\n',
-        summary.requests, summary.duration / 1e6, latency.mean / 1e3,
+        '\n{"requests": %d, "seconds": %.6f, "p50": %.6f, "p99": %.6f, "wrong": %d}\n',
+        summary.requests, summary.duration / 1e6,
         latency:percentile(50) / 1e3, latency:percentile(99) / 1e3,
         errors.connect + errors.read + errors.write + errors.status + errors.timeout))
 end

@@ -99,17 +99,18 @@ class Session:
             made.stop()
 
     @contextlib.contextmanager
-    def nodes(self, count, *flags):
-        """Fresh nodes of one cluster for the length of a block; their folder is removed at the end.
+    def nodes(self, count, *flags, caches=0):
+        """Fresh nodes of one cluster for the length of a block, those that keep no marks behind the
+        others; their folder is removed at the end.
         """
         bases = [self.block()]
-        while len(bases) < count:
+        while len(bases) < count + caches:
             bases.append(self.block())
             if bases[-1] != bases[-2] + 10:
                 bases = bases[-1:]
-        made = Cluster(self.folder("node"), *flags, base=bases[0], nodes=count)
+        made = Cluster(self.folder("node"), *flags, base=bases[0], nodes=count, caches=caches)
         try:
-            yield made.start().nodes
+            yield made.start().finalize().nodes + made.caches
         finally:
             made.stop()
             shutil.rmtree(made.dir, ignore_errors=True)

@@ -176,11 +176,21 @@ def latency_rows(session):
     return rows
 
 
+def counting_rows(_session):
+    """k: what a question costs that functions count, and a counted message in memory."""
+    said = run([ROOT / "Scripts" / "inside.sh", "counting"], 900).splitlines()
+    words = {"known": "counted before", "spent": "one too many", "taken": "counted from now on"}
+    return [
+        Row("k", f"a message that is {words[one['outcome']]}, of {one['records']:,}",
+            f"{one['ns']:,.0f} ns, {one['bytes']:.0f} bytes a message", figures=one)
+        for one in map(json.loads, said)]
+
+
 def upkeep_rows(session):
     """u: what digest and sketch, and the index of dots, cost a commit of 1, 64 and 4,096 marks."""
     # In memory: the question is our own work, not the disk's.
     with tempfile.TemporaryDirectory(prefix="quell-upkeep-", dir="/dev/shm") as folder:
-        said = run([ROOT / "Scripts" / "upkeep.sh", folder], 900).splitlines()
+        said = run([ROOT / "Scripts" / "inside.sh", "upkeep", folder, "41"], 900).splitlines()
     rows = []
     for one in map(json.loads, said):
         rows.append(Row(

@@ -129,16 +129,19 @@ struct AnswerParserTests {
         for (text, host, port) in [
             ("127.0.0.1:8100", "127.0.0.1", "8100"), ("http://a.example:1/", "a.example", "1"),
             ("http://a.example", "a.example", "80"), ("[::1]:8100", "::1", "8100"),
-            ("http://[::1]", "::1", "80"), ("node-1:65535", "node-1", "65535"),
+            ("http://[::1]", "::1", "80"), ("https://a.example/", "a.example", "443"),
+            ("https://a.example:8443", "a.example", "8443"), ("node-1:65535", "node-1", "65535"),
         ] {
             let endpoint = try Endpoint(text)
             #expect(endpoint.host == host)
             #expect(endpoint.port == port)
         }
         #expect(try Endpoint("[::1]:8100").authority == "[::1]:8100")
+        let secure = try ["https://a", "http://a", "a:443"].map { try Endpoint($0).isSecure }
+        #expect(secure == [true, false, false])
         for text in [
             "", ":1", "a", "a:", "a:0", "a:65536", "a:1x", "a:+1", "a:1/path", "http://a/b",
-            "http://u@a:1", "ftp://a:1", "https://a:1", "[::1", "[::1]8", "::1:80", "a b:1",
+            "http://u@a:1", "ftp://a:1", "https://a/b", "[::1", "[::1]8", "::1:80", "a b:1",
             "a\r\nX:1", "http://",
         ] {
             #expect(throws: ClientError.self, "\(text)") { try Endpoint(text) }

@@ -83,7 +83,7 @@ private func decisions(_ lines: Line...) throws -> [Decision] {
 
     @Test("an address that is none is refused before anything is sent")
     func addresses() {
-        for address in ["", "no port", "http://", "127.0.0.1:99999", "https://a:1"] {
+        for address in ["", "no port", "http://", "127.0.0.1:99999", "https://a/b"] {
             #expect(throws: ClientError.self) { try QuellClient(address: address, key: "") }
         }
     }

@@ -173,7 +173,7 @@ struct ConnectionTests {
             Issue.record("no ids")
             return
         }
-        guard case .covered(2, _) = try consent(["i1", "i2"]) else {
+        guard case .covered(2, _, _) = try consent(["i1", "i2"]) else {
             Issue.record("not covered")
             return
         }

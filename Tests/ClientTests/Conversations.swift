@@ -42,7 +42,7 @@ final class Conversations: Sendable {
                 return (code, unsafe getsockname(descriptor, raw, &size))
             }
         }
-        try #require(code == 0 && bound == 0 && listen(descriptor, 8) == 0)
+        try #require(code == 0 && bound == 0 && listen(descriptor, 128) == 0)
         port = Int(UInt16(bigEndian: address.sin_port))
         Thread { [self] in
             for lines in script {

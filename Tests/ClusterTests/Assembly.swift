@@ -33,6 +33,8 @@ struct Assembly {
     var stalled: Set<Int> = []
     /// Messages to drop, by sender, receiver and content.
     var drops: (Int, Int, Message) -> Bool = { _, _, _ in false }
+    /// Rules that later lives leave out.
+    var bugs = SeededBugs()
     /// Counts what was sent, to bound a run.
     private(set) var sent = 0
 
@@ -173,7 +175,8 @@ struct Assembly {
         node: UInt64? = nil,
         log: [Change]? = nil,
         notes: [OwnNote.Kind: OwnNote]? = nil,
-        restored: Bool = false
+        restored: Bool = false,
+        dark: Bool = false
     ) {
         let own = Origin(
             node: node.map { NodeID(raw: $0) } ?? members[n].own.node,
@@ -194,6 +197,8 @@ struct Assembly {
             isRestored: restored,
             seed: UInt64(n + 1) + UInt64(counter) * 1_000
         )
+        boot.isDark = dark
+        boot.bugs = bugs
         let kinds = notes ?? members[n].notes
         boot.notes = kinds.values.filter { !$0.bytes.isEmpty }
         members[n].notes = kinds
@@ -229,6 +234,21 @@ func optOut(_ n: UInt64) -> Draft {
     let person = Person(tenant: TenantID(raw: 5), recipient: Recipient(high: 1, low: n))
     let key = MarkKey(person: person, scope: .tenant, reason: .unsubscribe)
     return .suppress(key, source: .oneClick, expiresSeconds: 0)
+}
+
+/// The register by which an operator names voters.
+func forced(_ set: VoterSet) -> Draft {
+    let setting = Setting.voters(set)
+    return .register(
+        Register(
+            name: setting.registerName,
+            generation: set.generation,
+            final: false,
+            value: setting.value,
+            author: [UInt8](repeating: 1, count: 32),
+            signature: [UInt8](repeating: 1, count: 64)
+        )
+    )
 }
 
 /// Some nodes, of which the first few are voters and hold leases.

@@ -23,7 +23,7 @@ private struct Crowd {
     var machines: [Membership] = []
     var isDown: [Bool] = []
     var flights: [Flight] = []
-    var chance: Chance
+    var chance: SplitMix
     var now: UInt64 = 0
     let lossPerMille: Int
     /// Nothing passes between the first and the second half.
@@ -34,7 +34,7 @@ private struct Crowd {
 
     init(_ count: Int, lossPerMille: Int, seed: UInt64) {
         self.lossPerMille = lossPerMille
-        chance = Chance(seed: seed)
+        chance = SplitMix(seed: seed)
         for index in 0..<count {
             machines.append(
                 Membership(own: .made(UInt64(index) + 1), book: nil, seed: chance.next())

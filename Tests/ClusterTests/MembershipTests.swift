@@ -211,6 +211,42 @@ struct MembershipBeliefTests {
         #expect(story.machine.counts.refutations == 0, "nobody accused it")
     }
 
+    @Test("no rumor rules a voter out, itself included; once it is none, the word counts")
+    func evictedVoter() {
+        var story = MemberStory([2, 3])
+        story.machine.adopt(voters: [NodeID(raw: 1), NodeID(raw: 3)])
+        _ = story.link(2)
+        let told = [1, 3].map { MemberRecord(.made($0), incarnation: 1, state: .evicted) }
+        for record in told { story.tell(record) }
+        var effects: [MemberEffect] = []
+        story.machine.evicted(into: &effects)
+        #expect(story.machine.own.state == .alive && story.state(3) == .alive && effects.isEmpty)
+        #expect(story.machine.counts.refusedRecords == 2)
+        story.machine.adopt(voters: [])
+        story.tell(told[1])
+        story.machine.evicted(into: &effects)
+        #expect(story.machine.own.state == .evicted && story.state(3) == .evicted)
+    }
+
+    @Test("a voter of an old register believes that it is ruled out, until somebody links it")
+    func turnedAway() {
+        var story = MemberStory([2, 3])
+        story.machine.adopt(voters: [NodeID(raw: 1), NodeID(raw: 3)])
+        var effects: [MemberEffect] = []
+        story.machine.evicted(into: &effects)
+        story.machine.evicted(into: &effects)
+        #expect(effects == [.turned(NodeID(raw: 1), from: .alive, to: .evicted)], "said once")
+        #expect(story.machine.isRuledOut && story.machine.own.state == .alive)
+        let linked = story.link(3)
+        #expect(linked.contains(.turned(NodeID(raw: 1), from: .evicted, to: .alive)))
+        #expect(!story.machine.isRuledOut)
+        story.machine.evicted(into: &effects)
+        #expect(!story.machine.isRuledOut, "somebody links it")
+        story.machine.unlinked(NodeID(raw: 3))
+        story.machine.evicted(into: &effects)
+        #expect(story.machine.isRuledOut)
+    }
+
     @Test("an operator's eviction is not taken back, and is said to the log")
     func evicted() {
         var story = MemberStory([2])

@@ -39,6 +39,24 @@ struct RolloutTests {
         #expect(told?.state == .failed("imports quell1.clock, which no capability gives"))
     }
 
+    @Test("a function that was removed leaves its room to another; a rollback brings it back")
+    func removed() {
+        var story = RolloutStory.linked(3)
+        for n in 1...UInt8(Limits.deployedFunctionsCount + 2) {
+            story.publish(n, "f\(n)", at: 1)
+            story.ask(n, "f\(n)", at: 1)
+            story.lease()
+        }
+        #expect(story.sites.allSatisfy { !$0.machine.hasRoom(for: "other") })
+        story.ask(nil, "f1", at: 2)
+        story.lease()
+        #expect(story.sites.allSatisfy { $0.machine.hasRoom(for: "other") })
+        #expect(story.sites.allSatisfy { $0.machine.runs("f1")?.digest == nil })
+        story.request(.goBack(RolloutStory.digest(1)), "f1", at: 3)
+        story.lease()
+        #expect(story.sites.allSatisfy { $0.machine.runs("f1")?.digest == RolloutStory.digest(1) })
+    }
+
     @Test("a minority refuses to activate, and keeps what served")
     func minority() {
         var story = RolloutStory.linked(3)
@@ -193,6 +211,42 @@ struct RolloutTests {
         story.broken = [:]
         for site in 1...3 { story.step(site, .trusted) }
         for site in 1...3 { #expect(story.state(7, at: site) == .ready) }
+    }
+
+    @Test("what failed on one node is tried again there when somebody publishes it at another")
+    func again() {
+        var story = RolloutStory.linked(3)
+        story.publish(7, at: 1)
+        story.step(3, .prepared(RolloutStory.digest(7), failure: "the machine is busy"))
+        story.deliver()
+        var notice = RolloutStory.notice(7)
+        story.step(1, .kept(notice))
+        story.deliver()
+        #expect(story.state(7, at: 3) == .failed("the machine is busy"), "the same publication")
+        notice.publishedMillis += 1
+        story.step(1, .kept(notice))
+        // Whoever asks now is not told the old verdict.
+        let told = story.sites[0].machine.notice(of: notice.digest, by: NodeID(raw: 3))
+        #expect(told?.state == .preparing)
+        story.deliver()
+        #expect(story.state(7, at: 3) == .ready)
+        #expect(story.sites.map(\.prepares) == [1, 1, 2], "what is ready is not made anew")
+        for site in story.sites { #expect(site.machine.notices == story.sites[0].machine.notices) }
+    }
+
+    @Test("what a register names is tried again every half minute where it failed")
+    func named() {
+        var story = RolloutStory.linked(3)
+        for n in [1, 2] as [UInt8] { story.publish(n, at: 1) }
+        story.ask(1, at: 1)
+        for n in [1, 2] as [UInt8] {
+            story.step(3, .prepared(RolloutStory.digest(n), failure: "the machine is busy"))
+        }
+        story.lease()
+        #expect(story.sites[2].lacks == ["greet"])
+        story.pass(31_000)
+        #expect(story.sites[2].activated == ["greet 1 g1"])
+        #expect(story.state(2, at: 3) == .failed("the machine is busy"), "nobody waits for it")
     }
 
     @Test("votes of others than voters do not make a majority")

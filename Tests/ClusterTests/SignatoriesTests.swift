@@ -69,11 +69,12 @@ private func fault(_ register: Register, _ signed: Bool? = nil) -> RegisterFault
 
 @Suite struct SignatoriesTests {
     @Test("the founder may set everything, and nobody whom no admin has named may set anything")
-    func strangers() {
+    func strangers() throws {
         let settings: [Setting] = [
             admin(thief), apiKey, .deployer(publicKey: thief, name: "x"), .format(2),
             .tenant(tenant, name: "t", sealedPepper: [1]), voters(2), secret,
             .function(Activation(name: "check", digest: nil, previous: nil)),
+            .ban(try #require(digest), name: "check"), .prefix("/pages", isAllowed: true),
         ]
         for setting in settings {
             let generation = setting == voters(2) ? 2 as UInt64 : 9
@@ -122,6 +123,27 @@ private func fault(_ register: Register, _ signed: Bool? = nil) -> RegisterFault
         #expect(fault(register(voters(end), by: founder, generation: end)) == nil)
     }
 
+    @Test("voters of a later era carry the register by which an admin has opened it")
+    func charters() throws {
+        let base = Era(number: 7).base
+        func next(_ generation: UInt64, after charter: Register) throws -> Register {
+            guard case .voters(let first)? = try Setting(charter),
+                case .voters(let set) = voters(generation)
+            else { throw DecodeError.malformed }
+            return set.register(under: first)
+        }
+        let opened = register(voters(base + 1), by: founder, generation: base + 1)
+        #expect(fault(opened) == nil)
+        let later = try next(base + 2, after: opened)
+        #expect(fault(later, true) == nil && later.author.isEmpty)
+        #expect(later.grant == opened)
+        #expect(fault(later, false) == .unsigned, "the charter is not signed by whom it names")
+        #expect(fault(try next(base + 3, after: later), true) == nil, "it is handed on")
+        #expect(fault(try next(base + (2 << 32), after: opened), true) == .unsigned)
+        let forged = register(voters(base + 1), by: thief, generation: base + 1)
+        #expect(fault(try next(base + 2, after: forged), true) == .unsigned)
+    }
+
     @Test("what nobody signs may take a function's version back, and put none on trial")
     func reverts() throws {
         let broken = try #require(digest)
@@ -141,10 +163,48 @@ private func fault(_ register: Register, _ signed: Bool? = nil) -> RegisterFault
         #expect(fault(register(.function(tried), by: [], generation: 2)) == .unsigned)
     }
 
+    @Test("a key that an admin lets deploy a function sets that one and nothing else")
+    func deployKeys() throws {
+        let right = try #require(DeployRight(publicKey: second, functions: ["greet", "check"]))
+        let key = Setting.key(tenant, name: "ci", hash: [4], scopes: .deploy, deploys: right)
+        func granted(_ name: String, _ grant: Register) -> Setting {
+            var activation = Activation(name: name, digest: digest, previous: nil)
+            grant.encode(into: &activation.grant)
+            activation.approved = other
+            return .function(activation)
+        }
+        let grant = register(key, by: founder)
+        let good = register(granted("greet", grant), by: second, generation: 7)
+        #expect(fault(good) == nil)
+        #expect(good.grant == grant)
+        #expect(try Setting(good) == granted("greet", grant))
+        #expect(try Setting(grant) == key)
+        let plain = Setting.function(Activation(name: "greet", digest: digest, previous: nil))
+        let elsewhere = register(granted("greet", grant), by: second, name: key.registerName)
+        let refused = [
+            register(plain, by: second), register(granted("webhook", grant), by: second),
+            register(granted("greet", grant), by: thief),
+            register(granted("greet", register(key, by: thief)), by: second),
+            register(granted("greet", register(key, by: founder, final: true)), by: second),
+            register(granted("greet", register(apiKey, by: founder)), by: second),
+            register(granted("greet", grant), by: second, final: true),
+            register(
+                granted("greet", grant),
+                by: second,
+                generation: Limits.unsignedGenerationsEnd
+            ),
+        ]
+        for (place, one) in refused.enumerated() { #expect(fault(one) == .stranger, "\(place)") }
+        #expect(fault(elsewhere) == .malformed)
+        for setting in [admin(second), apiKey, key, .deployer(publicKey: second, name: "x")] {
+            #expect(fault(register(setting, by: second)) == .stranger)
+        }
+    }
+
     @Test("a kind that this release does not know is kept for the one that does")
     func unknown() {
         let newer = Register(
-            name: Array("accept/7".utf8),
+            name: Array("later/7".utf8),
             generation: 1,
             final: false,
             value: [1],

@@ -359,6 +359,21 @@ struct VotersTests {
         #expect(try VoterSet(bytes.span, at: &cursor) == next)
     }
 
+    @Test("a voter that lives is not replaced by another node of its name")
+    func living() throws {
+        let cluster = trio()
+        let voters = cluster.members[0].core.votersInForce
+        let all = cluster.candidates
+        let life = Origin(node: NodeID(raw: 99), epoch: all[1].origin.epoch)
+        let twin = Candidate(name: "n2", origin: life, zone: "z2")
+        #expect(throws: VoterChangeError.living("n2")) {
+            try voters.changed(.replace(slot: "n2", by: "n2"), among: all + [twin])
+        }
+        let others = all.filter { $0.name != "n2" }
+        let next = try voters.changed(.replace(slot: "n2", by: "n2"), among: others + [twin])
+        #expect(next.slot(of: life.node) != nil)
+    }
+
     @Test("what cannot be is refused with the reason")
     func refusals() throws {
         let cluster = trio(4, voters: 3)

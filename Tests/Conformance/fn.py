@@ -1,8 +1,12 @@
 """What the tests of deployed functions share: a folder, a deploy, a look at every node."""
 
+import fcntl
+import functools
 import hashlib
 import json
+import re
 import subprocess
+import tempfile
 
 from cluster import ROOT, call, eventually, quell
 
@@ -11,22 +15,58 @@ PKCS8 = bytes.fromhex("302e020100300506032b657004220420")
 KIT = ROOT / "Functions"
 # Later than any fixture: what passes every smoke request may fail all the same.
 LATER = "nowMillis > 1_735_000_000_000"
-# The kit is built once for all tests.
 CACHE = {"XDG_CACHE_HOME": str(ROOT / ".build" / "cache")}
+# Parts of artifacts by their sources: a compiler takes most of the time of a deploy.
+DEPLOYED = {}
+
+
+@functools.cache
+def kit():
+    """Builds the kit, once for all tests: a run that comes meanwhile waits for it."""
+    with tempfile.TemporaryDirectory() as folder, open(
+            ROOT / ".build" / "kit.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        for verb in ("new", "build"):
+            done = quell("fn", verb, "kit", cwd=folder, env=CACHE, timeout=300)
+            assert done.returncode == 0, done
 
 
 def fn(cluster, *arguments, code=0, cwd="/", timeout=90):
     """`quell fn ...` against a cluster; its output."""
+    kit()
     told = ["--cluster", str(cluster.file)] if cluster else []
     done = quell("fn", *arguments, *told, cwd=str(cwd), timeout=timeout, env=CACHE)
     assert done.returncode == code, (arguments, done.returncode, done.stdout, done.stderr)
     return done.stdout if code == 0 else done.stderr + done.stdout
 
 
-def deploy(cluster, folder, code=0):
-    """`fn deploy --json`, decoded."""
-    text = fn(cluster, "deploy", str(folder), "--json", code=code)
-    return json.loads(text) if code == 0 else text
+def deploy(cluster, folder, *flags, code=0):
+    """`fn deploy --json`, decoded.
+
+    Sources that an earlier test has deployed are not compiled again: their module goes to the nodes
+    in a file, as the folder would, with the version that the manifest says now.
+    """
+    if code != 0:
+        return fn(cluster, "deploy", str(folder), "--json", *flags, code=code)
+    manifest = (folder / "function.yaml").read_text()
+    version = re.search(r"^version: \S+", manifest, re.M)[0]
+    sources = [manifest.replace(version, "")] + [
+        (str(path.relative_to(folder)), path.read_bytes()) for path in sorted(folder.rglob("*"))
+        if path.is_file() and folder / ".build" not in path.parents
+        and path.name != "function.yaml"]
+    parts = DEPLOYED.get(repr(sources))
+    if parts:
+        said = re.sub(rb"^version: .*$", version.encode(), parts[0], flags=re.M)
+        folder = folder / ".build" / "deployed.qfn"
+        folder.parent.mkdir(exist_ok=True)
+        folder.write_bytes(artifact(said, *parts[1:])[0])
+    done = json.loads(fn(cluster, "deploy", str(folder), "--json", *flags))
+    digest = done.get("canary") or done.get("shadow") or done["digest"]
+    file = cluster.node.data / "functions" / f"{digest}.qfn"
+    plain = file.read_bytes()[:-97] if file.exists() else b""  # without the deployer's signature
+    if sha256(plain) == digest:
+        DEPLOYED.setdefault(repr(sources), unpacked(plain))
+    return done
 
 
 def admin(cluster, node, method="GET", path="/v1/functions", body=None, kind="application/json"):
@@ -96,12 +136,17 @@ def built(folder):
     """Manifest, wasm and smoke requests of a folder, as they stand in its artifact."""
     fn(None, "build", str(folder))
     data = next((folder / ".build").glob("*.qfn")).read_bytes()
+    assert data[-1] == 0, "signatures of an unsigned artifact"
+    return unpacked(data[:-1])
+
+
+def unpacked(data):
+    """The parts of an artifact without its signatures."""
     assert data[:4] == b"QFN1"
     length = int.from_bytes(data[4:8], "big")
     manifest, rest = data[8:8 + length], data[8 + length:]
     length = int.from_bytes(rest[:4], "big")
-    assert rest[-1] == 0, "signatures of an unsigned artifact"
-    return manifest, rest[4:4 + length], rest[4 + length:-1]
+    return manifest, rest[4:4 + length], rest[4 + length:]
 
 
 def artifact(manifest, wasm, smoke, seed=None, folder=None):

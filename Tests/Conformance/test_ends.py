@@ -11,7 +11,8 @@ import uuid
 import pytest
 
 from api import Api, problem
-from cluster import Cluster, address, eventually, quell
+from clock import clock_at
+from cluster import address, quell
 from fn import deploy, edit, shipped
 
 DAY = 86_400
@@ -27,19 +28,6 @@ def stamp(seconds):
 def seconds(text):
     """And as seconds since 1970."""
     return datetime.datetime.fromisoformat(text.replace("Z", "+00:00")).timestamp()
-
-
-@pytest.fixture(scope="module", autouse=True)
-def ending(tmp_path_factory):
-    """Marks on a node of their own that end within seconds; the last test looks at them."""
-    with Cluster(tmp_path_factory.mktemp("ending") / "dev", "--loops", "1") as cluster:
-        api, until = Api(cluster.node), int(time.time()) + 5
-        people = {reason: address() for reason in ("soft_bounce", "pause")}
-        for reason, reader in people.items():
-            body = {"address": reader, "stream": "marketing", "topic": "*", "reason": reason,
-                    "until": stamp(until)}
-            assert api.ok("POST", "/v1/suppressions", body)["until"] == stamp(until)
-        yield cluster, people, until
 
 
 @pytest.mark.parametrize("reason, days", [("soft_bounce", 14), ("pause", 30)])
@@ -142,21 +130,27 @@ def test_what_a_page_adds_ends_too(fresh, tmp_path):
         assert abs(seconds(ends[reason]) - before - days * DAY) < 30, ends
 
 
-def test_ended_means_ended(ending):
+def test_ended_means_ended(fresh, tmp_path):
     """After its end a check allows, show and export say so, and a new soft bounce begins anew.
 
     The node was killed in between: the end is on the disk with the mark.
     """
-    cluster, people, until = ending
-    cluster.node.kill()
-    cluster.node.run()
-    api = Api(cluster.node)
+    cluster, until = fresh("--loops", "1"), int(time.time()) + 60
+    api, people = Api(cluster.node), {reason: address() for reason in ("soft_bounce", "pause")}
     for reason, reader in people.items():
-        if time.time() < until + SLACK:
-            assert api.check(reader)["reason"] == reason
-    time.sleep(max(0, until + SLACK - time.time()))
+        body = {"address": reader, "stream": "marketing", "topic": "*", "reason": reason,
+                "until": stamp(until)}
+        assert api.ok("POST", "/v1/suppressions", body)["until"] == stamp(until)
+
+    def restarted_at(moment):
+        cluster.node.kill()
+        cluster.node.run(env=clock_at(moment, tmp_path))
+    restarted_at(until + SLACK / 2)
     for reason, reader in people.items():
-        eventually(lambda reader=reader: api.decision(reader) == "allow", f"the {reason}'s end", 5)
+        assert api.check(reader)["reason"] == reason
+    restarted_at(until + SLACK + 1)
+    for reason, reader in people.items():
+        assert api.decision(reader) == "allow", reason
         [mark] = api.marks(reader)
         assert (mark["suppressed"], mark["since"], mark["until"]) == (False, None, stamp(until))
         shown = quell("show", reader, "--cluster", str(cluster.file)).stdout

@@ -1,12 +1,13 @@
 """DESIGN 10.2: errors are RFC 9457 problem+json, with the status that says whose fault it is."""
 
 import json
+import re
 import urllib.parse
 
 import pytest
 
 from api import Api, problem
-from cluster import address, call, quell, raw
+from cluster import ROOT, address, call, quell, raw
 
 CALLS = {
     "check": ("POST", "/v1/check", {"stream": "marketing", "topic": "news",
@@ -94,6 +95,17 @@ def test_unknown_path(api, path):
     """An unknown path is 404, with or without a key."""
     assert api.send("GET", path).status == 404
     assert call(api.node.http, "GET", path).status in (401, 404)
+
+
+def test_unknown_path_names_the_reference(node):
+    """404 names the page with every path, which exists."""
+    page = re.search(r"\S+\.md", problem(call(node.http, "GET", "/v1/nothing"), 404)["detail"])
+    assert "/v1/check" in (ROOT / page[0]).read_text()
+
+
+def test_key_before_parameters(node):
+    """Without a key the answer is 401, whatever else is wrong with the request."""
+    problem(call(node.http, "GET", "/v1/suppressions?address=a@b.org&address=c@d.org"), 401)
 
 
 @pytest.mark.parametrize("method, path", [

@@ -39,7 +39,11 @@ def test_newcomer(three, tmp_path):
     back = json.loads(fn(three, "rollback", "greet", "--json"))
     assert (back["digest"], back["generation"]) == (first["digest"], 3)
     assert all(greets(node, "Hello, Ada!\n") for node in three.nodes)
-    again = json.loads(fn(three, "rollback", "greet", "--json"))
+    # Nothing served before that one; the version that was left is named, and does not come back.
+    words = fn(three, "rollback", "greet", code=64)
+    assert second["digest"][:12] in words and "--to" in words, words
+    assert all(greets(node, "Hello, Ada!\n") for node in three.nodes)
+    again = json.loads(fn(three, "rollback", "greet", "--to", second["digest"][:8], "--json"))
     assert (again["digest"], again["generation"]) == (second["digest"], 4)
 
 
@@ -61,6 +65,7 @@ def test_list_status_logs(three, tmp_path):
     assert digest in fn(three, "list")
     rows = json.loads(fn(three, "status", "--json"))["versions"]
     row = next(row for row in rows if row["digest"] == digest)
+    assert row["version"] == "0.1.0" and len(row["signed_by"]) == 1, row
     eventually(
         lambda: {place["state"] for row in json.loads(
             fn(three, "status", "--json"))["versions"] if row["digest"] == digest
@@ -81,7 +86,7 @@ def test_the_same_folder_gives_the_same_digest(tmp_path):
 
 
 @pytest.mark.parametrize("old, new, said", [
-    ("memory_pages: 1", "memory_pages: 99", "limits.memory_pages: is 99; choose 1 to 16"),
+    ("memory_pages: 1", "memory_pages: 999", "limits.memory_pages: is 999; choose 1 to 128"),
     ("deadline_ms: 5", "deadline: 5", "limits.deadline: is not known; did you mean `deadline_ms`?"),
     ("kind: http  ", "kind: page  ", "kind: is `page`; choose http, check, unsubscribe"),
     ("name: greet", "name: Greet", "name: is `Greet`; use 1 to 32 of a-z 0-9 -, a letter first"),

@@ -82,19 +82,21 @@ def test_a_check_that_allows_the_suppressed_is_overruled(three, tmp_path):
 
 
 def test_a_failing_check_denies_and_is_named(three, tmp_path):
-    """`check` ends in deny; the error is named in `fn status`."""
+    """`check` ends in deny for a minute, so that the message waits; `fn status` names the error."""
     folder = check_function(
         tmp_path,
         f"        if {LATER} {{ while true {{}} }}\n        return .allow")
     deploy(three, folder)
     try:
         for node in three.nodes:
-            assert Api(node).decision(address()) == "deny"
+            found = Api(node).check(address())
+            assert found["decision"] == "deny" and found["not_before"], found
         status = fn(three, "status", "check")
         assert "last error: deadline" in status, status
         # After a few of them nobody waits for the deadline any more.
         for _ in range(5):
-            assert Api(three.node).decision(address()) == "deny"
+            found = Api(three.node).check(address())
+            assert found["decision"] == "deny" and found["not_before"], found
         assert all(is_running(node.pid) for node in three.nodes)
     finally:
         fn(three, "rollback", "check")

@@ -58,7 +58,7 @@ def test_canary(three, tmp_path):
     """A canary answers its share, the same people on every node; promote, rollback, status."""
     first = deploy(three, greet(tmp_path))
     folder = greet(tmp_path, "New")
-    canary = told(three, "deploy", str(folder), "--canary", "10")
+    canary = deploy(three, folder, "--canary", "10")
     assert canary["digest"] == first["digest"] and canary["percent"] == 10
     assert canary["nodes"] == [{"name": f"n{n}", "state": "canary"} for n in (1, 2, 3)]
     few = tried(three.node)
@@ -87,7 +87,7 @@ def test_canary(three, tmp_path):
 def test_a_canary_for_links_and_checks_is_sticky_by_recipient(three, tmp_path):
     """The token's recipient, the checked recipient: on every node and through every listener."""
     deny = check_function(tmp_path, "        _ = item\n        return .deny")
-    told(three, "deploy", str(deny), "--canary", "30")
+    deploy(three, deny, "--canary", "30")
     readers = [address() for _ in range(100)]
     batch = [one["decision"] for one in Api(three.node).check_many(readers)]
     assert 10 <= batch.count("deny") <= 55
@@ -102,7 +102,7 @@ def test_a_canary_for_links_and_checks_is_sticky_by_recipient(three, tmp_path):
     page = shipped("unsubscribe", tmp_path)
     edit(page, "Sources/Words.swift", '"Unsubscribe"', '"Really stop?"')
     edit(page, "function.yaml", "version: 1.0.0", "version: 9.0.0")
-    told(three, "deploy", str(page), "--canary", "40")
+    deploy(three, page, "--canary", "40")
     api = Api(three.node)
     tokens = [api.token(reader) for reader in readers[:40]]
     seen = [["Really stop?" in visit(node, "GET", token).text for token in tokens]
@@ -118,7 +118,7 @@ def test_a_canary_that_always_traps(three, tmp_path):
     """A 10 % canary that always traps: failed requests 0, and it is reverted by itself."""
     first = deploy(three, greet(tmp_path))
     bad = breaking(tmp_path, "fatalError()")
-    canary = told(three, "deploy", str(bad), "--canary", "10")
+    canary = deploy(three, bad, "--canary", "10")
     asked = 0
     for count in range(3_000):
         node = three.nodes[count % 3]
@@ -217,7 +217,7 @@ def test_a_shadow_that_loosens_is_not_promoted(three, tmp_path):
     # One that only tightens is promoted.
     tight = check_function(tmp_path, "        _ = item\n        return .deny")
     edit(tight, "function.yaml", "version: 2.0.0", "version: 4.0.0")
-    shadow = told(three, "deploy", str(tight), "--shadow", "100")
+    shadow = deploy(three, tight, "--shadow", "100")
     assert {one["decision"] for one in Api(three.node).check_many(readers)} == {"allow", "deny"}
     done = told(three, "promote", "check")
     assert done["digest"] == shadow["shadow"]
@@ -235,7 +235,7 @@ def test_a_shadow_delays_no_answer(three, tmp_path):
          'body.append(mixed == 0 ? "Bye, " : "Hello, ")')
     edit(slow, "function.yaml", "version: 0.1.0", "version: 0.7.0")
     edit(slow, "function.yaml", "deadline_ms: 5", "deadline_ms: 50")
-    version = told(three, "deploy", str(slow), "--shadow", "100")["shadow"][:12]
+    version = deploy(three, slow, "--shadow", "100")["shadow"][:12]
     name = f'quell_function_compared_total{{function="greet",version="{version}"}} '
 
     def compared():
@@ -259,12 +259,12 @@ def test_a_canary_that_fails_is_answered_for_by_what_serves(three, tmp_path):
     page = shipped("unsubscribe", tmp_path / "a")
     edit(page, "Sources/Words.swift", '"Unsubscribe"', '"Really stop?"')
     edit(page, "function.yaml", "version: 1.0.0", "version: 9.1.0")
-    told(three, "deploy", str(page))
+    deploy(three, page)
     edit(page, "Sources/Unsubscribe.swift", "switch request.outcome {",
          f"if request.{LATER} {{ fatalError() }}\n"
          "        switch request.outcome {")
     edit(page, "function.yaml", "version: 9.1.0", "version: 9.2.0")
-    told(three, "deploy", str(page), "--canary", "100")
+    deploy(three, page, "--canary", "100")
     api = Api(three.node)
     for _ in range(5):
         assert "Really stop?" in visit(three.node, "GET", api.token(address())).text
@@ -273,7 +273,7 @@ def test_a_canary_that_fails_is_answered_for_by_what_serves(three, tmp_path):
     told(three, "rollback", "unsubscribe")
     # Checks: neither an allow of what serves becomes a denial, nor the reverse.
     odd = "item.recipient.low % 2 == 0 ? .deny : .allow"
-    told(three, "deploy", str(check_function(tmp_path / "a", "        " + odd)))
+    deploy(three, check_function(tmp_path / "a", "        " + odd))
     readers = [address() for _ in range(40)]
     said = [one["decision"] for one in api.check_many(readers)]
     assert set(said) == {"allow", "deny"}
@@ -281,7 +281,7 @@ def test_a_canary_that_fails_is_answered_for_by_what_serves(three, tmp_path):
         tmp_path / "b",
         f"        if {LATER} {{ fatalError() }}\n        return {odd}")
     edit(bad, "function.yaml", "version: 2.0.0", "version: 3.1.0")
-    told(three, "deploy", str(bad), "--canary", "100")
+    deploy(three, bad, "--canary", "100")
     assert [one["decision"] for one in api.check_many(readers)] == said
     assert [api.decision(reader) for reader in readers] == said
     told(three, "canary", "check", "0")

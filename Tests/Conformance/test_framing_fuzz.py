@@ -51,24 +51,28 @@ def mutated(chance):
     return text
 
 
-def whole_requests(text):
-    """How many whole requests h11 reads before it errs, waits for more, or must close."""
-    peer, count = h11.Connection(h11.SERVER), 0
+def whole_requests(text, heads=False):
+    """How many whole requests h11 reads before it errs, waits for more, or must close.
+
+    With `heads` the last one counts as soon as its head is whole.
+    """
+    peer, count, begun = h11.Connection(h11.SERVER), 0, 0
     peer.receive_data(text)
     try:
         while True:
             event = peer.next_event()
+            begun += isinstance(event, h11.Request)
             if isinstance(event, h11.EndOfMessage):
                 count += 1
                 peer.send(h11.Response(status_code=200, headers=[("Content-Length", "0")]))
                 peer.send(h11.EndOfMessage())
                 if peer.our_state is not h11.DONE or peer.their_state is not h11.DONE:
-                    return count
+                    return begun if heads else count
                 peer.start_next_cycle()
             elif event in (h11.NEED_DATA, h11.PAUSED):
-                return count
+                return begun if heads else count
     except h11.RemoteProtocolError:
-        return count
+        return begun if heads else count
 
 
 def statuses(door, text):
@@ -101,7 +105,9 @@ def test_never_finds_more_requests_than_h11(node, batch):
             status for status in answered if status not in (400, 405, 408, 411, 413, 414, 431, 501,
                                                             505)]
         # 400 is also the honest answer to a well-framed request that makes no sense.
-        assert len(served) <= whole_requests(text), (number, text, answered)
+        # Who may not ask hears so after the head; that answer is the last.
+        by_head = served[-1:] in ([401], [404])
+        assert len(served) <= whole_requests(text, by_head), (number, text, answered)
     assert node.is_ready()
 
 

@@ -272,6 +272,12 @@ def test_export(fresh):
     assert printed.returncode == 0 and len(printed.stdout.splitlines()) == 3_001
 
 
+def proof(api, reader):
+    """Through which door the mark came, and when."""
+    [mark] = api.marks(reader)
+    return mark["source"], mark["since"]
+
+
 def test_export_comes_back(fresh, tmp_path):
     """`quell export > marks.ndjson; quell import marks.ndjson`, also after the cluster was emptied:
     each row into its own stream and topic, until its own end, and nobody who was lifted."""
@@ -287,12 +293,15 @@ def test_export_comes_back(fresh, tmp_path):
     post(api, f"address,reason,until\n{away},pause,2100-01-01\n")
     api.suppress(lifted)
     assert api.consent(lifted, api.ids(lifted)).status == 200
+    proofs = {reader: proof(api, reader) for reader in (news, offers, all_mail)}
+    assert {source for source, _ in proofs.values()} == {"api"}
     marks = tmp_path / "marks.ndjson"
     marks.write_text(quell("export", "--cluster", cluster.file).stdout)
     assert len(marks.read_text().splitlines()) == 5
 
     again = quell("import", marks, "--cluster", cluster.file)
     assert again.returncode == 0 and "0 newly suppressed, 4 already, 0 rejected" in again.stdout
+    assert {reader: proof(api, reader) for reader in proofs} == proofs, "a list is no click"
 
     cluster.node.stop()
     shutil.rmtree(cluster.node.data)

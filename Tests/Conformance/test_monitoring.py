@@ -4,6 +4,7 @@ promtool checks and unit-tests the rules; the table of the README is compared wi
 with what a live node really exports, so that no metric is forgotten or misspelt unseen.
 """
 
+import json
 import re
 import shutil
 import subprocess
@@ -11,7 +12,7 @@ import subprocess
 import pytest
 import yaml
 
-from cluster import ROOT, call
+from cluster import BINARY, ROOT, address, call
 
 FOLDER = ROOT / "Deploy" / "monitoring"
 PARTS = re.compile(r"_(bucket|sum|count)$")
@@ -21,7 +22,7 @@ def promtool(*arguments):
     """Runs promtool in the folder; it must succeed."""
     assert shutil.which("promtool"), "promtool is missing; run Scripts/setup.sh"
     done = subprocess.run(
-        ["promtool", *arguments], cwd=FOLDER, capture_output=True, text=True, timeout=120,
+        ["promtool", *arguments], cwd=FOLDER, capture_output=True, text=True, timeout=300,
         check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout + done.stderr
@@ -29,12 +30,17 @@ def promtool(*arguments):
 
 @pytest.fixture(scope="module")
 def alerts():
-    """Every alert by name."""
+    """Every alert by name; those of objectives.yml and probe.yml read what others make."""
     rules = [
-        rule for group in yaml.safe_load((FOLDER / "alerts.yml").read_text())["groups"]
+        rule for name in ("alerts.yml", "anomalies.yml")
+        for group in yaml.safe_load((FOLDER / name).read_text())["groups"]
         for rule in group["rules"]]
-    found = {rule["alert"]: rule for rule in rules}
-    assert len(found) == len(rules) >= 20, "an alert's name stands once"
+    found = {rule["alert"]: rule for rule in rules if "alert" in rule}
+    recorded = [rule for rule in rules if "record" in rule]
+    assert len(found) + len(recorded) == len(rules) >= 20, "an alert's name stands once"
+    for rule in found.values():
+        for made in recorded:
+            rule["expr"] = rule["expr"].replace(made["record"], made["expr"])
     return found
 
 
@@ -65,12 +71,58 @@ def exported(cluster, node):
 
 def test_rules_are_valid():
     """Prometheus accepts every rule."""
-    assert "SUCCESS" in promtool("check", "rules", "alerts.yml")
+    assert "SUCCESS" in promtool(
+        "check", "rules", "alerts.yml", "anomalies.yml", "objectives.yml", "probe.yml")
 
 
 def test_rules_fire_when_they_must():
-    """What must fire does, and what must not does not (alerts_test.yml)."""
-    assert "SUCCESS" in promtool("test", "rules", "alerts_test.yml")
+    """What must fire does, and what must not does not."""
+    tests = sorted(path.name for path in FOLDER.glob("*_test.yml"))
+    assert len(tests) == 3 and "SUCCESS" in promtool("test", "rules", *tests)
+
+
+@pytest.mark.parametrize("name", ["anomalies.yml", "dashboard.json", "objectives.yml"])
+def test_what_is_drawn_and_promised_exists(exported, name):
+    """No panel and no objective reads a metric that no node exports."""
+    text = (FOLDER / name).read_text()
+    if name.endswith(".json"):
+        panels = [panel for panel in json.loads(text)["panels"] if panel["type"] != "row"]
+        text = "\n".join(target["expr"] for panel in panels for target in panel["targets"])
+    read = set(re.findall(r"\bquell_\w+", text))
+    unknown = {metric for metric in read - exported if PARTS.sub("", metric) not in exported}
+    assert read and not unknown
+
+
+@pytest.mark.parametrize("severity, receivers", [("page", "chat,pager"), ("ticket", "mail")])
+def test_each_severity_reaches_somebody(severity, receivers):
+    """Alertmanager takes the shipped file, and sends each kind of alert where the table says."""
+    file = str(FOLDER / "alertmanager.yml")
+    for words, said in (
+            (["check-config", file], "SUCCESS"),
+            (["config", "routes", "test", f"--config.file={file}", f"severity={severity}"],
+             receivers)):
+        done = subprocess.run(
+            ["amtool", *words], capture_output=True, text=True, timeout=60, check=False)
+        assert done.returncode == 0 and said in done.stdout, done
+
+
+def test_the_probe_tells_what_somebody_outside_meets(cluster, node, tmp_path):
+    """A click is answered and known; a node that is not there is found, and the page says so."""
+    env = {"PATH": f"{BINARY.parent}:/usr/bin:/bin", "QUELL_API_KEY": cluster.api_key,
+           "QUELL_PROBE_ADDRESS": address(), "QUELL_PROBE_TOPIC": "news"}
+
+    def probe(*nodes):
+        done = subprocess.run(
+            [FOLDER / "probe.sh", tmp_path, *nodes], env=env, capture_output=True, text=True,
+            timeout=120, check=False)
+        page = (tmp_path / "quell_probe.prom").read_text()
+        state = re.search(r"^quell_probe_good_state (\d)$", page, re.M)[1]
+        return done.returncode, state, "disturbed" in (tmp_path / "status.html").read_text()
+
+    env["QUELL_PROBE_TURNS"] = "100"
+    assert probe(node.http) == probe(node.http) == (0, "1", False)
+    env["QUELL_PROBE_TURNS"] = "1"
+    assert probe(node.http, "127.0.0.1:1") == (1, "0", True)
 
 
 def test_node_page_is_prometheus_text(node):

@@ -6,6 +6,7 @@ import re
 import subprocess
 
 import pytest
+import yaml
 
 from cluster import BINARY, free_block
 
@@ -27,5 +28,20 @@ def test_the_drill_works_as_printed(book, tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
     if book.stem == "upgrade":
         states = re.findall(r"^disk format .*", done.stdout, re.MULTILINE)
-        assert len(states) == 2 and "finalized" not in states[0], done.stdout
-        assert states[1].endswith(", finalized"), done.stdout
+        assert len(states) == 2, done.stdout
+        assert all(state.endswith(", finalized") for state in states), done.stdout
+    if book.stem == "outage":
+        assert "not on a majority: 69" in done.stdout, done.stdout
+        assert "Quell-Durability: local" in done.stdout and "all equal" in done.stdout, done.stdout
+
+
+def test_who_is_woken_finds_the_alert():
+    """The playbook names every alert that wakes somebody."""
+    folder = BOOKS[0].parents[1] / "monitoring"
+    files = [yaml.safe_load((folder / f"{name}.yml").read_text())
+             for name in ("alerts", "anomalies", "objectives", "probe")]
+    rules = [rule for file in files for group in file["groups"] for rule in group["rules"]]
+    text = next(book for book in BOOKS if book.stem == "outage").read_text()
+    for rule in rules:
+        if rule.get("labels", {}).get("severity") == "page":
+            assert f"`{rule['alert']}`" in text, rule["alert"]

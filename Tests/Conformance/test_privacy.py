@@ -82,8 +82,9 @@ def found(content, wanted):
 
 def kept(cluster):
     """All that the node writes, and all that it says about itself, by name."""
+    # Segments of the log are made of zeros, which give nobody away and take long to search.
     everything = {
-        str(path.relative_to(cluster.dir)): path.read_bytes()
+        str(path.relative_to(cluster.dir)): path.read_bytes().replace(bytes(512), b"")
         for path in cluster.dir.rglob("*") if path.is_file()}
     node = cluster.node
     authorised = {"Authorization": f"Bearer {cluster.admin_key}"}
@@ -182,6 +183,30 @@ class Visitors:
         assert api.consent(lifted, None).status == 409
         assert api.consent(lifted, api.ids(lifted)).status == 200
 
+    def through_evidence(self):
+        """Evidence that names somebody else, and refused ones that name the person in odd ways."""
+        api = self.api
+        lifted = self.person("told")
+        api.suppress(lifted)
+        local, _, domain = lifted.partition("@")
+        for odd in (f'"{local}"@{domain}', f"{local.upper()}@{domain}."):
+            for words in (f"asked <{odd}>", f"asked\n{odd}\r\nby phone", f"'{odd}'"):
+                assert api.consent(lifted, api.ids(lifted), method=words).status == 400, words
+        told = f"signed by {self.person('witness')}, order 17"
+        assert api.consent(lifted, api.ids(lifted), method=told).status == 200
+        long = self.person("long") + " said so. " * 380
+        api.suppress(lifted)
+        assert api.consent(lifted, api.ids(lifted), method=long).status == 200
+
+    def through_repeats(self):
+        """Requests with an `Idempotency-Key`, alone, repeated and contradicted."""
+        reader = self.person("repeated")
+        for _ in range(2):
+            self.api.suppress(reader, request_id="order-2")
+        body = {"address": self.person("contradicts"), "stream": "marketing", "topic": "news"}
+        headers = {"Idempotency-Key": "order-2"}
+        assert self.api.send("POST", "/v1/suppressions", body, headers=headers).status == 422
+
     def through_links(self):
         """One click, the page, the form, and links that are broken or misused."""
         token = self.api.token(self.person("clicked"))
@@ -275,6 +300,8 @@ def test_no_address_in_any_spelling(fresh):
     node.run(command=replaced(node.command, "--log-level", "debug"))
     visitors = Visitors(cluster)
     visitors.through_http()
+    visitors.through_evidence()
+    visitors.through_repeats()
     visitors.through_links()
     visitors.through_resp()
     visitors.through_mistakes()
@@ -285,7 +312,7 @@ def test_no_address_in_any_spelling(fresh):
 
     def search():
         everything = kept(cluster)
-        for name in (f"{node.data.name}/state.mdb", f"{node.data.name}/log.mdb", node.log.name,
+        for name in (f"{node.data.name}/state.mdb", f"{node.data.name}/1.log", node.log.name,
                      "/metrics", "/v1/status"):
             assert everything[name], f"{name} was searched"
         given_away = {

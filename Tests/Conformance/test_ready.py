@@ -116,7 +116,8 @@ def test_learner_and_empty_node(fresh):
 
 def test_full_disk(fresh, tmp_path):
     """Opt-outs go elsewhere while the disk is full, and come back without anybody trying one."""
-    made = fresh()
+    # A disk that refuses to write over a segment ends the node: the log of the release before.
+    made = fresh(release=2)
     node, api = made.node, Api(made.node)
     tokens = [link["token"] for link in api.links([address() for _ in range(9)])]
     assert node.stop() in (0, None)

@@ -7,11 +7,13 @@ directories of three voters, and `NAME.json`, which says what every later releas
 
 import json
 import subprocess
+from contextlib import contextmanager
 
+import lmdb
 import pytest
 
-from api import Api, call, visit
-from cluster import BINARY, Cluster, ROOT, eventually, free_block
+from api import Api, call, one_click, visit
+from cluster import BINARY, Cluster, ROOT, address, eventually, free_block
 
 SAMPLES = sorted((ROOT.parent / "shared" / "released").glob("*.tar.gz"))
 MISSING = pytest.mark.skip(reason="no ../shared/released beside the clone")
@@ -29,6 +31,7 @@ def described(directory, told):
             "name": name, "pid": 0, "data": str(directory / name),
             "http": f"127.0.0.1:{port}", "admin": f"127.0.0.1:{port + 1}",
             "resp": f"127.0.0.1:{port + 2}", "peer": f"127.0.0.1:{port + 3}",
+            "policy": f"127.0.0.1:{port + 4}", "socketmap": f"127.0.0.1:{port + 5}",
             "command": [
                 str(BINARY), "serve", "--name", name, "--zone", "z" + name[1:],
                 "--data", str(directory / name), "--base-port", str(port), "--join", peers,
@@ -40,22 +43,40 @@ def described(directory, told):
 
 
 @pytest.fixture(params=CASES or [pytest.param(None, marks=MISSING)])
-def opened(request, tmp_path):
-    """The three nodes of a sample, and what they must answer."""
+def sample(request, tmp_path):
+    """An unpacked sample: its directory, and what its nodes must answer."""
     subprocess.run(["tar", "xzf", request.param, "-C", tmp_path], check=True)
     told = json.loads(request.param.with_name(
         request.param.name.replace(".tar.gz", ".json")).read_text())
-    cluster = Cluster(tmp_path, base=described(tmp_path, told), nodes=3)
+    return tmp_path, told
+
+
+@contextmanager
+def running(directory, told):
+    """The three nodes of a sample."""
+    cluster = Cluster(directory, base=described(directory, told), nodes=3)
     cluster.read()
     try:
-        for node in cluster.nodes:
-            node.run(wait=False)
-            cluster.node_pids.add(node.pid)
-        for node in cluster.nodes:
-            eventually(lambda node=node: serves(node), f"{node.name} answers:\n{node.log_end()}")
-        yield cluster, told
+        start(cluster)
+        yield cluster
     finally:
         cluster.stop()
+
+
+def start(cluster):
+    """Starts all nodes, which need each other."""
+    for node in cluster.nodes:
+        node.run(wait=False)
+        cluster.node_pids.add(node.pid)
+    for node in cluster.nodes:
+        eventually(lambda node=node: serves(node), f"{node.name} answers:\n{node.log_end()}")
+
+
+def forget_birth(directory):
+    """Makes a copied data directory pass for the one that its node wrote."""
+    with lmdb.open(str(directory / "state.mdb"), subdir=False, max_dbs=64) as state:
+        with state.begin(write=True, db=state.open_db(b"meta", create=False)) as writing:
+            assert writing.delete(b"born")
 
 
 def serves(node):
@@ -74,25 +95,70 @@ def exported(api, marks):
         json.dumps({key: row[key] for key in known}, separators=(",", ":")) for row in rows)
 
 
-def test_what_a_release_wrote_is_there(opened):
+def consents(api, told):
+    """Every consent of the people whom the sample names."""
+    people = {person for asked in told["checks"] for person in asked["decisions"]}
+    return [
+        consent for person in people for mark in api.marks(person)
+        for consent in mark.get("consents", ())]
+
+
+def test_what_a_release_wrote_is_there(sample):
     """Settings, marks, links and functions. Copied directories count as put back, so nobody is
     allowed who was allowed then; whoever was denied is."""
-    cluster, told = opened
-    for node in cluster.nodes:
-        log = node.log.read_text()
-        assert "not believed" not in log and "cannot be used" not in log, log
-        assert node.status()["marks"]["count"] == len(told["marks"])
-        api = Api(node)
-        for asked in told["checks"]:
-            people = asked["decisions"]
-            found = api.check_many(list(people), asked["stream"], asked["topic"])
-            for (person, then), now in zip(people.items(), found):
-                allowed = ("allow", "unknown") if then == "allow" else (then,)
-                assert now["decision"] in allowed, (person, asked["stream"], asked["topic"], now)
-        assert exported(api, told["marks"]) == sorted(told["marks"])
-        assert visit(node, "GET", told["link"].removeprefix("/u/")).status == 200
-        function = told["function"]
-        eventually(
-            lambda node=node: call(node.http, "GET", function["path"]).text == function["body"],
-            "the deployed function answers")
-    assert len(cluster.digests()) == 1
+    directory, told = sample
+    with running(directory, told) as cluster:
+        for node in cluster.nodes:
+            answers(node, told)
+        assert len(cluster.digests()) == 1
+
+
+def answers(node, told):
+    """A node says what its release would have said."""
+    log = node.log.read_text()
+    assert "not believed" not in log and "cannot be used" not in log, log
+    assert node.status()["marks"]["count"] == len(told["marks"])
+    api = Api(node)
+    for asked in told["checks"]:
+        people = asked["decisions"]
+        found = api.check_many(list(people), asked["stream"], asked["topic"])
+        for (person, then), now in zip(people.items(), found):
+            allowed = ("allow", "unknown") if then == "allow" else (then,)
+            assert now["decision"] in allowed, (person, asked["stream"], asked["topic"], now)
+    assert exported(api, told["marks"]) == sorted(told["marks"])
+    assert consents(api, told) == [{"at": None, "evidence": {"method": "double-opt-in"}}]
+    assert visit(node, "GET", told["link"].removeprefix("/u/")).status == 200
+    function = told["function"]
+    eventually(
+        lambda: call(node.http, "GET", function["path"]).text == function["body"],
+        "the deployed function answers")
+
+
+def test_finalize_moves_its_log_and_loses_nothing(sample):
+    """Until `quell upgrade finalize` the log stays where that release finds it. Afterwards it is
+    written in segments, and what was taken before and after is there when all nodes are killed."""
+    directory, told = sample
+    for name in ("n1", "n2", "n3"):
+        forget_birth(directory / name)
+    with running(directory, told) as cluster:
+        first, readers = cluster.nodes[0], [address() for _ in range(20)]
+
+        def segments():
+            return [len(list(node.data.glob("*.log"))) for node in cluster.nodes]
+
+        for reader in readers[:10]:
+            assert one_click(first, Api(first).token(reader)).status == 200
+        assert segments() == [0, 0, 0]
+        cluster.finalize()
+        assert min(segments()) >= 2
+        for reader in readers[10:]:
+            assert one_click(first, Api(first).token(reader)).status == 200
+        for node in cluster.nodes:
+            node.kill()
+        start(cluster)
+        for node in cluster.nodes:
+            found = Api(node).check_many(readers)
+            assert {each["decision"] for each in found} == {"deny"}, found
+            rows = exported(Api(node), told["marks"])
+            assert set(told["marks"]) <= set(rows)
+            assert len(rows) == len(told["marks"]) + len(readers)

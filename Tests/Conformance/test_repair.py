@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from api import Api
+from api import Api, problem
 from cluster import address, call, eventually, quell
 from planted import delete, fill, flip, linked, repair, repair_at
 
@@ -36,6 +36,14 @@ def test_equal(three, tmp_path):
         assert row["bytes_sent"] + row["bytes_received"] <= 64
     printed = quell("repair", "--cluster", str(three.file))
     assert printed.returncode == 0 and "all equal" in printed.stdout
+
+
+def test_a_misspelled_dry_run_mends_nothing(three):
+    """A member that nobody knows is refused."""
+    answer = call(three.node.admin, "POST", "/v1/repair", '{"dryrun":true}',
+                  {"Authorization": f"Bearer {three.admin_key}",
+                   "Content-Type": "application/json"})
+    assert "`dry_run`" in problem(answer, 400)["detail"]
 
 
 def test_planted(three, tmp_path):

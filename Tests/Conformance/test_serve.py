@@ -1,9 +1,11 @@
 """DESIGN 10.1, `quell serve` and `quell init`: start, refuse in one line, stop within 10 s.
 
-A refusal is one line on stderr that names the cause and the fix, with exit status 78, because that
-is what systemd's log and a tired operator can use.
+A refusal is one line on stderr that names the cause and the fix, because that is what systemd's log
+and a tired operator can use. Its exit status is 78 for a wrong configuration, and 75 where the same
+start may succeed later, which systemd tries again.
 """
 
+import contextlib
 import os
 import shutil
 import signal
@@ -79,16 +81,18 @@ def serve(tmp_path, key, *flags, env=None):
     (socket.SOCK_STREAM, 3), (socket.SOCK_DGRAM, 3)])
 def test_refuses_a_taken_port(tmp_path, keys, kind, offset):
     """public HTTP B, admin HTTP B+1, RESP B+2, peers B+3 (TCP and UDP): one line says which of them
-    is taken, and by whom."""
+    is taken, and by whom, also among many others."""
     base = free_block()
-    with socket.socket(type=kind) as taken:
+    with contextlib.ExitStack() as others, socket.socket(type=kind) as taken:
+        for _ in range(40):
+            others.enter_context(socket.create_server(("127.0.0.1", 0)))
         taken.bind(("127.0.0.1", base + offset))
         if kind == socket.SOCK_STREAM:
             taken.listen()
         run_refused(
             [BINARY, "serve", "--name", "n1", "--data", tmp_path / "data", "--cluster-key", keys,
              "--bootstrap", "--voters", "n1", "--base-port", base],
-            base + offset, f"pid {os.getpid()}", "--base-port")
+            base + offset, f"pid {os.getpid()}", "--base-port", status=75)
 
 
 def answers(port):
@@ -171,10 +175,21 @@ def test_needs_insecure_listen(tmp_path, keys):
          "0.0.0.0"], "--insecure-listen")
 
 
+@pytest.mark.parametrize("url", [
+    "https://u.example.com/?from=mail", "https://u.example.com/#top", "ftp://u.example.com",
+    "https://u.example.com/" + "a" * 300])
+def test_needs_a_base_of_links(tmp_path, keys, url):
+    """A base that no link can begin with is refused before a cluster is founded."""
+    run_refused(
+        [BINARY, "serve", "--data", tmp_path / "data", "--base-port", free_block(),
+         "--cluster-key", keys, "--bootstrap", "--public-url", url], "--public-url", url)
+    assert not (tmp_path / "data").exists()
+
+
 def test_second_serve_on_the_same_directory(cluster, node):
     """A second `serve` on the same data directory: the owner is named, nothing is harmed."""
     command = replaced(node.command, "--base-port", free_block())
-    run_refused(command, node.data, node.pid)
+    run_refused(command, node.data, node.pid, status=75)
     assert node.is_ready() and is_running(node.pid)
 
 
@@ -187,7 +202,7 @@ def test_used_port(fresh, offset, what):
         taken.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         taken.bind(("127.0.0.1", made.base + offset))
         taken.listen()
-        line = run_refused(made.node.command, made.base + offset)
+        line = run_refused(made.node.command, made.base + offset, status=75)
     assert "port" in line.lower()
     made.node.run()
 
@@ -197,7 +212,7 @@ def test_used_port_of_another_node(fresh, tmp_path):
     made = fresh()
     other = tmp_path / "other"
     shutil.copytree(made.node.data, other, ignore=shutil.ignore_patterns("*lock*"))
-    run_refused(replaced(made.node.command, "--data", other), "port")
+    run_refused(replaced(made.node.command, "--data", other), "port", status=75)
     assert made.node.is_ready()
 
 

@@ -10,6 +10,7 @@ from cluster import ROOT
 
 SETUP = ROOT / "Scripts" / "setup.sh"
 TALLY = ROOT / "Scripts" / "tally.py"
+LINT = ROOT / "Scripts" / "lint.py"
 
 
 def test_setup_is_idempotent():
@@ -23,10 +24,12 @@ def test_setup_is_idempotent():
 
 def test_setup_pins_what_comes_from_pypi():
     """Whatever is needed the set-up installs: what lies there is what is pinned, by hash."""
-    for folder, place in [("Tests", "python"), ("Runtime/CWasmtime", "wasmtime")]:
+    for folder, place in [
+            ("Tests", "python"), ("Runtime/CWasmtime", "wasmtime"), ("Scripts", "tools")]:
         pins = (ROOT / folder / "requirements.txt").read_text()
         assert (ROOT / ".build" / place / "pins.txt").read_text() == pins
-        wanted = [line for line in pins.splitlines() if line and not line.startswith("#")]
+        lines = pins.replace("\\\n", "").splitlines()
+        wanted = [line for line in lines if line and not line.startswith("#")]
         assert wanted and all("==" in line and "--hash=sha256:" in line for line in wanted)
 
 
@@ -84,3 +87,67 @@ def test_tally(tmp_path, status, text, code, last):
         capture_output=True, text=True, timeout=30, check=False)
     assert (done.returncode, done.stdout.splitlines()[-1]) == (code, last)
     assert text != SKIP or "no disk" in done.stdout, "a skip is shown with its reason"
+
+
+BAD = {
+    "late.swift": "let a = 1;\n", "late.py": "import os\n", "late.sh": "#!/bin/bash\necho $1\n"}
+
+
+def git(folder, *arguments):
+    """Runs git in a repository of the test's own; returns what it prints."""
+    names = ["-c", "user.name=test", "-c", "user.email=test@example.org"]
+    return subprocess.run(
+        ["git", *names, *arguments], cwd=folder, capture_output=True, text=True, timeout=30,
+        check=True).stdout.strip()
+
+
+def lint(folder):
+    """Runs a repository's lint; exit status, output, and how the tally counts it."""
+    done = subprocess.run(
+        ["/usr/bin/python3", "Scripts/lint.py", "lint.xml"], cwd=folder, capture_output=True,
+        text=True, timeout=60, check=False)
+    tally = subprocess.run(
+        ["/usr/bin/python3", TALLY, f"lint:{done.returncode}:{folder}/lint.xml"],
+        capture_output=True, text=True, timeout=30, check=False)
+    return done.returncode, done.stdout, tally.stdout.splitlines()[-1]
+
+
+@pytest.fixture
+def repository(tmp_path):
+    """A small repository whose first commit, with files that no lint likes, is the release."""
+    git(tmp_path, "init", "-q")
+    (tmp_path / "Scripts").mkdir()
+    (tmp_path / ".build").symlink_to(ROOT / ".build")
+    for name, text in BAD.items():
+        (tmp_path / name.replace("late", "old")).write_text(text + "# as it was\n" * 20)
+    git(tmp_path, "add", "old.swift", "old.py", "old.sh")
+    git(tmp_path, "commit", "-qm", "Release")
+    (tmp_path / "ruff.toml").write_text((ROOT / "ruff.toml").read_text())
+    text = LINT.read_text().replace("7c32178", git(tmp_path, "rev-parse", "HEAD"))
+    (tmp_path / "Scripts" / "lint.py").write_text(text)
+    return tmp_path
+
+
+def test_lint_leaves_older_files_alone(repository):
+    """Only files added since the release are linted; one that was moved is none."""
+    git(repository, "mv", "old.py", "moved.py")
+    git(repository, "add", "Scripts")
+    code, output, last = lint(repository)
+    assert (code, last) == (0, "1 passed, 0 failed, 0 skipped"), output
+
+
+@pytest.mark.parametrize("name", BAD)
+def test_lint_finds(repository, name):
+    """A file of each language that its tool finds fault with is a failed test, by name."""
+    (repository / name).write_text(BAD[name])
+    git(repository, "add", name)
+    code, output, last = lint(repository)
+    assert (code, last) == (1, "0 passed, 1 failed, 0 skipped") and name in output, output
+
+
+def test_lint_without_history(repository):
+    """A clone that lacks the release says so, and counts as skipped."""
+    script = repository / "Scripts" / "lint.py"
+    script.write_text(LINT.read_text())
+    code, output, last = lint(repository)
+    assert (code, last) == (0, "0 passed, 0 failed, 1 skipped") and "no commit" in output

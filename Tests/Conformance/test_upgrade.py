@@ -1,21 +1,28 @@
 """DESIGN 15 with real nodes: formats, who is refused, and when the new one may be written.
 
-There is one release, so the others are this one told to be another (Docs/decisions/0009).
+Most older releases are this one told to be another (Docs/decisions/0009). The last tests run the
+released commit itself, where `Scripts/released.sh` has built it.
 """
 
 import json
+import os
 import re
 import signal
+import subprocess
+from pathlib import Path
 
 import lmdb
 import pytest
 
 from api import one_click, Api
-from cluster import address, eventually, is_running, quell
+from cluster import BINARY, RELEASE, ROOT, Cluster, address, eventually, is_running, quell
 from joining import joiner
 
-RELEASE = "QUELL_AS_FORMAT"
 NEWEST = int(re.search(r"disk (\d+)", quell("--version").stdout).group(1))
+RELEASED = Path(os.environ.get(
+    "QUELL_RELEASED_BINARY", ROOT / ".build-released" / ".build" / "release" / "quell"))
+needs_released = pytest.mark.skipif(
+    not RELEASED.exists(), reason="the released commit is not built: Scripts/released.sh")
 
 
 def upgrade(cluster, *words):
@@ -50,16 +57,7 @@ def linked(node, count):
 @pytest.fixture
 def older(fresh):
     """Three nodes that run the release before."""
-    cluster = fresh("--staleness-bound", "5s", nodes=3)
-    for node in cluster.nodes:
-        node.signal(signal.SIGTERM)
-    for node in cluster.nodes:
-        node.reap()
-        become(node, NEWEST - 1)
-    for node in cluster.nodes:
-        node.wait_ready()
-        eventually(lambda node=node: linked(node, 2), "all linked")
-    return cluster
+    return fresh("--staleness-bound", "5s", nodes=3, release=NEWEST - 1)
 
 
 def test_version_names_all_numbers():
@@ -159,17 +157,90 @@ def test_a_peer_outside_the_range_is_refused(older):
         lambda: f"peer.speaks={far - 1} to {far}" in first.log.read_text(), "a line in the log")
     line = next(
         line for line in first.log.read_text().splitlines() if "peer.speaks" in line)
-    assert "speaks none of our versions" in line and f"node.speaks={NEWEST - 1}" in line
+    assert "speaks none of our versions" in line
+    assert f"node.speaks={NEWEST - 1} " in line
     eventually(lambda: "speaks none of our versions" in node.log.read_text(), "the other's log")
     assert is_running(node.pid) and not node.is_ready()
 
 
-def test_data_of_a_release_two_behind_is_refused(fresh):
-    """N reads N and N - 1: older data need the release between, and both numbers are named."""
+def test_data_three_formats_behind_are_refused(fresh):
+    """N reads N - 2 to N: older data need the release between, and the numbers are named."""
     cluster = fresh()
     node = cluster.node
     node.stop()
-    become(node, NEWEST + 1)
+    become(node, NEWEST + 3)
     assert node.reap() == 78
-    assert f"disk format {NEWEST - 1}" in node.log_end()
-    assert f"reads {NEWEST} and {NEWEST + 1}" in node.log_end()
+    assert f"disk format {NEWEST}" in node.log_end()
+    assert f"reads {NEWEST + 1} to {NEWEST + 3}" in node.log_end()
+
+
+@pytest.fixture
+def released(tmp_path):
+    """Three nodes that the released commit has founded and runs."""
+    cluster = Cluster(tmp_path / "c", nodes=3)
+    subprocess.run(
+        [RELEASED, "dev", "--detach", "--dir", cluster.dir, *cluster.flags],
+        check=True, capture_output=True, timeout=90)
+    cluster.read()
+    try:
+        for node in cluster.nodes:
+            node.wait_ready()
+        yield cluster
+    finally:
+        cluster.stop()
+
+
+def run_as(node, binary):
+    """Starts a node, stopped before if it runs, with another program and its own command."""
+    if is_running(node.pid):
+        node.signal(signal.SIGTERM)
+        node.reap()
+    node.command = [str(binary), *node.command[1:]]
+    node.run()
+    node.cluster.node_pids.add(node.pid)
+
+
+def spreads(cluster):
+    """An opt-out at each node is known to all."""
+    for first in cluster.nodes:
+        reader = address()
+        answer = one_click(first, Api(first).token(reader))
+        assert answer.header("quell-durability") == "quorum"
+        for node in cluster.nodes:
+            eventually(lambda node=node, reader=reader: Api(node).decision(reader) == "deny",
+                       f"{node.name} knows what {first.name} took")
+
+
+@needs_released
+def test_the_released_commit_links_with_this_one_until_finalized(released):
+    """Each dials the other: nodes of both serve together, a step back too, until `finalize`."""
+    peers = [node.entry["peer"] for node in released.nodes]
+    joined = joiner(released, "n4", "z4", *peers, run=False)
+    run_as(joined, BINARY)  # nobody knows it, so it dials
+    spreads(released)
+    run_as(released.nodes[0], BINARY)
+    spreads(released)
+    run_as(released.nodes[0], RELEASED)
+    for node in released.nodes[:2]:
+        run_as(node, BINARY)
+    spreads(released)
+    refused = upgrade(released, "finalize")
+    assert refused.returncode != 0 and "n3 runs 2" in refused.stderr
+    run_as(released.nodes[2], BINARY)
+    late = joiner(released, "n5", "z5", *peers, run=False)
+    run_as(late, RELEASED)
+    eventually(lambda: linked(late, 4), "the released one has dialed the others")
+    spreads(released)
+    late.stop()
+    assert quell("evict", "n5", "--cluster", released.file).returncode == 0
+    eventually(lambda: upgrade(released, "finalize").returncode == 0, "finalized", every=0.5)
+    spreads(released)
+    later = joiner(released, "n6", "z6", *peers, run=False)
+    later.command = [str(RELEASED), *later.command[1:]]
+    later.run(wait=False)
+    released.node_pids.add(later.pid)
+    first = released.nodes[0]
+    found = eventually(lambda: first.status()["format"]["refused"], "a refusal in status")
+    assert found == [{"address": later.entry["peer"], "speaks": "1 to 2"}]
+    eventually(lambda: "node.speaks=3" in first.log.read_text(), "a line in the log")
+    assert not later.is_ready()

@@ -81,6 +81,50 @@ def test_consent(verb, api):
     assert api.decision(reader) == "allow"
 
 
+def test_consent_names_what_stands_for_another_reason(verb, api):
+    """Who lifts an unsubscribe beside a complaint hears of the complaint, and how to name it."""
+    reader = address()
+    api.suppress(reader, reason="complaint")
+    done = verb("consent", reader, *SCOPE, "--method", "phone")
+    assert done.returncode == 1 and "--reason complaint" in done.stdout, done
+    words = done.stdout.split("lifted with")[1].replace("'", "").split()
+    asked = verb("consent", reader, *words, "--method", "phone")
+    ids = asked.stdout.split("--observed ")[1:]
+    named = [part for id in ids for part in ("--observed", id.strip())]
+    assert verb("consent", reader, *words, "--method", "phone", *named).returncode == 0
+    assert api.decision(reader) == "allow"
+    assert "nothing else does" in verb("consent", reader, *SCOPE, "--method", "phone").stdout
+
+
+def test_consent_to_what_stood_before(verb, api):
+    """Who names an old id is told that mail stays stopped, and by what."""
+    reader = address()
+    api.suppress(reader)
+    old = api.ids(reader)
+    api.suppress(reader)
+    words = ("consent", reader, *SCOPE, "--method", "phone")
+    done = verb(*words, "--observed", old[0])
+    assert done.returncode == 1 and "still stands" in done.stdout, done
+    assert api.decision(reader) == "deny"
+    left = done.stdout.split("--observed ")[1:]
+    assert [id.strip() for id in left] == api.ids(reader)
+    named = (part for id in left for part in ("--observed", id.strip()))
+    assert verb(*words, *named).returncode == 0
+    assert api.decision(reader) == "allow"
+
+
+def test_a_line_that_is_no_address(verb, api, tmp_path):
+    """`suppress --file` takes every other line, and names this one."""
+    readers = [address(), address()]
+    file = tmp_path / "people"
+    file.write_text(f"{readers[0]}\nnobody\n{readers[1]}\n")
+    done = verb("suppress", "--file", file, *SCOPE)
+    assert done.returncode == 65 and "line 2" in done.stderr and "1 of 3" in done.stderr, done
+    assert [api.decision(reader) for reader in readers] == ["deny", "deny"]
+    wrong = verb("suppress", "--file", file, "--stream", "nowhere")
+    assert wrong.returncode in (64, 65) and "stream" in wrong.stderr, wrong
+
+
 def test_status(verb, node):
     """`quell status --json`: nodes as `GET /v1/status`; the top level adds `equal`."""
     done = verb("status", "--json")

@@ -1,4 +1,4 @@
-"""DESIGN 10.5 and issue 4: what an operator sees of writes on their way, in status and metrics."""
+"""What an operator sees of writes on their way: who is behind and what is owed (DESIGN 10.5)."""
 
 import json
 import re

@@ -71,12 +71,12 @@ def test_one_event_and_none(hooked):
 
 
 def test_nobody_without_a_key(hooked):
-    """401 key, 403 scope: the path alone lets nobody opt out anybody; nor does Basic."""
+    """401 key, 403 scope: the path alone lets nobody opt out anybody."""
     reader = address()
     events = [{"event": "bounce", "email": reader}]
     problem(post(hooked, events, key=False), 401)
     problem(post(hooked, events, key="A" * 43), 401)
-    basic = base64.b64encode(f"x:{hooked.api_key}".encode()).decode()
+    basic = base64.b64encode(f"{hooked.api_key}:x".encode()).decode()
     problem(call(hooked.node.http, "POST", "/f/webhook", json.dumps(events),
                  {"Authorization": f"Basic {basic}"}), 401)
     done = quell("key", "add", "reader", "--scopes", "check", "--json",
@@ -118,16 +118,17 @@ def test_what_is_no_address_is_left_out(hooked):
     assert marks(hooked, reader) == {("*", "*", "hard_bounce", "function")}
 
 
-def test_128_people_and_no_more(hooked):
-    """One request suppresses up to 128 people; more is a bad response, and nobody is suppressed."""
-    people = [address() for _ in range(129)]
-    few = [{"event": "bounce", "email": person} for person in people[:128]]
-    assert post(hooked, few).text == "128 staged.\n"
-    assert all(marks(hooked, person) for person in people[:128])
+def test_8192_people_and_no_more(hooked):
+    """One request suppresses up to 8,192 people; more is 413, and nobody is suppressed."""
+    people = [address() for _ in range(8_193)]
+    few = [{"event": "bounce", "email": person} for person in people[:8_192]]
+    assert post(hooked, few).text == "8192 staged.\n"
+    assert {result["reason"] for result in Api(hooked.node).check_many(people[:8_192])} == {
+        "hard_bounce"}
     more = [{"event": "spamreport", "email": person} for person in people]
-    problem(post(hooked, more), 503)
-    assert marks(hooked, people[128]) == set()
-    problem(post(hooked, None, body="[" + " " * 17_000 + "]"), 413)
+    assert "8192 people" in problem(post(hooked, more), 413)["detail"]
+    assert marks(hooked, people[8_192]) == set()
+    problem(post(hooked, None, body="[" + " " * 1_081_344 + "]"), 413)
 
 
 def test_unknown_names(hooked):
@@ -145,7 +146,7 @@ def test_staging_is_declared_with_post_alone(tmp_path):
     edit(folder, "function.yaml", "methods: [POST]", "methods: [GET, POST]")
     assert "function.yaml" in fn(None, "test", str(folder), code=78)
     edit(folder, "function.yaml", "methods: [GET, POST]", "methods: [POST]")
-    edit(folder, "function.yaml", "staged_effects: 128", "staged_effects: 129")
+    edit(folder, "function.yaml", "staged_effects: 8192", "staged_effects: 8193")
     assert "staged_effects" in fn(None, "test", str(folder), code=78)
 
 
@@ -154,8 +155,10 @@ def test_what_no_manifest_declares_is_a_bad_response(hooked, tmp_path):
     folder = shipped("webhook", tmp_path)
     edit(folder, "function.yaml", "name: webhook", "name: sneaky")
     edit(folder, "function.yaml", "/f/webhook/*", "/f/sneaky/*")
-    edit(folder, "function.yaml", "staged_effects: 128", "staged_effects: 0")
-    edit(folder, "function.yaml", "capabilities:\n  stage: [suppress]\n", "")
+    edit(folder, "function.yaml", "staged_effects: 8192", "staged_effects: 0")
+    file = folder / "function.yaml"
+    file.write_text(re.sub(r"callers:.*?(?=failure:)", "", file.read_text(), flags=re.S))
+    edit(folder, "function.yaml", "  stage: [suppress]\n", "")
     for name in ("events", "one", "cut"):
         edit(folder, f"fixtures/{name}.http", "/f/webhook", "/f/sneaky")
     assert "bad_response" in fn(None, "test", str(folder), code=1)
@@ -236,12 +239,15 @@ def test_what_is_none_of_our_business(hooked):
     assert marks(hooked, reader) == {("marketing", "news", "unsubscribe", "function")}
 
 
-def test_a_body_that_is_understood_in_part(hooked):
-    """What is known is staged, the rest is counted."""
+@pytest.mark.parametrize("other", [
+    {"event": "opted-out", "email": "ada@example.org"}, {"event": "unsubscribe", "to": "a@b.c"},
+    {"event": "unsubscribe", "email": None}])
+def test_a_body_that_is_understood_in_part(hooked, other):
+    """What is known is staged at once, and the service shows that there was more: never 200."""
     reader, before = address(), counted(hooked, "unread")
-    answer = post(hooked, [{"event": "opted-out", "email": address()},
-                           {"event": "spamreport", "email": reader}])
-    assert answer.status == 200 and answer.text.startswith("1 staged"), answer
+    answer = post(hooked, [other, {"event": "spamreport", "email": reader}])
+    assert answer.status == 422 and answer.text.startswith("1 staged"), answer
+    assert answer.header("quell-durability") == "quorum"
     assert marks(hooked, reader) == {("*", "*", "complaint", "function")}
     assert counted(hooked, "unread") == before + 1
 

@@ -8,8 +8,12 @@ import os
 import subprocess
 import urllib.parse
 
+import pytest
+
 from api import ONE_CLICK, one_click, visit
 from cluster import SEEN_ADDRESSES, SEEN_TOKENS, address
+
+pytestmark = pytest.mark.each_run
 
 
 def files(cluster):

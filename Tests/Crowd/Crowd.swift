@@ -6,6 +6,8 @@
 // It runs any machine that fits `CrowdMachine`: Quell's own, and memberlist's rules beside it, over
 // the same wires from the same seed. Everybody ticks every 100 ms, each at its own time.
 
+import Suppression
+
 @testable import Cluster
 
 /// What a machine wants of its shell.
@@ -51,7 +53,7 @@ struct Crowd<Machine: CrowdMachine> {
     private var effects: [CrowdEffect<Machine.Packet>] = []
 
     init(_ count: Int, seed: UInt64) {
-        var chance = Chance(seed: seed)
+        var chance = SplitMix(seed: seed)
         wires = Wires(count, seed: chance.next())
         tally = Tally(count)
         for index in 0..<count {

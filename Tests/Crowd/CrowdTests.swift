@@ -57,6 +57,22 @@ struct CrowdTests {
         #expect(lossy.grafts > rest.grafts && lossy.copies > rest.copies)
     }
 
+    @Test("cache nodes hear of those whom they asked about, and of few others")
+    func caches() {
+        let scenario = CacheScenario(
+            caches: 10,
+            people: 500,
+            misses: 50,
+            optOuts: 100,
+            millis: 500
+        )
+        var crowd = CacheCrowd(scenario)
+        crowd.run()
+        #expect(crowd.told.count > 20)
+        #expect(crowd.told.allSatisfy { $0 <= 5 * millisecond })
+        #expect(crowd.questions > 100 && crowd.newsBytes > 0)
+    }
+
     @Test("memberlist's formulas give the figures of its own comments and tests")
     func lanRules() {
         let suspicions = [5, 10, 50, 100, 500, 1_000].map(LanRules.suspicionNanos(members:))

@@ -3,6 +3,8 @@
 // Probe, gossip, suspicion and refutation as in state.go; TCP fallback ping and push/pull over
 // streams. What is left out helps nobody here: names that conflict, protocol versions, delegates.
 
+import Suppression
+
 @testable import Cluster
 
 /// What a node by these rules sends.
@@ -84,7 +86,7 @@ struct LanMember: CrowdMachine {
     var awareness = 0
     var dead = 0
     var suspicions = 0
-    private var chance: Chance
+    private var chance: SplitMix
     private var ring: [Int]
     private var ringAt = 0
     private var asked: Asked?
@@ -98,7 +100,7 @@ struct LanMember: CrowdMachine {
         self.own = own
         table = Array(repeating: Entry(), count: count)
         latest = Array(repeating: 0, count: count)
-        chance = Chance(seed: seed)
+        chance = SplitMix(seed: seed)
         ring = (0..<count).filter { $0 != own }
         for index in ring.indices.dropFirst() { ring.swapAt(index, chance.below(index + 1)) }
         probeDue = chance.next() % LanRules.probeNanos

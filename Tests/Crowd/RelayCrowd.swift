@@ -35,7 +35,7 @@ struct RelayCrowd {
     private var timeline = Timeline<Thing>()
     /// When the stream from one node to another is free again.
     private var busyUntil: [UInt64]
-    private var chance: Chance
+    private var chance: SplitMix
     private var said: [RelayEffect] = []
     private(set) var now: UInt64 = 0
     private var writeEvery: UInt64 = 0
@@ -51,7 +51,7 @@ struct RelayCrowd {
     private(set) var grafts = 0
 
     init(_ count: Int, seed: UInt64) {
-        chance = Chance(seed: seed)
+        chance = SplitMix(seed: seed)
         wires = Wires(count, seed: chance.next())
         origins = (0..<count).map {
             Origin(node: NodeID(raw: UInt64($0) + 1), epoch: Epoch(raw: 1))

@@ -6,6 +6,8 @@
 //
 // Five zones; 0.5 to 2 ms inside one, 5 to 40 ms one way between two, by the pair.
 
+import Suppression
+
 @testable import Cluster
 
 /// Nanoseconds in a millisecond and in a second.
@@ -23,11 +25,11 @@ struct Wires {
     /// The deaf hear again every other so many nanoseconds.
     var flipNanos: UInt64 = 20 * second
     var isDown: [Bool]
-    private var chance: Chance
+    private var chance: SplitMix
 
     init(_ count: Int, seed: UInt64) {
         isDown = Array(repeating: false, count: count)
-        chance = Chance(seed: seed)
+        chance = SplitMix(seed: seed)
     }
 
     func isCut(to node: Int, now: UInt64) -> Bool {

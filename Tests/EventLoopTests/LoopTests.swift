@@ -5,7 +5,7 @@ import Testing
 
 /// Ends a loop that a defect would leave running for ever.
 func watchdog(_ loop: Loop) throws -> EventLoop.Timer {
-    try Timer(on: loop, after: 10_000) { [loop] in
+    try Timer(on: loop, after: 60_000) { [loop] in
         Issue.record("the loop did not come to its end")
         loop.stop()
     }

@@ -60,7 +60,7 @@ import Testing
         for (old, new) in [
             ("name: greet", "name:  greet"), ("abi: 1", "abi: 2"),
             ("deadline_ms: 5", "deadline_ms: 05"),
-            ("memory_pages: 1", "memory_pages: 99"), ("methods: GET,POST", "methods: POST,GET"),
+            ("memory_pages: 1", "memory_pages: 999"), ("methods: GET,POST", "methods: POST,GET"),
             ("kind: http", "kind: check"), ("name: greet", "name: check"),
             ("name: greet", "name: ../x"), ("failure: last-good", "failure: built-in"),
             ("staged_effects: 0", "staged_effects: 1"), ("methods: GET,POST", "methods: "),
@@ -73,6 +73,119 @@ import Testing
             }
         }
         #expect(throws: Never.self) { try Manifest(canonical: Array(text.utf8)) }
+    }
+
+    @Test("`state` is a line of its own where a check counts, and no line anywhere else")
+    func counting() throws {
+        func manifest(_ minutes: Int) -> Manifest {
+            Manifest(
+                spec: FunctionSpec(
+                    name: "check",
+                    kind: .check,
+                    isolation: .reset,
+                    artifactBytes: 8_192,
+                    deadlineMillis: 2,
+                    stateMinutes: minutes
+                ),
+                kind: .check,
+                version: "1",
+                failure: .closed,
+                methods: []
+            )
+        }
+        let text = { (bytes: [UInt8]) in String(decoding: bytes, as: UTF8.self) }
+        #expect(text(manifest(1_440).canonical) == text(manifest(0).canonical) + "state: 1440\n")
+        #expect(try Manifest(canonical: manifest(1_440).canonical) == manifest(1_440))
+        let none = text(manifest(0).canonical)
+        for wrong in ["state: 0", "state: 01", "state: 50401", "state: -1", "state: x", "a: 1"] {
+            #expect(throws: LoadError.self, "\(wrong)") {
+                try Manifest(canonical: Array((none + wrong + "\n").utf8))
+            }
+        }
+        let http = text(Self.manifest.canonical) + "state: 5\n"
+        #expect(throws: LoadError.self) { try Manifest(canonical: Array(http.utf8)) }
+    }
+
+    @Test("what a manifest grants is read back; a line that says nothing is not there")
+    func grants() throws {
+        var grants = Grants()
+        grants.headers = ["user-agent", "x-a"]
+        grants.variables = [
+            Variable(name: "A", value: "1, 2=3 %\nü"), Variable(name: "B", value: ""),
+        ]
+        grants.secrets = ["KEY"]
+        let manifest = Self.manifest.granting(grants)
+        let text = String(decoding: manifest.canonical, as: UTF8.self)
+        #expect(try Manifest(canonical: manifest.canonical) == manifest)
+        #expect(text.hasSuffix("variables: A=1%2c%202%3d3%20%25%0a%c3%bc,B=\nsecrets: KEY\n"))
+        #expect(Self.manifest.granting(Grants()).canonical == Self.manifest.canonical)
+        var said = manifest
+        said.message = "Ä, 100 %\nstate: 7\n"
+        #expect(try Manifest(canonical: said.canonical) == said)
+        for (old, new) in [
+            ("secrets: KEY", "secrets: KEY\nroutes: /v1/*"),
+            ("secrets: KEY", "secrets: KEY\nroutes: /a1,/a1"),
+            ("secrets: KEY", "secrets: KEY\nmessage: a b"),
+            ("secrets: KEY", "secrets: KEY\nmessage: " + String(repeating: "a", count: 1_025)),
+            ("user-agent", "User-Agent"), ("user-agent", "authorization"), ("x-a", "user-agent"),
+            ("secrets: KEY", "secrets: A"), ("secrets: KEY", "secrets: "), ("%0a", "%0A"),
+            ("secrets: KEY", "callers: basic"), ("secrets: KEY", "others: x"),
+            ("headers: user-agent,x-a\n", "headers: user-agent,x-a\nheaders: x-b\n"),
+        ] {
+            let changed = text.replacingOccurrences(of: old, with: new)
+            #expect(changed != text, "\(old)")
+            #expect(throws: LoadError.self, "\(new)") {
+                try Manifest(canonical: Array(changed.utf8))
+            }
+        }
+    }
+
+    @Test("the lines that few functions need stand in one order, `state` last")
+    func order() throws {
+        var grants = Grants()
+        grants.callers = [.basic]
+        grants.headers = ["x-a"]
+        grants.variables = [Variable(name: "A", value: "1")]
+        grants.secrets = ["KEY"]
+        grants.routes = [FunctionRoute("/pages/*"), FunctionRoute("/offer")].compactMap { $0 }
+        var all = Manifest(
+            spec: FunctionSpec(
+                name: "greet",
+                kind: .http,
+                isolation: .strict,
+                artifactBytes: 16_384,
+                deadlineMillis: 5,
+                stateMinutes: 5
+            ),
+            kind: .http,
+            version: "1",
+            failure: .closed,
+            methods: [.post],
+            grants: grants
+        )
+        all.message = "Ä, 100 %\nstate: 7\n"
+        let names = String(decoding: all.canonical, as: UTF8.self).split(separator: "\n")
+            .dropFirst(16).map { $0.prefix { $0 != ":" } }
+        #expect(
+            names == ["callers", "headers", "variables", "secrets", "routes", "message", "state"]
+        )
+    }
+
+    @Test("what one version has and another has not: a secret, a path, or a proof of callers")
+    func surplus() {
+        var (few, many) = (Grants(), Grants())
+        few.callers = [.basic]
+        few.secrets = ["A"]
+        many.callers = [.basic, .mailgun(secret: "A")]
+        many.secrets = ["A", "B"]
+        many.headers = ["x-a"]
+        #expect(few.surplus(over: many) == nil)
+        #expect(many.surplus(over: few) == "secrets: B")
+        many.secrets = []
+        #expect(many.surplus(over: few) == "callers: mailgun A")
+        many.routes = [FunctionRoute("/offer")].compactMap { $0 }
+        #expect(many.surplus(over: few) == "routes: /offer")
+        #expect(few.surplus(over: many) == "secrets: A", "to judge callers by it is not to read it")
     }
 
     @Test("any cut and any changed bit is refused, or is another artifact without a signature")
@@ -191,5 +304,18 @@ import Testing
         #expect(try problem(try answer(302, ""), expected: []) == "bad_response")
         #expect(try problem(try answer(200, "", effects: true), expected: []) == "bad_response")
         #expect(try problem([1, 2, 3], expected: []) == "bad_response")
+    }
+}
+
+extension Manifest {
+    fileprivate func granting(_ grants: Grants) -> Manifest {
+        Manifest(
+            spec: spec,
+            kind: kind,
+            version: version,
+            failure: failure,
+            methods: methods,
+            grants: grants
+        )
     }
 }

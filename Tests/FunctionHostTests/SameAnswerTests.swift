@@ -111,6 +111,42 @@ import UnsubscribeFunction
         #expect(!call.isFull)
     }
 
+    @Test("behind the words stand the times of those with one; any other length is a bad answer")
+    func postponed() throws {
+        let times: [UInt8] = [1, 0, 0, 0, 0, 1, 0, 0]
+        func call(_ answer: [UInt8]) throws -> CheckCall? {
+            let guest = try Rig.guest(try Rig.module(Rig.answering(answer)), .check)
+            var call = CheckCall()
+            for item in UInt32(0)..<4 {
+                let scope = Scope(stream: StreamID(raw: 1), topic: TopicID(raw: item))
+                let recipient = Recipient(high: 1, low: 2)
+                call.append(
+                    CheckItem(scope: scope, recipient: recipient, streamClass: .marketing)
+                )
+            }
+            do throws(CallFailure) {
+                try call.ask(guest, tenant: TenantID(raw: 1), isBatch: false, nowMillis: 1)
+                return call
+            } catch {
+                #expect(error == .badResponse)
+                return nil
+            }
+        }
+        let good = try #require(try call([3, 1, 2, 3] + times))
+        #expect((0..<4).map(good.decision) == [.deny, .allow, .deny, .deny])
+        #expect((0..<4).map(good.notBefore) == [1_000, nil, nil, 256_000])
+        #expect(try call([3, 1, 2, 3])?.notBefore(0) == nil)
+        // "At most 1" is no time, and no allow where the manifest has no `state`.
+        let capped = try #require(try call([3, 4, 67, 3] + times))
+        #expect((0..<4).map(capped.decision) == [.deny, .deny, .deny, .deny])
+        #expect((0..<4).map(capped.notBefore) == [1_000, nil, nil, 256_000])
+        #expect((0..<4).map(capped.most) == [nil, 1, 64, nil])
+        let cut = Array(times.dropLast())
+        for wrong: [UInt8] in [[3, 1, 2, 3] + cut, [1, 1, 2, 3] + times, [1, 1, 1]] {
+            #expect(try call(wrong) == nil)
+        }
+    }
+
     @Test("what one call leaves behind, the next sees under `warm` of one tenant alone")
     func isolation() throws {
         // Counts in its memory and answers the count.
@@ -137,6 +173,9 @@ import UnsubscribeFunction
         #expect(try count(.warm, 3) == 1)
         #expect(try count(.warm, 2) == 1)
         #expect(try count(.warm, 2) == 2)
+        // Nobody's requests: two of them may be of two tenants.
+        #expect(try count(.warm, 0) == 1)
+        #expect(try count(.warm, 0) == 1)
         #expect(try count(.reset, 2) == 1)
     }
 }

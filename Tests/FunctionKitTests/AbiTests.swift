@@ -69,6 +69,22 @@ let sampleClaims = TokenClaims(
         #expect(try roundTrip(request(nil, .badToken)).claims == nil)
     }
 
+    @Test("values are found by name in either case, and none behind a cut")
+    func namedValues() throws {
+        var sent = request(nil, .direct)
+        sent.headers = NamedValues([(bytes("x-a"), bytes("1")), (bytes("x-ab"), bytes(""))])
+        sent.variables = NamedValues([(bytes("B"), [UInt8](repeating: 7, count: 300))])
+        let got = try roundTrip(sent)
+        #expect(got.headers["X-A"] == bytes("1") && got.headers["x-ab"] == [])
+        #expect(got.headers["x"] == nil && got.headers["x-abc"] == nil && got.headers["B"] == nil)
+        #expect(got.variables["b"]?.count == 300 && got.variables == sent.variables)
+        let whole = sent.headers.bytes
+        for count in 0..<whole.count {
+            let cut = NamedValues(travelled: Array(whole.prefix(count)))
+            #expect(cut["x-ab"] == nil && cut.pairs.count <= 1, "\(count)")
+        }
+    }
+
     @Test("topics arrive in order, as many as a page shows; cut ones are refused")
     func topics() throws {
         let topics = (0..<32).map {
@@ -146,7 +162,8 @@ let sampleClaims = TokenClaims(
             #expect(throws: AbiError.self) { try response(Array(encoded[..<count])) }
         }
         var many = Context()
-        for _ in 0..<128 { many.suppress(address: bytes("a@b.c"), .manual) }
+        let most = Limits.addressEffectsCount
+        for _ in 0..<most { many.suppress(address: bytes("a@b.c"), .manual) }
         #expect(!many.overflowed && Abi.encode(sent, many) != nil)
         many.suppress(address: bytes("a@b.c"), .manual)
         #expect(many.overflowed && Abi.encode(sent, many) == nil)

@@ -51,15 +51,63 @@ private let deliveries = #"""
     {"event-data": {"event": "failed", "severity": "temporary", "recipient": "a@b.c",
      "delivery-status": {"retry-seconds": 600}}}
 
-    200
+    200 unsubscribe a@b.c
     {"event-data": {"event": "failed", "severity": "permanent", "recipient": "a@b.c",
      "reason": "suppress-unsubscribe"}}
+
+    200 complaint a@b.c
+    {"event-data": {"event": "failed", "severity": "permanent", "recipient": "a@b.c",
+     "reason": "suppress-complaint", "delivery-status": {"code": 607, "message": "Not delivering"}}}
+
+    200 soft_bounce a@b.c
+    {"event-data": {"event": "failed", "severity": "permanent", "recipient": "a@b.c",
+     "reason": "suppress-bounce", "delivery-status": {"code": 605, "message": ""}}}
+
+    200 soft_bounce a@b.c
+    {"event-data": {"event": "failed", "severity": "permanent", "recipient": "a@b.c",
+     "reason": "bounce", "delivery-status": {"code": 550, "message": "5.7.1 policy 5.1.1"}}}
+
+    200 soft_bounce a@b.c
+    {"event-data": {"event": "failed", "severity": "permanent", "recipient": "a@b.c",
+     "reason": "old", "delivery-status": {"code": 602}}}
+
+    200 unsubscribe a@b.c
+    {"event": "dropped", "email": "a@b.c", "reason": "Unsubscribed Address"}
+
+    200 soft_bounce a@b.c
+    {"event": "dropped", "email": "a@b.c", "reason": "Bounced Address", "status": "5.0.0"}
+
+    200 complaint a@b.c
+    {"event": "dropped", "email": "a@b.c", "reason": "Spam Reporting Address"}
+
+    200
+    {"event": "dropped", "email": "a@b.c", "reason": "Recipient List over Package Quota"}
+
+    200 soft_bounce a@b.c
+    {"event": "bounce", "type": "bounce", "email": "a@b.c", "status": "5.0.0",
+     "bounce_classification": "Reputation", "reason": "550 blocked"}
+
+    200 soft_bounce a@b.c
+    {"event": "bounce", "type": "bounce", "email": "a@b.c", "reason": "550 5.7.26 no DMARC"}
+
+    200 hard_bounce a@b.c
+    {"event": "bounce", "type": "bounce", "email": "a@b.c", "status": "5.1.10",
+     "bounce_classification": "Invalid Address", "reason": "550 5.1.10 10.2.2.4 not found"}
 
     200 hard_bounce a@b.c
     {"msys": {"message_event": {"type": "bounce", "bounce_class": "10", "rcpt_to": "a@b.c"}}}
 
     200 soft_bounce a@b.c
     {"msys": {"message_event": {"type": "bounce", "bounce_class": 22, "rcpt_to": "a@b.c"}}}
+
+    200 import a@b.c
+    {"msys": {"message_event": {"type": "bounce", "bounce_class": "25", "error_code": "554",
+     "reason": "554 5.7.1 [internal] recipient address was suppressed due to customer policy",
+     "rcpt_to": "a@b.c"}}}
+
+    200 import a@b.c
+    {"msys": {"message_event": {"type": "policy_rejection", "rcpt_to": "a@b.c",
+     "reason": "Recipient address was suppressed due to system policy"}}}
 
     200 complaint a@b.c
     {"msys": {"message_event": {"type": "spam_complaint", "rcpt_to": "a@b.c"}}}
@@ -125,8 +173,29 @@ private let feedback = #"""
     200 soft_bounce a@b.c
     {"event": "bounce", "email": "a@b.c", "blocked": true}
 
+    200 import a@b.c
+    {"event": "blocked", "email": "a@b.c", "reason": "blocked : due to blacklist user"}
+
+    200 import a@b.c
+    {"event": "blocked", "email": "a@b.c", "error_related_to": "mailjet", "error": "preblocked"}
+
+    200 complaint a@b.c
+    {"event": "blocked", "email": "a@b.c", "error": "spam reporter"}
+
+    200
+    {"event": "blocked", "email": "a@b.c", "error": "duplicate in campaign"}
+
     200 soft_bounce a@b.c
-    {"event": "blocked", "email": "a@b.c"}
+    {"event": "bounce", "email": "a@b.c", "hard_bounce": true, "error": "relay/access denied"}
+
+    200 import a@b.c
+    {"RecordType": "Bounce", "Type": "ManuallyDeactivated", "Email": "a@b.c"}
+
+    200 unsubscribe a@b.c
+    {"RecordType": "Bounce", "Type": "Unsubscribe", "Email": "a@b.c"}
+
+    200 soft_bounce a@b.c
+    {"RecordType": "Bounce", "Type": "Blocked", "Email": "a@b.c"}
 
     200 unsubscribe a@b.c
     {"event": "unsub", "email": "a@b.c"}
@@ -152,6 +221,25 @@ private let amazon = #"""
     200 hard_bounce a@b.c
     {"notificationType": "Bounce",
      "bounce": {"bouncedRecipients": [{"emailAddress": "a@b.c"}], "bounceType": "Permanent"}}
+
+    200 import a@b.c
+    {"notificationType": "Bounce", "bounce": {"bounceType": "Permanent",
+     "bounceSubType": "OnAccountSuppressionList", "bouncedRecipients": [{"emailAddress": "a@b.c"}]}}
+
+    200 unsubscribe a@b.c
+    {"eventType": "Subscription", "mail": {"source": "x@y.z", "destination": ["a@b.c"]},
+     "subscription": {"contactList": "main", "newTopicPreferences": {"unsubscribeAll": true,
+     "topicSubscriptionStatus": []}, "oldTopicPreferences": {"unsubscribeAll": false}}}
+
+    200 unsubscribe a@b.c
+    {"eventType": "Subscription", "subscription": {"newTopicPreferences": {"unsubscribeAll": false,
+     "topicSubscriptionStatus": [{"topicName": "news", "subscriptionStatus": "OptOut"}]}},
+     "mail": {"destination": ["a@b.c"]}}
+
+    200
+    {"eventType": "Subscription", "mail": {"destination": ["a@b.c"]},
+     "subscription": {"newTopicPreferences": {"unsubscribeAll": false},
+     "oldTopicPreferences": {"unsubscribeAll": true}}}
 
     200
     {"notificationType": "Complaint", "complaint": {"complaintFeedbackType": "not-spam",

@@ -97,12 +97,30 @@ import WebhookFunction
     }
 
     @Test(
+        "events may stand in a list inside an object, and an address in one of its own",
+        arguments: [
+            (
+                #"{"events":[{"event":"bounce","email":"a@b.c"},"#
+                    + #"{"event":"spam","email":"d@e.f"}]}"#,
+                "200 hard_bounce a@b.c complaint d@e.f"
+            ),
+            (#"{"events":[]}"#, "200"), (#"{"events":[{"events":[{"event":"spam"}]}]}"#, "422"),
+            (
+                #"{"event":"spam","email":{"id":1,"recipient":{"email":"a@b.c"}}}"#,
+                "200 complaint a@b.c"
+            ),
+        ]
+    )
+    func nested(body: String, wanted: String) throws { #expect(try told(body) == wanted) }
+
+    @Test(
         "what is not understood is never 200, and no part of it is said again",
         arguments: [
             #"{}"#, #"[{}]"#, #"{"event":"person_lost","email":"ada@example.com"}"#,
             #"{"Event_Name":"unsubscribe","email":"ada@example.com"}"#,
             #"{"Type":"SubscriptionConfirmation","Message":"ada@example.com"}"#,
             #"{"Type":"Notification","Message":"ada@example.com"}"#,
+            #"{"event":"dropped","email":"ada@example.com","reason":"lost"}"#,
             #"{"event":"unsubscribe"}"#, #"{"event":"unsubscribe","email":"ada"}"#,
             #"{"event":"spam","email":null}"#, #"{"event":"spam","email":["ada@example.com"]}"#,
             #"[{"event":"delivered","email":"ada@example.com"},{"event":"spam"}]"#,
@@ -116,16 +134,41 @@ import WebhookFunction
         #expect(!text.contains("ada") && !text.contains("lost"))
     }
 
-    @Test("of a body that is understood in part, that part is staged; the rest is counted")
+    @Test("of a body that is understood in part, that part counts, and the answer is no 200")
     func parts() throws {
         let body = """
             [{"event":"spam","email":"a@b.c"},{"event":"news"},{"event":"open"},{"event":"spam"}]
             """
         let (response, staged, ignored, unread) = try answer(Array(body.utf8))
-        #expect(response.status == 200 && staged.map(\.reason) == [.complaint])
+        #expect(response.status == 422 && staged.map(\.reason) == [.complaint])
         #expect(ignored == 1 && unread == 2)
+        // Nobody can write to what is no address.
+        let dash = #"[{"event":"spam","email":"a@b.c"},{"event":"spam","email":"-"}]"#
+        let stray = try answer(Array(dash.utf8))
+        #expect(stray.response.status == 200 && stray.staged.count == 1 && stray.unread == 1)
         let nothing = try answer(Array("[]".utf8))
         #expect(nothing.response.status == 200 && nothing.unread == 0)
+    }
+
+    @Test("what a sender adds to an event changes neither its name, its time nor its person")
+    func additions() throws {
+        let event = #""timestamp":1767225600,"event":"unsubscribe","email":"a@b.c""#
+        let added = #""notification_type":"delivery","time":"18:00","email_address":"x@y.z""#
+        for body in ["{\(event),\(added)}", "{\(added),\(event)}"] {
+            let (response, staged, _, _) = try answer(Array(body.utf8))
+            #expect(response.status == 200 && staged.map(\.address) == [Array("a@b.c".utf8)])
+            #expect(staged.map(\.atMillis) == [1_767_225_600_000])
+        }
+    }
+
+    @Test("an unsubscription at Amazon has its own time, not that of the mail")
+    func subscription() throws {
+        let wish = #""timestamp":"2026-02-01T00:00:00Z","newTopicPreferences":"#
+        let sent = #""mail":{"timestamp":"2026-01-01T00:00:00Z","destination":["a@b.c"]}"#
+        let body =
+            #"{"eventType":"Subscription","subscription":{"# + wish + #"{"unsubscribeAll":true}},"#
+            + sent + "}"
+        #expect(try answer(Array(body.utf8)).staged.map(\.atMillis) == [1_769_904_000_000])
     }
 
     @Test("an envelope inside of an envelope is not opened")

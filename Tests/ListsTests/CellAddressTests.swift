@@ -1,5 +1,6 @@
 // The people that cells mean: each case is a way in which real lists spell somebody.
 
+import Suppression
 import Testing
 
 @testable import Lists
@@ -179,18 +180,6 @@ private func isPlain(_ cell: String) -> Bool { AddressCell.isPlain(cell.utf8.spa
     }
 }
 
-/// SplitMix64 (Steele et al., 2014): small, seeded, good enough for tests.
-private struct Seeded: RandomNumberGenerator {
-    var state: UInt64
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var z = state
-        z = (z ^ (z >> 30)) &* 0xBF58_476D_1CE4_E5B9
-        z = (z ^ (z >> 27)) &* 0x94D0_49BB_1331_11EB
-        return z ^ (z >> 31)
-    }
-}
-
 @Suite struct CellAddressLawTests {
     private static let parts = [
         "eva", "bo", "@", "@", "example.com", "example", ".", ",", ";", " ", "\n", "'", "’", "\"",
@@ -209,7 +198,7 @@ private struct Seeded: RandomNumberGenerator {
         arguments: 1...8 as ClosedRange<UInt64>
     )
     func closed(seed: UInt64) {
-        var random = Seeded(state: seed)
+        var random = SplitMix(seed: seed)
         var count = 0
         for _ in 0..<4_000 {
             var cell = ""

@@ -28,6 +28,62 @@ import Testing
         ("name,email,status,unsubscribe reason", "Doe, Ann,a@b.co,active,Too many mails"),
     ]
 
+    /// Rows of an audience that say it without any column for the state.
+    static let left: [(header: String, row: String)] = [
+        ("email,unsubscribed_at", "a@b.co,2024-05-01"), ("email,reason", "a@b.co,unsubscribe"),
+        ("email,unsubscribed_at", "a@b.co,03/04/2024"), ("email,reason", "a@b.co,Too many mails"),
+        ("email,unsubscribed", "a@b.co,2024-05-01"), ("email,unsubscribed", "a@b.co,yes"),
+        ("email,event", "a@b.co,unsubscribe"), ("email,type,name", "a@b.co,unsubscribe,Doe, Ann"),
+    ]
+
+    /// Rows of an audience whose state tells nothing about mail.
+    static let unclear: [(header: String, row: String)] = [
+        ("email,state", "a@b.co,CA"), ("email,created_at", "a@b.co,2024-05-01"),
+        ("email,status", "a@b.co,gold"), ("email,unsubscribed", "a@b.co,false"),
+        ("email,unsubscribed_at,reason", "a@b.co,,"), ("email,unsubscribed,name", "a@b.co,no,A, B"),
+    ]
+
+    private func audience(_ text: String) -> [String] {
+        var options = ListOptions()
+        options.isAudience = true
+        return ReadList(text, options).rows
+    }
+
+    @Test("who left by any word of a row is told apart from who may be written to")
+    func invited() {
+        for (header, row) in Self.left + Self.stopped where !row.contains("gone for good") {
+            let rows = audience("\(header)\n\(row)\n")
+            #expect(rows.count == 1 && rows[0].hasSuffix(" left"), "\(header): \(row): \(rows)")
+        }
+        for (header, row) in Self.subscribed + Self.unclear {
+            let rows = audience("\(header)\n\(row)\n")
+            #expect(rows.count == 1 && !rows[0].hasSuffix(" left"), "\(header): \(row): \(rows)")
+        }
+        for members in [
+            "\"unsubscribed_at\":\"2024-05-01\"", "\"reason\":\"unsubscribe\"",
+            "\"unsubscribed\":1711015200", "\"lists\":[{\"status\":\"unsubscribed\"}]",
+        ] {
+            #expect(audience("{\"email\":\"a@b.co\",\(members)}").last?.hasSuffix(" left") == true)
+        }
+    }
+
+    /// What a list begins with, its rows around an address, and the row of somebody who left.
+    static let late: [(begin: String, before: String, after: String, last: String)] = [
+        ("", "", "", "a@b.co,unsubscribed"), ("", "", ",Ann", "a@b.co,unsubscribed"),
+        ("", "Ann,", "", "unsubscribed,a@b.co"), ("", "\"", "\"", "\"a@b.co\",unsubscribed"),
+        ("email\n", "", "", "a@b.co,unsubscribed"), ("c@d.ee\nnobody\n", "", "", "a@b.co,opt out"),
+    ]
+
+    @Test("also far behind rows of addresses alone, which are read the short way", arguments: late)
+    func invitedLate(begin: String, before: String, after: String, last: String) {
+        let rows = audience(
+            begin + (0..<1_200).map { "\(before)p\($0)@b.co\(after)\n" }.joined() + last + "\n"
+        )
+        #expect(rows.last?.hasSuffix("a@b.co left") == true, "\(rows.last ?? "")")
+        let left = rows.filter { $0.hasSuffix(" left") }
+        #expect(left.count == 1)
+    }
+
     @Test("a word that allows mail never outweighs a stop in the same row", arguments: stopped)
     func stop(header: String, row: String) {
         let list = ReadList("\(header)\n\(row)\n")
@@ -53,6 +109,16 @@ import Testing
     func json(members: String) {
         let list = ReadList("{\"email\":\"a@b.co\",\(members)}")
         #expect(list.rows.count == 1 && list.skipped.count == 0)
+    }
+
+    @Test("a column of consent tells who may be written to")
+    func consent() {
+        for header in ["Email,First Name,Email Marketing Consent", "Email,Name,Consent"] {
+            let list = ReadList(
+                header + "\na@b.co,A,SUBSCRIBED\nb@b.co,B,UNSUBSCRIBED\nc@b.co,C,NEVER_SUBSCRIBED\n"
+            )
+            #expect(list.rows.count == 2 && list.skipped.count == 1)
+        }
     }
 
     @Test("without a header, every column is looked at")

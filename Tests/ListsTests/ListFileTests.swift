@@ -1,6 +1,7 @@
 // Files that are no lists, and compressed ones.
 
 import Lists
+import Suppression
 import Testing
 
 @Suite struct ListFileTests {
@@ -33,7 +34,7 @@ import Testing
 
     @Test("a compressed list that is cut off or damaged says so, behind its sound rows")
     func damaged() {
-        var chance = Chance(seed: 7)
+        var chance = SplitMix(seed: 7)
         let text =
             "address\n" + (0..<5_000).map { _ in "m\(chance.below(1 << 30))@b.co\n" }.joined()
         let whole = Array(text.utf8).gzipped

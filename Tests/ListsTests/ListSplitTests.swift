@@ -4,6 +4,7 @@
 // without quotes, and the people in it must come back.
 
 import Lists
+import Suppression
 import Testing
 
 @Suite struct ListSplitTests {
@@ -35,7 +36,7 @@ import Testing
 
     @Test("damaged at random, a list is the same whole and in pieces")
     func damage() {
-        var chance = Chance(seed: 0x51_75_65_6C_6C)
+        var chance = SplitMix(seed: 0x51_75_65_6C_6C)
         let marks = joined("\",\r\n\0;\\{}:a ".bytes, [0xC3, 0xA9, 0xFF])
         for round in 0..<3_000 {
             var bytes = Self.small[round % Self.small.count]
@@ -56,7 +57,7 @@ import Testing
 
     @Test("lists that are longer than the sample are the same in pieces and batches of any size")
     func long() {
-        var chance = Chance(seed: 77)
+        var chance = SplitMix(seed: 77)
         let forms: [(String) -> [UInt8]] = [
             { $0.bytes }, { joined([0xFE, 0xFF], $0.wide(isBigEndian: true)) },
             { $0.bytes.gzipped },
@@ -81,7 +82,7 @@ import Testing
 
     @Test("whatever was written as a CSV is read, in pieces and batches of any size")
     func written() {
-        var chance = Chance(seed: 8_058)
+        var chance = SplitMix(seed: 8_058)
         let letters = ["a", ".", "é", "\u{1F600}", "\"", ",", "\n", "\r\n", ";", " x", "\t", "\r"]
         for round in 0..<100 {
             let width = 1 + chance.below(4)

@@ -68,6 +68,7 @@ struct ReadList: Equatable {
                 }
                 if !person.isSuppressed { words += " lifted" }
             }
+            if row.isStopped { words += " left" }
             rows.append(words)
         }
         for refusal in batch.refusals {
@@ -78,16 +79,6 @@ struct ReadList: Equatable {
         dates.add(batch.datesLeftOut)
         reasons.add(batch.reasonsLeftOut)
         batch.removeAll()
-    }
-}
-
-/// Numbers that are the same in every run.
-struct Chance {
-    var seed: UInt64
-
-    mutating func below(_ bound: Int) -> Int {
-        seed = seed &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-        return Int(seed >> 33) % bound
     }
 }
 

@@ -4,10 +4,14 @@
 """
 
 import os
+import subprocess
 
 import pytest
 
+from cluster import eventually
+from faults import SEGMENTS
 from history import History
+from named import Named
 from networked import Networked, namespaces
 from proxies import Proxies
 
@@ -28,12 +32,38 @@ def figure(request):
     return keep
 
 
+@pytest.fixture(params=["log.mdb", "segments"])
+def logged(request, fresh):
+    """Starts a cluster whose log is written there: in `log.mdb` as the release before has it."""
+    in_segments = request.param == "segments"
+
+    def start(**named):
+        made = fresh(**named, release=None if in_segments else 2)
+        for node in made.nodes:
+            eventually(lambda node=node: (node.data / "1.log").exists() == in_segments, "its log")
+        return made
+    start.files = SEGMENTS if in_segments else "log.mdb"
+    return start
+
+
 @pytest.fixture
 def history(tmp_path):
     """This test's recorded history, in history.jsonl of its directory."""
     made = History(tmp_path / "history.jsonl")
     yield made
     made.close()
+
+
+@pytest.fixture
+def named(tmp_path):
+    """Nodes with names of our own; stopped at the end."""
+    tried = subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False)
+    if tried.returncode != 0:
+        pytest.skip(f"no mounts of our own here: {tried.stderr.decode().strip()}")
+    made = Named(tmp_path)
+    yield made
+    for name in list(made.processes):
+        made.stop(name)
 
 
 @pytest.fixture

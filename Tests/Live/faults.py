@@ -3,6 +3,8 @@
 import subprocess
 from pathlib import Path
 
+SEGMENTS = "/1.log:/2.log:/3.log:/4.log"
+"""Where the log lies, as paths for a `Fault`."""
 SOURCE = Path(__file__).with_name("faultshim.c")
 
 

@@ -5,7 +5,7 @@
  * path behind the descriptor (/proc/self/fd), looked up on every call, because LMDB opens a second,
  * O_DSYNC descriptor for its meta page and closes and reuses numbers as it likes.
  *
- *   FAULTSHIM_PATH     ending of the paths that count, e.g. "log.mdb" or ".mdb"
+ *   FAULTSHIM_PATH     endings of the paths that count, e.g. "log.mdb" or "/1.log:/2.log"
  *   FAULTSHIM_N        which matched call fails, from 1
  *   FAULTSHIM_ERRNO    EIO (default) or ENOSPC
  *   FAULTSHIM_STICKY   "1": that call and every later one fails
@@ -43,19 +43,23 @@ static void record(long number, const char *call, const char *path) {
     syscall(SYS_close, fd);
 }
 
-/* True when the path behind a descriptor ends as asked; the path is left in `path`. */
+/* True when the path behind a descriptor ends in one of those asked for; it is left in `path`. */
 static int counts(int fd, char *path, size_t size) {
     const char *ending = getenv("FAULTSHIM_PATH");
     char link[64];
     ssize_t length;
-    size_t wanted;
     if (!ending || !*ending) return 0;
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     length = syscall(SYS_readlink, link, path, size - 1);
     if (length <= 0) return 0;
     path[length] = 0;
-    wanted = strlen(ending);
-    return (size_t)length >= wanted && strcmp(path + length - wanted, ending) == 0;
+    while (*ending) {
+        size_t wanted = strcspn(ending, ":");
+        if (wanted > 0 && (size_t)length >= wanted &&
+            strncmp(path + length - wanted, ending, wanted) == 0) return 1;
+        ending += wanted + (ending[wanted] == ':');
+    }
+    return 0;
 }
 
 static int is_armed(void) {

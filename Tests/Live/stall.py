@@ -25,11 +25,8 @@ def thread_of(pid, name):
 
 
 def may_trace():
-    """Whether this machine lets us."""
-    if os.geteuid() == 0:
-        return True
-    scope = pathlib.Path("/proc/sys/kernel/yama/ptrace_scope")
-    return not scope.exists() or scope.read_text().strip() == "0"
+    """Whether a node lets us: nobody but root may look into one."""
+    return os.geteuid() == 0
 
 
 def _ptrace(request, thread):

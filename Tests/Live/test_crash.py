@@ -11,9 +11,9 @@ from load import Storm, lost, readers_with_tokens
 CLIENTS = 64
 
 
-def test_kill_under_load(fresh, full, figure):
+def test_kill_under_load(logged, full, figure):
     """20 rounds of `kill -9` under 64 concurrent one-click clients: acknowledged and lost: 0."""
-    made = fresh()
+    made = logged()
     node, everyone, total = made.node, [], 0
     for round_ in range(20 if full else 4):
         readers, tokens = readers_with_tokens(Api(node), 4_000)
@@ -28,9 +28,9 @@ def test_kill_under_load(fresh, full, figure):
     assert total >= 100, "the storm did not reach the node"
 
 
-def test_kill_during_replay(fresh, full, figure):
+def test_kill_during_replay(logged, full, figure):
     """A node killed while it starts again loses nothing either."""
-    made = fresh()
+    made = logged()
     node = made.node
     readers, tokens = readers_with_tokens(Api(node), 4_000)
     storm = Storm(node, tokens).run(CLIENTS, 1.0, node.kill)
@@ -72,7 +72,7 @@ def trimmed(path):
 def test_trimmed_log(fresh, figure):
     """Trim the log empty, restart, opt-outs, `kill -9`: lost 0 (next sequence = 1 + max(last log
     key, watermark), never 1 below the watermark)."""
-    made = fresh()
+    made = fresh(release=2)
     node, everyone, trims = made.node, [], []
     for _ in range(3):
         readers, tokens = readers_with_tokens(Api(node), 500)

@@ -40,9 +40,13 @@ def one_by_one(node, count):
 
 
 def read_bytes(node):
-    """What a process has read from its sockets; LMDB's pages are mapped and not counted."""
-    with open(f"/proc/{node.pid}/io", encoding="ascii") as lines:
-        return int(next(lines).split()[1])
+    """What a process has read from its sockets; LMDB's pages are mapped and not counted. 0 for all
+    but root, who alone may see it."""
+    try:
+        with open(f"/proc/{node.pid}/io", encoding="ascii") as lines:
+            return int(next(lines).split()[1])
+    except PermissionError:
+        return 0
 
 
 def seconds_of(node):

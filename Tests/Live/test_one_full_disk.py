@@ -10,7 +10,7 @@ import pytest
 from api import Api
 from clients import Crowd, People
 from cluster import address, call, eventually, is_running
-from faults import Fault, built
+from faults import SEGMENTS, Fault, built
 from outcome import BOUND, checked
 
 
@@ -27,7 +27,7 @@ def test_one_of_three(fresh, tmp_path, full, history, figure, error):
     """Disk full, or broken, on one of three nodes: the others go on."""
     cluster = fresh("--staleness-bound", f"{BOUND}s", nodes=3)
     third = cluster.nodes[2]
-    fault = Fault(built(tmp_path), tmp_path, 1, error, "log.mdb", sticky=True)
+    fault = Fault(built(tmp_path), tmp_path, 1, error, SEGMENTS, sticky=True)
     assert third.stop() in (0, None)
     third.run(env=fault.env)
     crowd = Crowd(cluster, history, People(Api(cluster.node), 10_000))

@@ -9,6 +9,7 @@ import dial
 import stall
 from api import Api, one_click
 from clients import Crowd, People
+from clock import Pauses
 from cluster import address, eventually, split
 from outcome import BOUND, checked
 
@@ -78,21 +79,30 @@ def connected(cluster, node):
     return link
 
 
-def test_resp_waits_longer_than_the_bound(fresh, figure):
-    """SIGSTOP longer than S with checks waiting in the socket: no allow, in RESP either."""
+@pytest.mark.parametrize("clocks", ["go on", "stand still"])
+def test_resp_waits_longer_than_the_bound(fresh, tmp_path, figure, clocks):
+    """SIGSTOP longer than S with checks waiting in the socket: no allow, in RESP either. Nor where
+    the clocks stood as well, as in a virtual machine that was paused."""
     cluster = fresh(*FLAGS, nodes=3)
     node, reader, stranger = cluster.nodes[2], address(), address()
+    if clocks == "stand still":
+        pauses = Pauses(tmp_path)
+        assert node.stop() in (0, None)
+        node.run(env=pauses.env)
     links = [(word, connected(cluster, node)) for word in QUESTIONS for _ in range(4)]
     for word, link in links:
         link.sendall(QUESTIONS[word](stranger))
         assert link.recv(64) == ALLOWS[word], f"the form that allows has changed: {word}"
     node.pause()
+    paused = time.monotonic()
     try:
         for word, link in links:
             link.sendall(QUESTIONS[word](reader))
         answer = one_click(cluster.node, Api(cluster.node).token(reader))
         assert answer.header("quell-durability") == "quorum"
         time.sleep(BOUND + 1)
+        if clocks == "stand still":
+            pauses.lose(time.monotonic() - paused)
     finally:
         node.signal(signal.SIGCONT)
     said = {}
@@ -109,7 +119,7 @@ def test_one_loop_stalled(fresh, figure):
     """One serving loop stalled while the node loop runs: what waits in it for longer than S is
     answered with what became durable meanwhile, never allowed; the other loop goes on."""
     if not stall.may_trace():
-        pytest.skip("this machine lets nobody trace a thread (ptrace_scope)")
+        pytest.skip("only root may trace a thread of a node")
     cluster = fresh(*FLAGS, "--loops", "2", nodes=3)
     node, reader = cluster.nodes[2], address()
     idle = [connected(cluster, node) for _ in range(32)]

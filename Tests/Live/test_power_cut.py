@@ -84,9 +84,9 @@ def test_the_rig_loses_unsynced_bytes(disk):
     assert not (disk.mount / "lost").exists() or (disk.mount / "lost").stat().st_size == 0
 
 
-def test_power_cut(disk, fresh, full, figure):
+def test_power_cut(disk, logged, full, figure):
     """One power-cut round as in the reliability notes: lost 0."""
-    made = fresh(directory=disk.mount)
+    made = logged(directory=disk.mount)
     node, everyone = made.node, []
     try:
         for _ in range(10 if full else 1):

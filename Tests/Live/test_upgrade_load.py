@@ -14,11 +14,10 @@ import time
 import pytest
 
 from api import Api, FORM, ONE_CLICK
-from cluster import Dialed, address, eventually, exchange, quell, split
+from cluster import RELEASE, Dialed, address, eventually, exchange, quell, split
 
 pytestmark = pytest.mark.alone
 NEWEST = int(re.search(r"disk (\d+)", quell("--version").stdout).group(1))
-RELEASE = "QUELL_AS_FORMAT"
 THREADS = 6
 
 
@@ -79,11 +78,7 @@ def become(node, release):
 
 def test_rolling_upgrade(fresh, full, figure):
     """Three nodes from N - 1 to N, one by one, then `finalize`: failed requests 0."""
-    cluster = fresh("--staleness-bound", "5s", nodes=3)
-    for node in cluster.nodes:
-        become(node, NEWEST - 1)
-    for node in cluster.nodes:
-        node.wait_ready()
+    cluster = fresh("--staleness-bound", "5s", nodes=3, release=NEWEST - 1)
     assert {node.status()["format"]["runs"] for node in cluster.nodes} == {NEWEST - 1}
     readers = [address() for _ in range(2_000)]
     tokens = [link["token"] for link in Api(cluster.node).links(readers)]

@@ -54,7 +54,12 @@ private func complaint(_ yaml: String, _ flags: [ConfigKey: String] = [:]) -> St
         #expect(complaint("policy: maybe\n").contains("available, strict"))
         #expect(complaint("name: a b\n").contains("no name"))
         #expect(complaint("loops: 0\n").contains("1 to 256"))
-        #expect(complaint("public_url: ftp://x\n").contains("no URL"))
+        for url in [
+            "ftp://x", "https://x/?a", "https://x/#a",
+            "https://x/\(String(repeating: "a", count: 300))",
+        ] {
+            #expect(complaint("public_url: '\(url)'\n").contains("no URL"))
+        }
     }
 
     @Test("an unknown key is refused with its line and the nearest known one")
@@ -75,18 +80,84 @@ private func complaint(_ yaml: String, _ flags: [ConfigKey: String] = [:]) -> St
         #expect(try config("listen: 127.0.0.9\n").listenHost == "127.0.0.9")
     }
 
-    @Test("what this version cannot do is refused, not ignored")
-    func later() {
-        #expect(complaint("holds: cache\n").contains("no cache nodes"))
+    @Test("the admin port binds the address of all others unless it has its own")
+    func adminAddress() throws {
+        let open = "listen: 0.0.0.0\ninsecure_listen: true\n"
+        #expect(try config(open).adminHost == "0.0.0.0")
+        #expect(try config(open).isAdminOpen)
+        let closed = try config(open + "admin_listen: 127.0.0.1\n")
+        #expect(closed.adminHost == "127.0.0.1" && closed.listenHost == "0.0.0.0")
+        #expect(!closed.isAdminOpen)
+        #expect(complaint("admin_listen: 10.0.0.1\n").contains("admin_listen: 10.0.0.1 is not"))
     }
 
-    @Test("voters are 1, 3 or 5 different names; peers are numeric addresses")
+    @Test("a cache needs somebody to ask, creates nothing and has a bound")
+    func caches() throws {
+        #expect(complaint("holds: cache\n").contains("--join"))
+        let joined = "holds: cache\njoin: ['10.0.0.2:8103']\n"
+        #expect(complaint(joined + "bootstrap: true\n").contains("creates no cluster"))
+        #expect(complaint(joined + "cache_memory: 1MiB\n").contains("16MiB to 64GiB"))
+        #expect(complaint(joined + "cache_memory: 64MB\n").contains("16MiB to 64GiB"))
+        let read = try config(joined + "cache_memory: 1GiB\nloops: 4\nstaleness_bound: 5s\n")
+        #expect(read.isCache && read.cacheBounds.stalenessNanos == 5_000_000_000)
+        #expect(read.cacheBounds.entriesCount == 1 << 19)
+    }
+
+    @Test("a holder that is gone for a second is replaced by the next of the list, and waits")
+    func holders() {
+        let all = (1...3).map { PeerAddress(host: "10.0.0.\($0)", port: 1) }
+        var choice = HolderChoice(all)
+        let second: UInt64 = 1_000_000_000
+        #expect(choice.dialed == Array(all[..<2]))
+        #expect(choice.replaced([false, true], now: second) == nil)
+        #expect(choice.replaced([true, true], now: 2 * second) == nil)
+        #expect(choice.replaced([false, true], now: 3 * second) == nil, "it was back meanwhile")
+        let change = choice.replaced([false, true], now: 4 * second)
+        #expect(change?.old == all[0] && change?.next == all[2])
+        #expect(choice.dialed == [all[2], all[1]])
+        #expect(choice.replaced([false, true], now: 4 * second) == nil)
+        #expect(choice.replaced([false, true], now: 5 * second)?.next == all[0])
+    }
+
+    @Test("a node that others dial says where, and binds an address")
+    func reached() throws {
+        let open = "listen: 0.0.0.0\ninsecure_listen: true\njoin: ['n2.example.com:8103']\n"
+        #expect(complaint(open).contains(":1: listen: nobody reaches this node at 0.0.0.0"))
+        #expect(complaint(open + "advertise: '::'\n").contains("advertise: nobody reaches"))
+        #expect(complaint(open + "advertise: n1..test\n").contains("neither an address nor a name"))
+        let named = try config(open + "advertise: n1.example.com\n")
+        #expect(named.advertiseHost == "n1.example.com" && named.join[0].host == "n2.example.com")
+        #expect(complaint("listen: n1.example.com\n").contains("no address to bind"))
+    }
+
+    @Test("what Kubernetes puts into the variables of a port is no port")
+    func kubernetes() throws {
+        let injected = ["QUELL_HTTP_PORT": "tcp://10.96.0.7:8100", "QUELL_PEER_PORT": "9103"]
+        let read = try Config(file: nil, environment: injected, flags: [:])
+        #expect(read.httpPort == 8_100 && read.peerPort == 9_103)
+        #expect(throws: ConfigError.self) {
+            try Config(file: nil, environment: ["QUELL_HTTP_PORT": "http"], flags: [:])
+        }
+    }
+
+    @Test("a quota of the control group bounds the serving loops")
+    func cores() {
+        for (text, count) in [
+            ("max 100000\n", 8), ("200000 100000\n", 2), ("250000 100000\n", 3),
+            ("50000 100000\n", 1), ("1600000 100000\n", 8), ("", 8), ("1 0", 8),
+        ] { #expect(Cores.usable(of: 8, quota: text) == count, "\(text)") }
+    }
+
+    @Test("voters are 1, 3 or 5 different names; peers are addresses or names")
     func cluster() throws {
         #expect(complaint("voters: [n1, n2]\n").contains("1, 3 or 5"))
         #expect(complaint("voters: [n1, n1, n2]\n").contains("different"))
         #expect(complaint("join: [a]\n").contains("is no address"))
+        #expect(complaint("join: ['10.0.0.300:8103']\n").contains("is no address"))
         #expect(complaint("join: ['10.0.0.2:70000']\n").contains("10.0.0.2:8103"))
-        #expect(complaint("join: ['n2.example.com:8103']\n").contains("names are not looked up"))
+        #expect(try config("join: ['n2.example.com:8103']\n").join[0].host == "n2.example.com")
+        let long = String(repeating: "a", count: 59)
+        #expect(complaint("join: ['\(long):8103']\n").contains("up to 58 characters"))
         #expect(complaint("join: [':1']\n").contains("is no address"))
         let text = "voters: [n1, n2, n3]\njoin: ['10.0.0.2:8103', '[::1]:9', 'localhost:1']\n"
         let joined = try config(text).join

@@ -16,8 +16,8 @@ import Testing
     private func addresses(_ query: String) -> [String]? {
         guard let fields = QueryFields(Array(query.utf8)) else { return nil }
         var found: [String] = []
-        fields.forEach { name, value in
-            if text(name) == "address" { found.append(text(value) ?? "") }
+        for place in fields.places where text(fields.name(place)) == "address" {
+            found.append(text(fields.value(place)) ?? "")
         }
         #expect(found.count == fields.count(of: "address"))
         return found

@@ -36,17 +36,26 @@ private func optOut(_ sequence: UInt64, _ key: MarkKey = key) -> Change {
     )
 }
 
+extension Judge where Self: ~Copyable {
+    /// A run of one.
+    fileprivate mutating func decide(_ query: Query, now: Instant) -> Decision? {
+        var decisions: [Decision] = []
+        decide([query], now: now, into: &decisions)
+        return decisions.count == 1 ? decisions[0] : nil
+    }
+}
+
 /// A store in a directory of its own, and a loop for the door.
-private final class Ground {
+final class Ground {
     let directory: String
     let opened: Opened
     let loop: Loop
     let door: LoopDoor
     let keeper: MarkKeeper
 
-    init() throws {
+    init(_ sink: @escaping @Sendable (StoreEvent) -> Void = { _ in }) throws {
         directory = NSTemporaryDirectory() + "quell-view-\(UUID().uuidString)"
-        opened = try Store.open(directory: directory) { _ in }
+        opened = try Store.open(directory: directory, sink: sink)
         keeper = MarkKeeper(filter: opened.filter)
         loop = try Loop()
         door = LoopDoor(mailbox: try Mailbox(loop: loop, bound: 2))
@@ -91,6 +100,55 @@ private final class Ground {
         try ground.end()
     }
 
+    @Test("of whom only an import's memory knows, a cache node is told of a mark without bytes")
+    func imported() throws {
+        let ground = try Ground()
+        var view = try ground.view()
+        view.vouch(Lease(asOfNanos: 100 * second, generation: 1))
+        var imports = RecentImports()
+        let change = optOut(1)
+        imports.show(1, change)
+        try ground.keeper.insertRecent(1, change)
+        let other = Person(tenant: person.tenant, recipient: Recipient(high: 9, low: 9))
+        let found = view.readings(of: [person, other], imports, now: at(100))
+        let unread = KeyedMark(key: key, mark: nil)
+        #expect(
+            found == [
+                PersonReading(marks: [unread], isWhole: true),
+                PersonReading(marks: [], isWhole: true),
+            ]
+        )
+        // Lists of more scopes than are told apart: of this person nothing is proved.
+        for stream in 1...100 as ClosedRange<UInt32> {
+            let scope = Scope(stream: StreamID(raw: stream), topic: .any)
+            let key = MarkKey(person: other, scope: scope, reason: .unsubscribe)
+            imports.show(2, optOut(2, key))
+        }
+        #expect(!view.readings(of: [person], imports, now: at(100))[0].isWhole)
+        imports.checkpointed(through: 2)
+        #expect(view.readings(of: [person], imports, now: at(100))[0].isWhole)
+        view.close()
+        try ground.end()
+    }
+
+    @Test("what a serving loop did not read for a cache node is read by the node loop, once")
+    func readingsAway() {
+        var away = ReadingsAway()
+        let first = away.send(1, [person], of: 2, now: 0)
+        let next = away.send(2, [person], of: 2, now: 0)
+        #expect(first != next)
+        let (isNews, isAgain) = (away.returned(1), away.returned(1))
+        #expect(isNews && !isAgain)
+        #expect(away.lost(now: second / 5).isEmpty)
+        #expect(away.lost(now: second / 5 + 1).map(\.number) == [2])
+        let isLate = away.returned(2)
+        #expect(!isLate)
+        for number in 3..<100 as Range<UInt64> {
+            _ = away.send(number, [person], of: 2, now: second)
+        }
+        #expect(away.send(100, [person], of: 2, now: second) == nil)
+    }
+
     @Test("a known suppression denies with or without a lease, from the overlay or the state")
     func deny() throws {
         let ground = try Ground()
@@ -113,6 +171,57 @@ private final class Ground {
         ground.keeper.insert(optOut(1))
         #expect(view.decide(query, now: at(100)) == .deny)
         #expect(view.verdict(query, now: at(100)) == Verdict(decision: .deny))
+        view.close()
+        try ground.end()
+    }
+
+    @Test("a run is decided in its order, and a malformed address in it is denied")
+    func run() throws {
+        let ground = try Ground()
+        var view = try ground.view()
+        let stranger = Query(
+            person: Person(tenant: person.tenant, recipient: Recipient(high: 9, low: 9)),
+            stream: query.stream,
+            topic: query.topic,
+            streamClass: query.streamClass
+        )
+        ground.show(1, optOut(1), &view)
+        var decisions: [Decision] = [.allow]
+        view.decide([stranger, nil, query], now: at(100), into: &decisions)
+        #expect(decisions == [.unknown, .deny, .deny] && view.stalenessNanos(now: at(100)) == nil)
+        view.vouch(Lease(asOfNanos: 90 * second, generation: 1))
+        view.decide([query, stranger, nil], now: at(100), into: &decisions)
+        #expect(decisions == [.deny, .allow, .deny])
+        #expect(view.stalenessNanos(now: at(100)) == 10 * second)
+        view.close()
+        try ground.end()
+    }
+
+    @Test("what was allowed a while ago is denied after a stop, and unknown without a lease")
+    func confirms() throws {
+        let ground = try Ground()
+        var view = try ground.view()
+        view.vouch(Lease(asOfNanos: 100 * second, generation: 1))
+        let stranger = Query(
+            person: Person(tenant: person.tenant, recipient: Recipient(high: 9, low: 9)),
+            stream: query.stream,
+            topic: query.topic,
+            streamClass: query.streamClass
+        )
+        let queries: [Query?] = [query, stranger, nil, stranger]
+        let judged: [Decision] = [.allow, .allow, .deny, .deny]
+        func confirmed(_ now: Instant) -> [Decision] {
+            var decisions = judged
+            view.confirm(queries, now: now, &decisions)
+            var verdicts = judged.map { (Verdict(decision: $0), isValid: true) }
+            view.confirm(queries, now: now, &verdicts[...])
+            #expect(verdicts.map(\.0.decision) == decisions)
+            return decisions
+        }
+        #expect(confirmed(at(100)) == judged)
+        ground.show(1, optOut(1), &view)
+        #expect(confirmed(at(100)) == [.deny, .allow, .deny, .deny])
+        #expect(confirmed(at(161)) == [.deny, .unknown, .deny, .deny])
         view.close()
         try ground.end()
     }
@@ -172,9 +281,13 @@ private final class Ground {
         let ground = try Ground()
         var view = try ground.view()
         view.vouch(Lease(asOfNanos: 100 * second, generation: 1))
-        func asked(_ stream: StreamID, _ topic: TopicID = .any) -> Decision {
+        func asked(_ stream: StreamID, _ topic: TopicID = .any) -> Decision? {
             let query = Query(
-                person: person, stream: stream, topic: topic, streamClass: .marketing)
+                person: person,
+                stream: stream,
+                topic: topic,
+                streamClass: .marketing
+            )
             let decision = view.decide(query, now: at(100))
             #expect(view.verdict(query, now: at(100)).decision == decision)
             return decision

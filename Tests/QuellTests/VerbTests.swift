@@ -18,7 +18,8 @@ struct VerbTests {
         "tenant add acme", "tenant list", "tenant rm acme", "stream add s --class transactional",
         "stream list --tenant acme", "stream rm s", "topic add t --stream s", "topic list",
         "topic list --stream s", "topic rm t --stream s", "key add w --scopes check,link",
-        "key list --json", "key rm w",
+        "key list --json", "key rm w", "check --file people --stream s", "show --file people",
+        "forward --to https://crm.example/hook --secret @s --state place --from-now",
     ]
 
     @Test("takes what the help shows", arguments: lines)
@@ -30,9 +31,9 @@ struct VerbTests {
         "64 for what it does not take",
         arguments: [
             "nothing", "check", "check a@b.c", "check a@b.c --stream", "suppress --stream s",
-            "check a@b.c --stream s --no-such-flag", "consent a@b.c --stream s", "init", "link",
-            "topic add t", "topic rm t", "key add w", "tenant add", "show", "stream add",
-            "status extra", "dev --nodes many",
+            "check a@b.c --stream s --no-such-flag", "consent a@b.c --stream s", "link",
+            "init --voters", "topic add t", "topic rm t", "key add w", "tenant add", "show",
+            "stream add", "status extra", "dev --nodes many", "show a@b.c --file people",
         ]
     )
     func refuses(line: String) throws {
@@ -73,6 +74,25 @@ struct VerbTests {
         #expect(Failure(.malformedAnswer("a; b")).code == .internal)
         #expect(Failure(.refused(status: 404, title: "t", detail: "")).code == .usage)
         #expect(Failure(.refused(status: 503, title: "t", detail: "")).code == .unreachable)
+        #expect(Failure(.refused(status: 502, title: "t", detail: "")).code == .unreachable)
+    }
+
+    @Test("a proxy without its node passes, a wrong question does not")
+    func passing() {
+        for status in [408, 429, 500, 502, 503, 504] {
+            #expect(ClientError.refused(status: status, title: "t", detail: "").isPassing)
+        }
+        for status in [400, 404] {
+            #expect(!ClientError.refused(status: status, title: "t", detail: "").isPassing)
+        }
+        #expect(!ClientError.notPermitted("key").isPassing)
+    }
+
+    @Test("a webhook's id is that of its repetition alone")
+    func webhookID() {
+        let (first, second) = ([[1, 2], [3]] as [[UInt8]], [[4]] as [[UInt8]])
+        #expect(Webhook.id(of: first, place: "1-2") == Webhook.id(of: first, place: "1-2"))
+        #expect(Webhook.id(of: first, place: "1-2") != Webhook.id(of: second, place: "1-2"))
     }
 
     @Test("lines of JSON are JSON whatever the words in them")

@@ -165,8 +165,8 @@ extension Rig {
         rig.server.sweep(now: 10_001)
         #expect(rig.routes.gone.isEmpty)
         rig.server.sweep(now: 10_002)
-        rig.until { rig.server.counters.open == 0 }
-        #expect(rig.server.counters.stalled == 1 && rig.routes.gone == [exchange])
+        rig.until { rig.server.traffic.open == 0 }
+        #expect(rig.server.traffic.stalled == 1 && rig.routes.gone == [exchange])
         let isTaken = rig.server.send(exchange, piece.span)
         #expect(!isTaken)
         rig.close()
@@ -181,7 +181,7 @@ extension Rig {
         let piece = [UInt8](repeating: 0x78, count: 1 << 20)
         for _ in 0..<40 { rig.server.send(exchange, piece.span) }
         rig.until { rig.routes.gone.count == 1 }
-        #expect(rig.server.counters.stalled == 1 && rig.server.counters.open == 0)
+        #expect(rig.server.traffic.stalled == 1 && rig.server.traffic.open == 0)
         rig.close()
     }
 
@@ -196,7 +196,7 @@ extension Rig {
         rig.until {
             _ = rig.send("x", for: exchange)
             rig.loop.again()
-            return rig.server.counters.open == 0
+            return rig.server.traffic.open == 0
         }
         rig.pass(turns: 5)
         #expect(rig.routes.gone == [exchange])

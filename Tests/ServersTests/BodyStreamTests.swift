@@ -97,9 +97,9 @@ extension Rig {
         let client = try rig.client("\(importHead)\(field)\r\n\r\n")
         rig.until { rig.routes.begun.count == 1 }
         rig.send(isChunked ? chunked(body) : body)
-        rig.until { rig.server.counters.receivedBytes > 65_536 }
+        rig.until { rig.server.traffic.receivedBytes > 65_536 }
         rig.pass(turns: 100)
-        #expect(rig.server.counters.receivedBytes <= 2 * 65_536 + 100)
+        #expect(rig.server.traffic.receivedBytes <= 2 * 65_536 + 100)
         #expect(rig.routes.came.isEmpty && rig.routes.offers == 1, "one offer until resume")
         rig.routes.take = { max(1, $0 / 2) }
         rig.until {
@@ -138,7 +138,7 @@ extension Rig {
         rig.send(Array("abc".utf8))
         rig.until { rig.routes.came.count == 3 }
         rig.clients[0].close()
-        rig.until { rig.routes.gone.count == 1 && rig.server.counters.open == 0 }
+        rig.until { rig.routes.gone.count == 1 && rig.server.traffic.open == 0 }
         rig.pass(turns: 10)
         #expect(rig.routes.gone == rig.routes.begun && rig.routes.ended.isEmpty)
         #expect(!rig.server.complete(rig.routes.begun[0]) { _ in Issue.record("it is gone") })
@@ -168,7 +168,7 @@ extension Rig {
         #expect(client.statuses == ["400"])
         #expect(rig.server.counters.refused(.chunkInvalid) == 1)
         #expect(rig.routes.gone == rig.routes.begun && rig.routes.ended.isEmpty)
-        rig.until { rig.server.counters.open == 0 }
+        rig.until { rig.server.traffic.open == 0 }
         #expect(rig.routes.gone.count == 1)
         rig.close()
     }
@@ -186,7 +186,7 @@ extension Rig {
         #expect(client.statuses == ["413"])
         #expect(client.got.contains("Connection: close\r\n"))
         #expect(rig.routes.came.count == 3)
-        rig.until { rig.server.counters.open == 0 }
+        rig.until { rig.server.traffic.open == 0 }
         #expect(rig.routes.gone.isEmpty && rig.routes.ended.isEmpty)
         rig.close()
     }
@@ -235,9 +235,9 @@ extension Rig {
         rig.routes.take = { _ in 0 }
         let client = try rig.client("\(importHead)Content-Length: 200000\r\n\r\n")
         rig.until { rig.routes.begun.count == 1 }
-        let head = rig.server.counters.receivedBytes
+        let head = rig.server.traffic.receivedBytes
         rig.send(pattern(100_000))
-        rig.until { rig.server.counters.receivedBytes >= head + 65_536 }
+        rig.until { rig.server.traffic.receivedBytes >= head + 65_536 }
         rig.pass(turns: 20)
         rig.server.sweep(now: 1_000_000)
         #expect(rig.server.counters.refusedInAll == 0)

@@ -33,7 +33,7 @@ func read(_ text: String, cuts: [Int] = [], limit: Int = 1 << 20) -> Reading {
         }
         framing.compact(&input)
     }
-    reading.isIdle = framing.isIdle(input.span)
+    reading.isIdle = framing.isIdle(input.count)
     return reading
 }
 

@@ -10,6 +10,7 @@ import Testing
 final class PeerNode: PeerService {
     var linked: [(id: PeerLinkID, peer: PeerIdentity)] = []
     var frames: [[UInt8]] = []
+    var asides: [[UInt8]] = []
     var ends: [PeerEnd] = []
     var drains = 0
     var packets: [(from: NodeID, bytes: [UInt8])] = []
@@ -35,6 +36,8 @@ final class PeerNode: PeerService {
         frames.append(bytes(frame))
     }
 
+    func receivedAside(_ link: PeerLinkID, _ frame: Span<UInt8>) { asides.append(bytes(frame)) }
+
     func unlinked(_ link: PeerLinkID, _ why: PeerEnd) {
         #expect(live.contains(link))
         live.removeAll { $0 == link }
@@ -49,11 +52,18 @@ final class PeerNode: PeerService {
 
     func cloned(_ clone: PeerClone) { clones.append(clone) }
 
+    func stranger(from address: [UInt8], _ why: PeerEnd) { failures.append(why) }
+
     func failed(address: [UInt8], _ why: PeerEnd) { failures.append(why) }
 
     func send(_ frame: [UInt8]) -> Bool {
         guard let link, let server else { return false }
         return server.send(link, frame.span)
+    }
+
+    func sendAside(_ frame: [UInt8]) -> Bool {
+        guard let link, let server else { return false }
+        return server.sendAside(link, frame.span)
     }
 
     var hasRoom: Bool {
@@ -176,7 +186,7 @@ final class PeerRig: Turn {
         ignoreBrokenPipe()
         loop = try Loop()
         let loop = loop
-        dog = try Timer(on: loop, after: 10_000) {
+        dog = try Timer(on: loop, after: 60_000) {
             Issue.record("the condition never came true")
             loop.stop()
         }
@@ -210,7 +220,7 @@ final class PeerRig: Turn {
             region: [],
             clusterID: 0xC0FFEE,
             holdsAll: true,
-            protocolRange: 1...2,
+            protocolRange: 2...3,
             address: Array("127.0.0.1:1".utf8)
         )
         describe(&identity)

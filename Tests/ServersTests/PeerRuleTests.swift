@@ -62,6 +62,8 @@ private final class Member: StreamOwner {
         let node = try rig.node(5)
         var identity = try #require(node.server).identity
         identity.node = NodeID(raw: 1)
+        // As the release before, whose frames rest on the cluster's key alone.
+        identity.protocolRange = 1...2
         let member = Member(identity)
         let stream = try Stream.connect(
             on: rig.loop,

@@ -39,7 +39,8 @@ private func read(
 }
 
 private func decode(_ bytes: [UInt8]) throws(DecodeError) -> PeerIdentity {
-    try PeerIdentity.decode(bytes.span)
+    var cursor = ByteCursor()
+    return try PeerIdentity.decode(bytes.span, at: &cursor)
 }
 
 private func head(_ bytes: [UInt8]) throws(PeerEnd) -> PeerFrameHead? {
@@ -327,7 +328,7 @@ private final class Packets {
 @Suite struct ReplayWindowTests {
     @Test("any number is fresh once, and never again, whatever the order")
     func law() {
-        var seed = Jitter(seed: 11)
+        var seed = SplitMix(seed: 11)
         for _ in 0..<200 {
             var window = ReplayWindow()
             var seen: Set<UInt64> = []
@@ -366,7 +367,7 @@ private final class Packets {
 @Suite struct RedialTests {
     @Test("waits double up to 5 s, and half of each is chance")
     func waits() {
-        var seed = Jitter(seed: 3)
+        var seed = SplitMix(seed: 3)
         for failures in 0..<40 {
             let whole = min(100 << UInt64(min(failures, 10)), 5_000)
             let waits = (0..<200).map { _ in

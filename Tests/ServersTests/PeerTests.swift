@@ -120,24 +120,24 @@ private func key(_ text: String) -> PeerKey? { PeerKey(Array(text.utf8).span) }
 @Suite struct PeerBoundTests {
     @Test("connections over a peer's share are turned away, until it closes one")
     func share() throws {
-        let rig = try Rig { $0.connectionsFromLoopback = 2 }
+        let rig = try Rig { $0.bounds.connectionsFromLoopback = 2 }
         let first = try rig.client("GET /1 HTTP/1.1\r\n\(host)\r\n")
         let second = try rig.client("GET /1 HTTP/1.1\r\n\(host)\r\n")
         rig.until { !first.got.isEmpty && !second.got.isEmpty }
         let third = try rig.client("GET /1 HTTP/1.1\r\n\(host)\r\n")
         rig.until { third.hasFinished }
-        #expect(third.got.isEmpty && rig.server.counters.turnedAwayPeers == 1)
+        #expect(third.got.isEmpty && rig.server.traffic.turnedAwayPeers == 1)
         rig.clients[0].close()
-        rig.until { rig.server.counters.open == 1 }
+        rig.until { rig.server.traffic.open == 1 }
         let fourth = try rig.client("GET /1 HTTP/1.1\r\n\(host)\r\n")
         rig.until { !fourth.got.isEmpty }
-        #expect(rig.server.counters.turnedAway == 0)
+        #expect(rig.server.traffic.turnedAway == 0)
         rig.close()
     }
 
     @Test("loopback has no share of its own by default")
     func loopback() throws {
-        let rig = try Rig { $0.connectionsPerPeer = 1 }
+        let rig = try Rig { $0.bounds.connectionsPerPeer = 1 }
         let first = try rig.client("GET /1 HTTP/1.1\r\n\(host)\r\n")
         let second = try rig.client("GET /1 HTTP/1.1\r\n\(host)\r\n")
         rig.until { !first.got.isEmpty && !second.got.isEmpty }
@@ -146,14 +146,14 @@ private func key(_ text: String) -> PeerKey? { PeerKey(Array(text.utf8).span) }
 
     @Test("the same for RESP")
     func resp() throws {
-        let rig = try RESPRig { $0.connectionsFromLoopback = 1 }
+        let rig = try RESPRig { $0.bounds.connectionsFromLoopback = 1 }
         let first = try rig.client(auth)
         rig.until { first.got == "+OK\r\n" }
         let second = try rig.client(auth)
         rig.until { second.hasFinished }
-        #expect(second.got.isEmpty && rig.server.counters.turnedAwayPeers == 1)
+        #expect(second.got.isEmpty && rig.server.traffic.turnedAwayPeers == 1)
         rig.clients[0].close()
-        rig.until { rig.server.counters.open == 0 }
+        rig.until { rig.server.traffic.open == 0 }
         #expect(try rig.answer(auth + quit) == "+OK\r\n+OK\r\n")
         rig.close()
     }
@@ -167,7 +167,7 @@ private func key(_ text: String) -> PeerKey? { PeerKey(Array(text.utf8).span) }
         #expect(rig.server.peer(of: exchange) == key("127.0.0.1:1"))
         rig.server.complete(exchange) { $0.problem(.notFound, detail: "") }
         rig.clients[0].close()
-        rig.until { rig.server.counters.open == 0 }
+        rig.until { rig.server.traffic.open == 0 }
         #expect(rig.server.peer(of: exchange) == nil)
         rig.close()
     }
@@ -227,7 +227,7 @@ private func key(_ text: String) -> PeerKey? { PeerKey(Array(text.utf8).span) }
     @Test("a body in time or size is no nonsense: it spends nothing, a broken one does")
     func malformed() {
         let free = HTTPRefusal.allCases.filter { !$0.isMalformed }
-        #expect(free == [.body, .headTime, .bodyTime])
+        #expect(free == [.body, .headTime, .bodyTime, .unfinished])
     }
 
     @Test("servers share 90 % of the descriptors, and no server has too many or none")
@@ -247,9 +247,9 @@ private func key(_ text: String) -> PeerKey? { PeerKey(Array(text.utf8).span) }
 
     @Test("the command with which all together keep too much is refused, the others go on")
     func cap() throws {
-        let rig = try RESPRig { $0.unfinishedBytes = 8_000 }
+        let rig = try RESPRig { $0.bounds.unfinishedBytes = 8_000 }
         let first = try rig.client(auth + part(9))
-        rig.until { rig.server.counters.receivedBytes > 9_000 && first.got == "+OK\r\n" }
+        rig.until { rig.server.traffic.receivedBytes > 9_000 && first.got == "+OK\r\n" }
         let small = try rig.client(auth + part(4))
         rig.until { small.got == "+OK\r\n" }
         let second = try rig.client(auth + part(9))
@@ -265,10 +265,10 @@ private func key(_ text: String) -> PeerKey? { PeerKey(Array(text.utf8).span) }
         let third = try rig.client(auth + part(9))
         rig.until { third.got == "+OK\r\n" }
         rig.clients[3].close()
-        rig.until { rig.server.counters.open == 2 }
-        let before = rig.server.counters.receivedBytes
+        rig.until { rig.server.traffic.open == 2 }
+        let before = rig.server.traffic.receivedBytes
         let fourth = try rig.client(auth + part(9))
-        rig.until { rig.server.counters.receivedBytes > before + 9_000 && !fourth.got.isEmpty }
+        rig.until { rig.server.traffic.receivedBytes > before + 9_000 && !fourth.got.isEmpty }
         fourth.send(String(rest) + quit, on: rig.clients[4])
         rig.until { fourth.hasFinished }
         #expect(fourth.got == "+OK\r\n" + reply + "+OK\r\n", "who is gone keeps nothing")

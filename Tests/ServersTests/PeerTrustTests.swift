@@ -39,12 +39,12 @@ private func secret(_ byte: UInt8) -> PeerSecret {
         let rig = try PeerRig()
         let a = try rig.node(1)
         let b = try rig.node(2, describe: { $0.clusterID = 1 })
-        let c = try rig.node(3, describe: { $0.protocolRange = 3...9 })
+        let c = try rig.node(3, describe: { $0.protocolRange = 4...9 })
         try rig.dial(a, b)
         rig.until { a.failures == [.otherCluster] && b.failures == [.otherCluster] }
         try rig.dial(c, a)
         rig.until {
-            c.failures == [.otherProtocol(1...2)] && a.failures.last == .otherProtocol(3...9)
+            c.failures == [.otherProtocol(2...3)] && a.failures.last == .otherProtocol(4...9)
         }
         #expect(a.linked.isEmpty && b.linked.isEmpty && c.linked.isEmpty)
         rig.close()
@@ -96,7 +96,8 @@ private func secret(_ byte: UInt8) -> PeerSecret {
         let hello = PeerHello.sealed(
             try rig.node(2).server?.identity ?? a.linked[0].peer,
             under: PeerSecret(bytes: PeerRig.key),
-            random: .fresh()
+            random: .fresh(),
+            exchange: PeerExchange()
         )
         let (web, _) = try rig.stranger(at: a, Array("GET / HTTP/1.1\r\n\r\n".utf8))
         let (half, _) = try rig.stranger(at: a, Array(hello.prefix(60)))
@@ -108,6 +109,24 @@ private func secret(_ byte: UInt8) -> PeerSecret {
         #expect(half.hasEnded && silent.hasEnded)
         #expect(web.got + half.got + silent.got == [])
         #expect(a.failures == [.garbage, .handshakeTime, .handshakeTime])
+        #expect(a.server?.counters.strangers == 3)
+        rig.close()
+    }
+
+    @Test(
+        "who was ruled out loses its link, gets none again and hears why",
+        arguments: [false, true]
+    )
+    func evicted(isDialed: Bool) throws {
+        let rig = try PeerRig()
+        let (a, b) = (try rig.node(1), try rig.node(2))
+        if isDialed { try rig.dial(a, b) } else { try rig.dial(b, a) }
+        rig.until { a.link != nil && b.link != nil }
+        a.server?.evict(b.node)
+        rig.until { a.ends == [.evicted] && b.ends == [.farewell(.evicted)] }
+        rig.wait(milliseconds: 6_000, step: 100) { !b.failures.isEmpty }
+        #expect(b.failures.first == .farewell(.evicted) && a.failures.first == .evicted)
+        #expect(a.linked.count == 1 && b.linked.count == 1)
         rig.close()
     }
 

@@ -18,6 +18,20 @@ final class Sets: RESPService {
         key.count == 3 && key[0] == 0x6B ? UInt64(user.count) : nil
     }
 
+    /// Who keeps answers.
+    var tracked: [RESPSeat] = []
+    /// Each time that somebody began.
+    var seats: [RESPSeat] = []
+
+    func track(_ tracking: RESPTracking?, _ exchange: Exchange, _ session: RESPSession) -> Bool {
+        let seat = RESPSeat(exchange)
+        tracked.removeAll { $0 == seat }
+        guard tracking != nil else { return true }
+        tracked.append(seat)
+        seats.append(seat)
+        return true
+    }
+
     func serve(
         batch: borrowing RESPBatch, bytes: Span<UInt8>, exchange: Exchange,
         session: inout RESPSession, into replies: inout RESPReplies
@@ -72,7 +86,7 @@ final class RESPRig: Turn {
     init(_ adjust: (inout RESPOptions) -> Void = { _ in }) throws {
         loop = try Loop()
         var options = RESPOptions()
-        options.sweepMilliseconds = 0
+        options.bounds.sweepMilliseconds = 0
         options.version = "1.2.3"
         adjust(&options)
         server = try RESPServer(loop: loop, service: sets, options: options)
@@ -121,7 +135,7 @@ final class RESPRig: Turn {
         server.close()
         dog.close()
         loop.run()
-        #expect(server.counters.open == 0)
+        #expect(server.traffic.open == 0)
         loop.close()
     }
 }
@@ -212,7 +226,7 @@ let quit = array("QUIT")
         let next = try rig.client(auth)
         rig.until { !next.got.isEmpty }
         rig.server.complete(stale) { $0.integer(1) }
-        rig.until { rig.server.counters.open == 1 }
+        rig.until { rig.server.traffic.open == 1 }
         #expect(!rig.server.complete(stale) { _ in Issue.record("answered a dead run") })
         _ = try rig.client(add)
         rig.until { rig.sets.waiting.count == 2 }
@@ -248,11 +262,11 @@ let quit = array("QUIT")
         let client = try rig.client(auth)
         rig.until { client.got == "+OK\r\n" }
         for cut in 1..<bytes.count {
-            let before = rig.server.counters.receivedBytes
+            let before = rig.server.traffic.receivedBytes
             client.got = ""
             let head = String(decoding: bytes[..<cut], as: UTF8.self)
             client.send(head, on: rig.clients[0])
-            rig.until { rig.server.counters.receivedBytes == before + head.utf8.count }
+            rig.until { rig.server.traffic.receivedBytes == before + head.utf8.count }
             client.send(String(decoding: bytes[cut...], as: UTF8.self), on: rig.clients[0])
             rig.until { client.got == ":1\r\n+PONG\r\n" }
         }
@@ -267,12 +281,12 @@ let quit = array("QUIT")
         for _ in 0..<20 { greedy.append(try rig.client(auth)) }
         rig.until { greedy.allSatisfy { $0.got == "+OK\r\n" } }
         rig.isHeld = true
-        let before = rig.server.counters.receivedBytes
+        let before = rig.server.traffic.receivedBytes
         for stream in rig.clients {
             let bytes = Array(many.utf8)
             stream.write(bytes.span)
         }
-        rig.until { rig.server.counters.receivedBytes == before + 20 * many.utf8.count }
+        rig.until { rig.server.traffic.receivedBytes == before + 20 * many.utf8.count }
         rig.isHeld = false
         rig.until { greedy.allSatisfy { $0.got.utf8.count == 5 + 7 + 3_000 * 7 } }
         #expect(rig.sets.batches.count == 20)
@@ -294,7 +308,7 @@ let quit = array("QUIT")
             if turns < 200 { rig.loop.again() }
             return turns >= 200
         }
-        #expect(rig.server.counters.receivedBytes <= auth.utf8.count + 2 * 65_536)
+        #expect(rig.server.traffic.receivedBytes <= auth.utf8.count + 2 * 65_536)
         rig.isHeld = false
         rig.until { client.got.utf8.count == 5 + 50_000 * 4 }
         rig.close()

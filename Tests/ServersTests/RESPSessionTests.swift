@@ -53,6 +53,15 @@ private let noAuth = "-NOAUTH Authentication required.\r\n"
         rig.close()
     }
 
+    @Test("to the user `redis` it names the server that libraries look for, and itself beside it")
+    func helloRedis() throws {
+        let rig = try RESPRig()
+        let got = try rig.answer("HELLO 3 AUTH redis key\r\n" + quit)
+        let version = "$7\r\nversion\r\n$5\r\n7.4.0\r\n$5\r\nquell\r\n$5\r\n1.2.3\r\n"
+        #expect(got.hasPrefix("%8\r\n$6\r\nserver\r\n$5\r\nredis\r\n" + version))
+        rig.close()
+    }
+
     static let sessions: [(String, String)] = [
         ("HELLO 4", "-NOPROTO unsupported protocol version"),
         ("HELLO x", "-ERR Protocol version is not an integer or out of range"),
@@ -66,9 +75,10 @@ private let noAuth = "-NOAUTH Authentication required.\r\n"
         ("CLIENT", "-ERR wrong number of arguments for 'client' command"),
         (
             "CLIENT KILL x",
-            "-ERR unknown subcommand 'KILL'. Quell knows CLIENT SETNAME, SETINFO, ID and GETNAME."
+            "-ERR unknown subcommand 'KILL'. Quell knows CLIENT SETNAME, SETINFO, ID, "
+                + "GETNAME and TRACKING."
         ),
-        ("COMMAND", "*0"), ("COMMAND DOCS", "*0"), ("COMMAND COUNT", ":21"),
+        ("COMMAND", "*0"), ("COMMAND DOCS", "*0"), ("COMMAND COUNT", ":23"),
         ("SELECT 0", "+OK"), ("SELECT 1", "-ERR DB index is out of range"),
         ("SELECT x", "-ERR value is not an integer or out of range"),
         ("CONFIG GET save", "-ERR unknown command 'CONFIG'"),
@@ -171,9 +181,9 @@ private let noAuth = "-NOAUTH Authentication required.\r\n"
         let client = try rig.client(auth + "*2\r\n$3\r\n")
         rig.until { !client.got.isEmpty }
         rig.server.sweep(now: 4_000)
-        let before = rig.server.counters.receivedBytes
+        let before = rig.server.traffic.receivedBytes
         client.send("GET", on: rig.clients[0])
-        rig.until { rig.server.counters.receivedBytes == before + 3 }
+        rig.until { rig.server.traffic.receivedBytes == before + 3 }
         rig.server.sweep(now: 5_000)
         #expect(rig.server.counters.refused(.commandTime) == 0)
         rig.server.sweep(now: 5_001)
@@ -216,12 +226,12 @@ private let noAuth = "-NOAUTH Authentication required.\r\n"
 
     @Test("connections over the cap are turned away")
     func cap() throws {
-        let rig = try RESPRig { $0.connections = 1 }
+        let rig = try RESPRig { $0.bounds.connections = 1 }
         let first = try rig.client(auth)
         rig.until { !first.got.isEmpty }
         let second = try rig.client(auth)
         rig.until { second.hasFinished }
-        #expect(second.got.isEmpty && rig.server.counters.turnedAway == 1)
+        #expect(second.got.isEmpty && rig.server.traffic.turnedAway == 1)
         rig.close()
     }
 }

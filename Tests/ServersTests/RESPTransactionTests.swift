@@ -112,7 +112,7 @@ private let queued = "+QUEUED\r\n"
         #expect(whole.utf8.count > count * 4_000 && whole.hasSuffix("\(word)\r\n+OK\r\n"))
         rig.close()
 
-        let poor = try RESPRig { $0.unfinishedBytes = 8_000 }
+        let poor = try RESPRig { $0.bounds.unfinishedBytes = 8_000 }
         let first = try poor.client(auth + multi + one + one + one)
         poor.until { first.got.hasSuffix(queued + queued + queued) }
         let second = try poor.client(auth + multi + one + one + one)

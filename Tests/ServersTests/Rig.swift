@@ -6,10 +6,14 @@ import Servers
 import Testing
 import Wire
 
-/// Routes for the tests: /later, /big, /echo, /import with a streamed body, and any other.
+/// Routes for the tests: /later, /big, /echo, /import with a streamed body, /closed, which takes
+/// none until `isOpen`, and any other.
 final class Routes: HTTPService {
     var waiting: [Exchange] = []
     var served = 0
+    var isOpen = false
+    /// The first word on /closed is its last no.
+    var opensBeforeTurn = false
 
     // Streamed bodies and answers: what the server called, and what to say.
     var begun: [Exchange] = []
@@ -27,8 +31,13 @@ final class Routes: HTTPService {
     var onDrained: (Exchange) -> Void = { _ in }
 
     func plan(head: borrowing RequestHead, bytes: Span<UInt8>) -> BodyPlan {
-        text(bytes.extracting(head.path.range)).hasPrefix("/import")
-            ? .streamed : .whole(limit: 100_000)
+        let path = text(bytes.extracting(head.path.range))
+        if path == "/closed", !isOpen {
+            isOpen = opensBeforeTurn
+            return .unread
+        }
+        if path.hasPrefix("/import") { return .streamed }
+        return .whole(limit: 100_000, payer: path == "/hers" ? 1 : path == "/his" ? 2 : nil)
     }
 
     func begin(
@@ -87,6 +96,9 @@ final class Routes: HTTPService {
         case "/echo":
             answer.start(.ok)
             answer.send("text/plain", bytes.extracting(head.body.range))
+        case "/closed":
+            answer.start(isOpen ? .ok : .unauthorized)
+            answer.send("text/plain", "\(head.body.count)")
         default:
             answer.start(.ok)
             answer.send("text/plain", path)
@@ -159,7 +171,7 @@ final class Rig: Turn {
         ignoreBrokenPipe()
         loop = try Loop()
         var options = HTTPOptions()
-        options.sweepMilliseconds = 0
+        options.bounds.sweepMilliseconds = 0
         adjust(&options)
         server = try HTTPServer(loop: loop, service: routes, options: options)
         try server.listen(host: "127.0.0.1", port: 0)
@@ -216,7 +228,7 @@ final class Rig: Turn {
         server.close()
         dog.close()
         loop.run()
-        #expect(server.counters.open == 0)
+        #expect(server.traffic.open == 0)
         loop.close()
     }
 }

@@ -152,7 +152,7 @@ private let host = "Host: h\r\n"
             answer.start(.ok)
             answer.sendEmpty()
         }
-        rig.until { rig.server.counters.open == 1 }
+        rig.until { rig.server.traffic.open == 1 }
         #expect(!rig.server.complete(stale) { _ in Issue.record("answered a dead request") })
         _ = try rig.client("GET /later HTTP/1.1\r\n\(host)\r\n")  // takes the freed slot
         rig.until { rig.routes.waiting.count == 3 }
@@ -164,12 +164,12 @@ private let host = "Host: h\r\n"
 
     @Test("connections over the cap are turned away")
     func cap() throws {
-        let rig = try Rig { $0.connections = 1 }
+        let rig = try Rig { $0.bounds.connections = 1 }
         let first = try rig.client("GET /1 HTTP/1.1\r\n\(host)\r\n")
         rig.until { !first.got.isEmpty }
         let second = try rig.client("GET /2 HTTP/1.1\r\n\(host)\r\n")
         rig.until { second.hasFinished }
-        #expect(second.got.isEmpty && rig.server.counters.turnedAway == 1)
+        #expect(second.got.isEmpty && rig.server.traffic.turnedAway == 1)
         rig.close()
     }
 }

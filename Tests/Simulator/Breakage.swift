@@ -50,7 +50,8 @@ extension World {
         case .wipe, .restore: replaceDisk(shell, wiped: fault == .wipe)
         case .rollback: rollBack(shell)
         case .siege: besiege(shell)
-        case .damage: break  // dealt apart: Damage.swift
+        // Dealt apart: Damage.swift, HolderFaults.swift.
+        case .damage, .standStill, .isolate: break
         case .clockJump: shell.wallMillis += Int64(dice.below(7_200_001)) - 3_600_000
         case .loopStall:
             let loop = dice.below(shell.loops.count)
@@ -91,6 +92,7 @@ extension World {
         guard mayLose(shell) else { return }
         let isVoter = newestVoters.slot(of: shell.disk.node) != nil
         crash(shell)
+        losesClicks(shell.disk)
         ledger.replaced(shell.index)
         shell.saidGeneration = 0
         shell.isOld = false
@@ -126,6 +128,7 @@ extension World {
             other.failsNextCommit = false
         }
         crash(shell)
+        losesClicks(shell.disk)
         ledger.replaced(shell.index)
         shell.saidGeneration = 0
         shell.disk = shell.backup

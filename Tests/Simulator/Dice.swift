@@ -4,12 +4,12 @@
 
 import Suppression
 
-/// SplitMix64 (Steele, Lea and Flood, OOPSLA 2014).
+/// What is thrown for whatever happens by chance.
 struct Dice {
-    private var state: UInt64
+    private var chance: SplitMix
 
     /// Begins with a seed.
-    init(seed: UInt64) { state = seed &* 0x9e37_79b9_7f4a_7c15 &+ 1 }
+    init(seed: UInt64) { chance = SplitMix(seed: seed &* 0x9e37_79b9_7f4a_7c15 &+ 1) }
 
     /// What a seed holds ready for one write, one fault or one node. Each has its own, so that
     /// leaving one out changes nothing about the others: that is what makes failures small.
@@ -19,16 +19,13 @@ struct Dice {
     }
 
     /// What chance decides.
-    enum Use: UInt64 { case write = 1, check, fault, node, wire, command, damage, repair, undo }
+    enum Use: UInt64 {
+        case write = 1, check, fault, node, wire, command, damage, repair, undo
+        case cache, cacheCheck, cacheFault, holder, cacheWrite, holderFault
+    }
 
     /// The next 64 bits.
-    mutating func bits() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var mixed = state
-        mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-        return mixed ^ (mixed >> 31)
-    }
+    mutating func bits() -> UInt64 { chance.next() }
 
     /// One of 0 to `bound` - 1.
     mutating func below(_ bound: Int) -> Int { Int(bits() % UInt64(bound)) }

@@ -50,7 +50,7 @@ struct Tables {
         case .merged: break
         case .own(let note): notes[note.kind] = note
         case .holds(let set): held.formUnion(set)
-        case .suppress, .consent, .register, .list, .opaque: held.insert(change.dot)
+        case .suppress, .consent, .register, .list, .refs, .opaque: held.insert(change.dot)
         }
         if let stamp = change.request {
             let interval = SequenceInterval(first: change.dot.sequence, last: change.dot.sequence)
@@ -74,6 +74,8 @@ struct Disk {
     var isRestored = false
     /// Nobody has found it whole since it was empty.
     var isJoining = false
+    /// Copies of what cache nodes owe.
+    var copies: [HandedWrite] = []
     /// The sketch of its marks, where this world repairs them.
     var written: Written?
 

@@ -17,6 +17,7 @@ extension World {
             for loop in shell.loops.indices { shell.loops[loop].stalledUntil = 0 }
             if shell.pausedUntil > now {
                 shell.pausedUntil = now
+                shell.standsUntil = min(shell.standsUntil, now)
                 timeline.at(now, .resume(shell.index))
             }
             if !shell.isUp { timeline.at(now, .start(shell.index, life: shell.life)) }
@@ -25,6 +26,7 @@ extension World {
         for a in shells.indices {
             for b in shells.indices where a < b { reset(a, b) }
         }
+        healCaches()
         // Bounded rounds: each half second everyone compares with three others at least twice, and
         // a pull of a few writes takes a round trip and two commits a page.
         let bound = healingRoundsBound
@@ -156,7 +158,7 @@ extension World {
         // A mark or register may show a write that was on one replaced disk only, and that nobody
         // holds any more. Held sets cannot tell; comparing marks by sketches can, where there is
         // repair, and registers are in no sketch.
-        let losses: [Fault] = [.wipe, .restore, .rollback, .siege]
+        let losses: [Fault] = [.wipe, .restore, .rollback, .siege, .isolate]
         let lostWrites = losses.contains { outcome.faults[$0] != nil }
         for shell in shells {
             guard let core = shell.core else { return "\(shell.name) is down" }
@@ -181,6 +183,7 @@ extension World {
             }
             if core.waitingCount > 0 { return "\(shell.name) owes answers" }
         }
+        if let lack = cachesDifference() { return lack }
         if let lack = marksDifference() { return lack }
         if let lack = votersDifference() { return lack }
         return ledger.openCount == 0 ? nil : "\(ledger.openCount) callers wait"

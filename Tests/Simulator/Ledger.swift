@@ -100,6 +100,9 @@ struct Ledger {
         }
     }
 
+    /// Every opt-out of a person that was ever minted.
+    func optOuts(of person: Person) -> [OptOut] { (byPerson[person] ?? []).map { optOuts[$0] } }
+
     func isNamed(_ optOut: OptOut) -> Bool {
         optOut.dot.sequence <= named[optOut.key]?[optOut.dot.origin] ?? 0
     }
@@ -162,7 +165,8 @@ struct Ledger {
                 case .consent: "held: a consent, and \(dot) not covered"
                 case .register: "held: a register that is not there"
                 case .list: "held: \(dot) without the marks of its list"
-                case .merged, .holds, .own, .opaque, nil: "held: \(dot), and nobody minted it"
+                case .merged, .holds, .own, .refs, .opaque, nil:
+                    "held: \(dot), and nobody minted it"
                 }
             found.append((dot, why))
         }
@@ -182,7 +186,7 @@ struct Ledger {
             return (0..<list.count).allSatisfy {
                 disk.truth.marks[list.key($0)]?.hasSeen(dot) ?? false
             }
-        case .merged, .holds, .own, .opaque, nil: return false
+        case .merged, .holds, .own, .refs, .opaque, nil: return false
         }
     }
 
@@ -265,7 +269,8 @@ struct Ledger {
         boundNanos: UInt64,
         at node: Int
     ) {
-        let name = "n\(node + 1)"
+        let isCache = node >= Self.firstCache
+        let name = isCache ? "c\(node - Self.firstCache + 1)" : "n\(node + 1)"
         for place in byPerson[query.person] ?? [] where !isNamed(optOuts[place]) {
             let optOut = optOuts[place]
             // One topic was asked about, or any mail and so every topic.

@@ -42,6 +42,13 @@ extension Ledger {
         }
     }
 
+    /// A cache node has lost its memory: what it owes is on its disk, and no more.
+    mutating func restarted(_ node: Int, owing keys: Set<MarkKey>) {
+        for place in optOuts.indices where !keys.contains(optOuts[place].key) {
+            optOuts[place].told.removeAll { $0.node == node }
+        }
+    }
+
     /// All agree: what was `local` and is still held somewhere is durable. True if there was any.
     mutating func localIsDurable(on disks: [Disk]) -> Bool {
         var found = false

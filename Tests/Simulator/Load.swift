@@ -26,7 +26,7 @@ extension World {
     }
 
     /// Asks about one topic, about any mail of the stream or about any at all, in turn.
-    private func question(_ number: Int, about key: MarkKey) -> Query {
+    func question(_ number: Int, about key: MarkKey) -> Query {
         Query(
             person: key.person,
             stream: number % 3 == 2 ? .any : key.scope.stream,
@@ -43,7 +43,7 @@ extension World {
 
     /// A person of these days: most are opted out for the first time, long enough before the end of
     /// the run to be allowed by mistake.
-    private func somebody(daysAgo: Int = 0) -> MarkKey {
+    func somebody(daysAgo: Int = 0) -> MarkKey {
         let today = Int(now / (swarm.boundMillis * millisecond / 2))
         return key(max(0, today - daysAgo) * swarm.keysCount + dice.below(swarm.keysCount))
     }
@@ -95,7 +95,10 @@ extension World {
         nextTicket += 1
         ledger.asked(ticket)
         shell.openTickets.append(ticket)
-        if let stamp { shell.stampsByTicket[ticket] = stampName(shell, stamp) }
+        // A cache node's click may have two: CacheWriting says when not.
+        if let stamp, shell.handed[ticket] == nil {
+            shell.stampsByTicket[ticket] = stampName(shell, stamp)
+        }
         step(
             shell,
             .requested(

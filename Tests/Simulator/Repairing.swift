@@ -1,4 +1,5 @@
-// Repair in a simulated node: what Runtime/Node/RepairDoor.swift does, without sockets and threads.
+// Repair in a simulated node: what Runtime/Node/NodeLoop/RepairDoor.swift does, without sockets and
+// threads.
 //
 //     timer, joining ──► order: peers in turn ──► machine ──► frozen sketches, look-ups, merges
 //     merges             a few marks at a time through the Core's log, taken when that has them

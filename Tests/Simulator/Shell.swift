@@ -33,10 +33,11 @@ struct Link: Equatable {
 }
 
 /// A change that a serving loop knows of and its snapshot may not show.
-private struct Shown {
+private struct Unsettled {
     let sequence: UInt64
     let key: MarkKey
     let mark: Mark
+    let isOfList: Bool
 }
 
 /// What one serving loop knows.
@@ -44,7 +45,7 @@ struct ServingLoop {
     var posts: [Post] = []
     var isTurnDue = false
     var stalledUntil: UInt64 = 0
-    private var overlay: [Shown] = []
+    private var overlay: [Unsettled] = []
     fileprivate var lease = Lease.void
 
     init(stalledUntil: UInt64 = 0) { self.stalledUntil = stalledUntil }
@@ -56,9 +57,16 @@ struct ServingLoop {
             case .show(let sequence, let change):
                 // Shown early, it may overtake a lower number; it then goes with the higher.
                 let last = max(sequence, overlay.last?.sequence ?? 0)
+                let isOfList = if case .list = change.body { true } else { false }
                 for n in 0..<change.markCount {
-                    let shown = Shown(sequence: last, key: change.markKey(n), mark: change.mark(n))
-                    overlay.append(shown)
+                    overlay.append(
+                        Unsettled(
+                            sequence: last,
+                            key: change.markKey(n),
+                            mark: change.mark(n),
+                            isOfList: isOfList
+                        )
+                    )
                 }
             case .vouch(let lease): self.lease = lease
             case .acknowledge, .refuse: answer(post)
@@ -68,10 +76,16 @@ struct ServingLoop {
     }
 
     /// The mark as a check of this loop sees it: a fresh snapshot and what it does not have.
-    fileprivate mutating func mark(_ key: MarkKey, on disk: Disk) -> Mark {
+    fileprivate mutating func mark(
+        _ key: MarkKey,
+        on disk: Disk,
+        withoutLists: Bool = false
+    ) -> Mark {
         overlay.removeAll { $0.sequence <= disk.watermark }
         var mark = disk.state.marks[key] ?? Mark()
-        for entry in overlay where entry.key == key { mark.merge(entry.mark) }
+        for entry in overlay where entry.key == key && !(withoutLists && entry.isOfList) {
+            mark.merge(entry.mark)
+        }
         return mark
     }
 }
@@ -99,6 +113,10 @@ final class Shell {
     var wire: Dice
     /// How fast its boot clock runs, in parts per million of real time.
     let clockPPM: Int64
+    /// The whole machine stood still, and its boot clock with it: the last time, and all before.
+    var standsFrom: UInt64 = 0
+    var standsUntil: UInt64 = 0
+    var stoodNanos: UInt64 = 0
     var wallMillis: Int64 = 0
     var isDiskFull = false
     var failsNextCommit = false
@@ -129,6 +147,14 @@ final class Shell {
     var healingBytes = 0
     /// Repair and joining of this life, where this world has them.
     var desk: Desk?
+    /// What it does for cache nodes in this life, and the registers that it shows.
+    var holder: Holder?
+    var registers: [[UInt8]: Register] = [:]
+    /// All marks that the Core has had shown: the state has some of them sooner.
+    var shown: [MarkKey: Mark] = [:]
+    var holderDice: Dice
+    /// Writes of cache nodes that the Core has, by the number of the holder's machine.
+    var handed: [Ticket: UInt64] = [:]
     /// Chance for what repair does.
     var repairWire: Dice
     /// The link to each node and the id that it has there; nil while there is none.
@@ -141,6 +167,7 @@ final class Shell {
         self.dice = dice
         wire = Dice(seed: seed, .wire, index)
         repairWire = Dice(seed: seed, .repair, index)
+        holderDice = Dice(seed: seed, .holder, index)
         name = "n\(index + 1)"
         zone = "z\(index + 1)"
         disk = Disk(node: node, repairs: repairs)
@@ -154,16 +181,25 @@ final class Shell {
 
     /// The node's own clocks.
     func instant(_ now: UInt64) -> Instant {
-        let drift = Int64(now / 1_000_000) * clockPPM
-        let boot = UInt64(Int64(now) + drift) + UInt64(index) * 7_000_000_000
+        let stood = stoodNanos + min(max(now, standsFrom), standsUntil) - standsFrom
+        let drift = Int64((now - stood) / 1_000_000) * clockPPM
+        let boot = UInt64(Int64(now - stood) + drift) + UInt64(index) * 7_000_000_000
         let wall = 1_700_000_000_000 + Int64(now / millisecond) + wallMillis
         return Instant(bootNanos: boot, wallMillis: UInt64(wall))
+    }
+
+    /// The whole machine stands still from now on.
+    func stand(from now: UInt64, until end: UInt64) {
+        stoodNanos += standsUntil - standsFrom
+        (standsFrom, standsUntil) = (now, end)
     }
 
     /// The process is gone, and its memory with it.
     func die() {
         core = nil
         desk = nil
+        holder = nil
+        handed = [:]
         life += 1
         queue = []
         inFlight = []
@@ -185,9 +221,9 @@ final class Shell {
     func mark(_ key: MarkKey, loop: Int = 0) -> Mark { loops[loop].mark(key, on: disk) }
 
     /// The mark as the node loop itself sees it.
-    func ownMark(_ key: MarkKey) -> Mark {
+    func ownMark(_ key: MarkKey, withoutLists: Bool = false) -> Mark {
         own.drain { _ in }
-        return own.mark(key, on: disk)
+        return own.mark(key, on: disk, withoutLists: withoutLists)
     }
 
     /// The answer of a check, `now` read after its last byte.

@@ -3,7 +3,8 @@
 //     swift test --filter SimulatorTests                      60 seeds, past failures, seeded bugs
 //     QUELL_SEED=17 swift test --filter SimulatorTests        one seed, again; see Trim.swift
 //     QUELL_SIM_SECONDS=600 swift test --filter SimulatorTests    a campaign (make sim)
-//     QUELL_BUG_SEEDS=1000 swift test --filter SimulatorTests     each seeded bug from seed 0 on
+//     QUELL_BUG_SEEDS=1000 swift test --filter SimulatorTests     each seeded bug from seed 0 on;
+//                                                             with QUELL_BUG that one alone
 //
 // Whatever fails is made small before it is reported, and the report ends in the line that runs the
 // small one again.
@@ -20,12 +21,23 @@ private func number(_ name: String) -> UInt64? { environment[name].flatMap { UIn
 /// The one failure that somebody wants to see again.
 private var isRerun: Bool { environment["QUELL_SEED"] != nil }
 
-/// Seeds that once failed, oldest first; what follows the number is the reason.
-private func pastSeeds() throws -> [UInt64] {
+/// The words of each line of Seeds.txt.
+private func seedLines() throws -> [[Substring]] {
     let path = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Seeds.txt")
-    return try String(contentsOf: path, encoding: .utf8).split(separator: "\n").compactMap {
-        UInt64($0.prefix { $0.isNumber })
+    return try String(contentsOf: path, encoding: .utf8).split(separator: "\n").map {
+        $0.split(separator: " ")
     }
+}
+
+/// Seeds that once failed, oldest first; what follows the number is the reason.
+private func pastSeeds() throws -> [UInt64] { try seedLines().compactMap { UInt64($0[0]) } }
+
+/// A seed that finds soon that a rule is left out: the others pass, or run for long.
+///
+/// - Returns: 0 where Seeds.txt names none, and nil where it says that all of them take too long.
+private func findingSeed(_ bug: SeededBugs.Bug) throws -> UInt64? {
+    guard let line = try seedLines().first(where: { $0[0] == bug.rawValue }) else { return 0 }
+    return line.count > 1 ? UInt64(line[1]) : nil
 }
 
 /// Runs a seed twice; what differs is a bug of the simulator.
@@ -98,27 +110,27 @@ private func report(_ seed: UInt64, _ outcome: Outcome) {
         #expect(campaign.unreached.isEmpty)
     }
 
-    /// For each rule a seed that finds soon that it is left out: the others pass, or run for long.
-    private static let findingSeeds: [SeededBugs.Bug: UInt64] = [
-        .asOfNewest: 95, .contiguousOnly: 26, .receiptForPendingDuplicate: 10,
-        .heldRaisedPerPage: 19, .votersByName: 18,
-        .rebuildFromOneDonor: 170, .jointEndsEarly: 17, .doubtedLifeVotes: 77,
-        .doubtedLifeConfirms: 4, .doubtedLifeReceipts: 4, .epochReused: 7,
-        .logSequenceFromOne: 7, .undoForgetsRefused: 50,
-    ]
+    /// Failures of more steps are made smaller with `QUELL_BUG_SEEDS` alone.
+    private static let shrunkSteps = 2_000
 
     @Test("a rule that is left out is found", arguments: SeededBugs.Bug.allCases)
-    func seededBugs(_ bug: SeededBugs.Bug) {
+    func seededBugs(_ bug: SeededBugs.Bug) throws {
         guard !isRerun, number("QUELL_SIM_SECONDS") == nil else { return }
+        guard environment["QUELL_BUG"].map({ $0 == bug.rawValue }) ?? true else { return }
         let searched = number("QUELL_BUG_SEEDS")
-        let first = searched == nil ? Self.findingSeeds[bug] ?? 0 : 0
+        guard let first = try searched == nil ? findingSeed(bug) : 0 else { return }
         let limit = first + (searched ?? 60)
         let began = ContinuousClock.now
         for seed in first..<limit {
+            // Their rules are not at work without any.
+            let swarm = Swarm(seed: seed, Trim(), bug: bug)
+            if SeededBugs.Bug.ofCaches.contains(bug), swarm.cachesCount == 0 { continue }
             let outcome = simulate(seed: seed, bug: bug)
             guard let violation = outcome.violation else { continue }
             print("\(bug.rawValue): seed \(seed), \(ContinuousClock.now - began)")
             print("    \(violation.split(separator: "\n")[0])")
+            // Each try of the shrinker is a run like this one.
+            guard searched != nil || outcome.steps < Self.shrunkSteps else { return }
             return shrinks(seed, bug, outcome, runs: searched == nil ? 24 : 2_000)
         }
         Issue.record("\(bug.rawValue) is not found from seed \(first) to \(limit)")

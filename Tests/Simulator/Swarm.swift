@@ -7,6 +7,7 @@ import Cluster
 enum Fault: String, CaseIterable {
     case crash, crashAtEffect, pause, cutOneWay, cutBoth, linkReset, diskFull, diskFail, slowDisk
     case wipe, restore, clockJump, loopStall, rollback, siege, damage
+    case standStill, isolate
 }
 
 /// The options of one seed.
@@ -36,6 +37,15 @@ struct Swarm: CustomStringConvertible {
     var lateMillis: UInt64 = 0
     /// Whether people press the page's button, and take that back.
     var undoes = false
+    /// Nodes that keep no marks.
+    var cachesCount = 0
+    var cacheBounds = CacheBounds()
+    /// Frames that a link to them takes.
+    var cacheRoom = 12
+    /// Whether people write there: that changes the world of everybody.
+    var cacheWrites = false
+    /// What besides happens to the nodes that they ask.
+    var holderFaults: [Fault] = []
     var bounds = Bounds()
     var bugs: [SeededBugs.Bug] = []
 
@@ -44,7 +54,7 @@ struct Swarm: CustomStringConvertible {
         var dice = Dice(seed: seed ^ 0x5347_5741_524d)
         votersCount = dice.one(of: [1, 3, 3, 3, 3, 5])
         edgesCount = dice.one(of: votersCount == 5 ? [0, 1] : [0, 0, 1, 2])
-        let apart: [Fault] = [.rollback, .siege, .damage]
+        let apart: [Fault] = [.rollback, .siege, .damage, .standStill, .isolate]
         faults = Fault.allCases.filter { !apart.contains($0) && dice.thousandths(450) }
         faultMillis = dice.one(of: [100, 250, 600])
         boundMillis = dice.one(of: [450, 600, 1_000])
@@ -71,6 +81,39 @@ struct Swarm: CustomStringConvertible {
         drawRepair(seed)
         var undo = Dice(seed: seed ^ 0x756e_646f)
         undoes = undo.thousandths(400) && !Self.worldsBeforeUndo.contains(seed)
+        drawCaches(seed)
+    }
+
+    /// Whether there are cache nodes. Without writes they change nothing about the others.
+    private mutating func drawCaches(_ seed: UInt64) {
+        var dice = Dice(seed: seed ^ 0x6361_6368_6573)
+        guard dice.thousandths(400) else { return }
+        cachesCount = 1 + dice.below(2)
+        cacheBounds.stalenessNanos = boundMillis * millisecond
+        // An entry that may live longer than S ends by S.
+        cacheBounds.entryNanos = dice.one(of: [boundMillis / 3, 2_000]) * millisecond
+        cacheBounds.interestNanos = cacheBounds.entryNanos * 5 / 4
+        cacheBounds.entriesCount = dice.one(of: [3, 1_000])
+        cacheBounds.interestLinesCount = dice.one(of: [1, 16])
+        cacheRoom = dice.one(of: [2, 4, 12])
+        // As in production a link has room for them.
+        cacheBounds.handedCount = cacheRoom
+        // Answers that come very late are taken all the same: their time must tell.
+        cacheBounds.lookupNanos = dice.one(of: [500, 3 * boundMillis]) * millisecond
+        cacheBounds.hedgeNanos = dice.one(of: [50, boundMillis / 2]) * millisecond
+        cacheBounds.handoverNanos = 300 * millisecond
+        cacheBounds.copyNanos = 1_000 * millisecond
+        cacheBounds.registersCount = 1 + Int(seed % 3)
+        cacheWrites = dice.thousandths(500) && !Self.worldsBeforeUndo.contains(seed)
+        // Without any news S2 must hold by the time of the questions alone.
+        if dice.thousandths(350) {
+            cacheBounds.interestNanos = 0
+            cacheBounds.silenceNanos = 1 << 60
+        }
+        guard !Self.worldsBeforeUndo.contains(seed) else { return }
+        // As in production a holder may answer `local` while somebody still waits.
+        if cacheWrites, seed % 4 == 1 { cacheBounds.handoverNanos = 1_200 * millisecond }
+        holderFaults = dice.one(of: [[], [.isolate], [.isolate, .standStill]])
     }
 
     /// Seeds that failed before anybody took a click back: they keep the world that failed.
@@ -129,9 +172,10 @@ struct Swarm: CustomStringConvertible {
         window \(bounds.pushWindowCount), page \(bounds.pageDotsCount), recent \
         \(bounds.recentChangesCount), a command every \(commandMillis) ms, \
         repair every \(repairMillis) ms, damage every \(damageMillis) ms, \
-        late by \(lateMillis) ms, undo \(undoes), \
+        late by \(lateMillis) ms, undo \(undoes), caches \(cachesCount), told \
+        \(cacheBounds.interestNanos > 0), written at \(cacheWrites), \
         a fault every \(faultMillis) ms of \
-        \(faults.map(\.rawValue).joined(separator: " "))
+        \((faults + holderFaults).map(\.rawValue).joined(separator: " "))
         """
     }
 }
@@ -147,6 +191,8 @@ enum Rare: String, CaseIterable {
     case jointGeneration, learnerSeated, twoProposers, valueFinished, doubtedBoundAgain
     case besieged, votersChanged, commandRefused, diskOfLost, oldDiskFound, twoGenerations
     case undone, undoWithheld
+    case cacheHit, cacheAllowed, linkFilled, newsMissed, partsRead
+    case cacheLocal
     case damageFound, marksMended, trustedAgain, comparisonCut, joined, donorFailed
 }
 

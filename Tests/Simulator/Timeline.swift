@@ -55,6 +55,8 @@ enum Action {
     case repair(Int, life: Int, RepairEvent)
     /// A person takes a click back, at a node.
     case undo(Int, MarkKey, Dot)
+    /// Of cache nodes and their links.
+    case cache(CacheAction)
 
     /// The node that must be running for this, and the life that it was meant for.
     var subject: (node: Int, life: Int?)? {
@@ -66,6 +68,7 @@ enum Action {
             (node, life)
         case .deliver(let node, _, _, _), .linked(let node, _, _, _), .unlinked(let node, _, _):
             (node, nil)
+        case .cache(let action): action.subject
         case .connect, .mend, .resume, .start, .makeRoom, .write, .ask, .fault,
             .command, .strike, .tend, .misfortune, .undo:
             nil
@@ -100,6 +103,7 @@ enum Action {
         case .freeze: 23
         case .repair: 24
         case .undo: 25
+        case .cache: 26
         }
     }
 }

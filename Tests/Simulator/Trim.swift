@@ -10,7 +10,8 @@ import Cluster
 
 /// An option of a swarm that can be set to a simpler value.
 enum Option: String, CaseIterable {
-    case voters, edges, keys, loss, repeats, reorders, delay, commit, checkpoint, bounds, repair
+    case voters, edges, keys, loss, repeats, reorders, delay, commit, checkpoint, bounds, repair,
+        caches
 }
 
 /// What is left out, and what is set.
@@ -115,6 +116,7 @@ extension Swarm {
             // The seeds that find the others were found in worlds without.
             let ofUndo: [SeededBugs.Bug] = [.undoCoversOlder, .undoForgetsRefused, .pauseEndsStop]
             undoes = undoes && ofUndo.contains(bug)
+            if !SeededBugs.Bug.ofCaches.contains(bug) { cachesCount = 0 }
         }
         if let untilMillis = trim.untilMillis { runMillis = untilMillis }
         for (option, value) in trim.set { self[option] = value }
@@ -135,6 +137,7 @@ extension Swarm {
             case .checkpoint: Int(checkpointMillis)
             case .bounds: bounds == Bounds() ? 0 : 1
             case .repair: Int(repairMillis)
+            case .caches: cachesCount
             }
         }
         set {
@@ -152,7 +155,19 @@ extension Swarm {
             case .repair:
                 repairMillis = UInt64(newValue)
                 if newValue == 0 { damageMillis = 0 }
+            case .caches: cachesCount = newValue
             }
         }
     }
+}
+
+extension SeededBugs.Bug {
+    /// Rules of cache nodes and of what holders do for them.
+    static let ofCaches: [Self] = [
+        .countedFromArrival, .stalenessLeftOut, .hedgeResetsTime, .clockOfTurnBefore,
+        .marksBeforeLease, .clocksNotCompared, .lastAnswerWins, .partsVouched, .denyUntilNews,
+        .registersOvertaken, .toldBeforeCommit, .interestAfterReading, .interestEndsEarly,
+        .skippedNewsUncounted, .beatWithoutCount, .laterLinkKeepsEntries, .newsWhileAskedDropped,
+        .coveredMintedAnew, .localFromOneDisk, .copyWaitsForOwner, .forgottenAtLocal,
+    ]
 }

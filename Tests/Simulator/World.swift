@@ -54,6 +54,17 @@ final class World {
     let dealtNodesCount: Int
     /// A node took its seat, went into a generation, or lost its disk.
     var looksAtMajorities = false
+    /// Nodes that keep no marks, their links, and what is known of people whom they deny.
+    var caches: [CacheShell] = []
+    var pipes: [CacheLink: Pipe] = [:]
+    var lifted: [Person: (nanos: UInt64, count: Int)] = [:]
+    var nextCacheLink: UInt64 = 1
+    var nextCacheCheck = 0
+    var nextCacheFault = 0
+    var nextHolderFault = 0
+    var nextCacheWrite = 0
+    /// What people have clicked at cache nodes.
+    var clicks: [Recipient: Click] = [:]
     private var effects: [Effect] = []
 
     init(seed: UInt64, _ swarm: Swarm, _ trim: Trim = Trim()) {
@@ -100,6 +111,7 @@ final class World {
         timeline.at(50 * millisecond, .fault)
         if swarm.commandMillis > 0 { timeline.at(150 * millisecond, .command) }
         if swarm.damageMillis > 0 { timeline.at(200 * millisecond, .misfortune) }
+        openCaches()
     }
 
     /// Things that may happen in one world: the busiest of thousands of seeds took half of it.
@@ -135,6 +147,7 @@ final class World {
         case .tick(let index, let life):
             step(shells[index], .ticked)
             tickRepair(shells[index])
+            hold(shells[index], .ticked)
             timeline.at(now + 100 * millisecond, .tick(index, life: life))
         case .commit(let index, _): commit(shells[index])
         case .stored(let index, _, let event): step(shells[index], event)
@@ -172,6 +185,7 @@ final class World {
         case .freeze(let index, _): freeze(shells[index])
         case .repair(let index, _, let event): repair(shells[index], event)
         case .undo(let index, let key, let dot): undo(shells[index], key, dot)
+        case .cache(let action): perform(action)
         }
     }
 
@@ -207,6 +221,12 @@ final class World {
         shell.counted = HeldSet()
         if let core = shell.core { count(core, shell) }
         openDesk(shell)
+        if !caches.isEmpty {
+            shell.holder = Holder(bounds: swarm.cacheBounds, bugs: boot.bugs)
+            shell.registers = shell.disk.state.registers
+            shell.shown = shell.disk.state.marks
+            for write in shell.disk.copies { hold(shell, .found(write)) }
+        }
         let phase = shell.dice.within(0...(100 * millisecond))
         timeline.at(now + phase, .tick(shell.index, life: shell.life))
         timeline.at(
@@ -231,6 +251,7 @@ final class World {
         }
         ledger.abandoned(shell.openTickets)
         shell.die()
+        closeLinks(of: shell)
         for other in shells where other.index != shell.index {
             if let link = other.links[shell.index] {
                 let delays = [millisecond, 20 * millisecond, 300 * millisecond]
@@ -279,6 +300,7 @@ final class World {
             }
             execute(effect, shell)
             if !shell.isUp { return }
+            if !caches.isEmpty { follow(effect, shell) }
         }
         beginCommit(shell)
         if let adopted { step(shell, .voters(adopted)) }
@@ -386,6 +408,9 @@ final class World {
         case .allow:
             trace.add(2)
             reach(.leaseHeld)
+            // A machine that stood still takes its lease for younger than it is, for S at most.
+            let isExcused = shell.standsUntil > 0 && now < shell.standsUntil + bound + bound / 50
+            if isExcused { break }
             ledger.allowed(query, askedNanos: asked, boundNanos: bound, at: shell.index)
         case .deny: trace.add(1)
         case .unknown:

@@ -24,6 +24,14 @@ final class Scratch {
     }
 
     func file(_ name: String) -> String { path + "/" + name }
+
+    /// Opens a store in it, which checkpoints only when asked unless the options say otherwise.
+    func open(
+        _ recorder: Recorder = Recorder(),
+        options: StoreOptions = lazyOptions
+    ) throws(StorageError) -> Opened {
+        try Store.open(directory: path, options: options, sink: recorder.sink)
+    }
 }
 
 /// Collects events and lets a test wait for one.
@@ -201,6 +209,10 @@ struct WriteFault {
     init(_ environment: Environment, path: String, flags: Int32) throws {
         var descriptor: Int32 = -1
         try check(unsafe mdb_env_get_fd(environment.raw, &descriptor), "mdb_env_get_fd")
+        self.init(descriptor, path: path, flags: flags)
+    }
+
+    init(_ descriptor: Int32, path: String, flags: Int32) {
         self.descriptor = descriptor
         saved = dup(descriptor)
         let broken = unsafe open(path, flags)
@@ -212,17 +224,6 @@ struct WriteFault {
     func restore() {
         precondition(dup2(saved, descriptor) >= 0)
         close(saved)
-    }
-}
-
-/// xorshift64*: the same sequence in every run.
-struct Seeded: RandomNumberGenerator {
-    var state: UInt64
-    mutating func next() -> UInt64 {
-        state ^= state >> 12
-        state ^= state << 25
-        state ^= state >> 27
-        return state &* 0x2545_F491_4F6C_DD1D
     }
 }
 

@@ -14,11 +14,7 @@ import Testing
     func replay() throws {
         let scratch = try Scratch()
         let recorder = Recorder()
-        let first = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let first = try scratch.open(recorder)
         #expect(first.created)
         #expect(first.restored == nil)
         #expect(first.nextLocalSequence == 1)
@@ -32,7 +28,7 @@ import Testing
         #expect(!first.store.close(deadlineMillis: 0))
         #expect(!recorder.all.contains { if case .checkpointed = $0 { true } else { false } })
 
-        let second = try Store.open(directory: scratch.path, sink: Recorder().sink)
+        let second = try scratch.open(options: StoreOptions())
         #expect(!second.created)
         #expect(second.restored == nil)
         #expect(second.damage.isEmpty)
@@ -50,23 +46,19 @@ import Testing
     func sequencesGoOnAboveTheWatermark() throws {
         let scratch = try Scratch()
         var recorder = Recorder()
-        let first = try Store.open(directory: scratch.path, sink: recorder.sink)
+        let first = try scratch.open(recorder, options: StoreOptions())
         #expect(first.store.append(optOuts(1...100)))
         #expect(first.store.close(deadlineMillis: 10_000))
 
         recorder = Recorder()
-        let second = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let second = try scratch.open(recorder)
         #expect(try second.log.extremes() == nil)
         #expect(second.nextLocalSequence == 101)
         #expect(second.store.append(optOuts(101...150)))
         try #require(recorder.waitCommitted(150))
         #expect(!second.store.close(deadlineMillis: 0))
 
-        let third = try Store.open(directory: scratch.path, sink: Recorder().sink)
+        let third = try scratch.open(options: StoreOptions())
         #expect(third.restored == nil)
         #expect(third.watermark == 150)
         for n in 1...UInt64(150) { #expect(try third.suppresses(n)) }
@@ -77,11 +69,7 @@ import Testing
     func checkpointing() throws {
         let scratch = try Scratch()
         let recorder = Recorder()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let opened = try scratch.open(recorder)
         var reader = try opened.store.reader()
         try reader.renew()
         #expect(reader.watermark == 0)
@@ -114,7 +102,7 @@ import Testing
     func groupCommit() throws {
         let scratch = try Scratch()
         let recorder = Recorder()
-        let opened = try Store.open(directory: scratch.path, sink: recorder.sink)
+        let opened = try scratch.open(recorder, options: StoreOptions())
         var next: UInt64 = 1
         var size: UInt64 = 1
         while next <= 5_000 {
@@ -147,11 +135,7 @@ import Testing
     func fullDisk() throws {
         let scratch = try Scratch()
         let recorder = Recorder()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let opened = try scratch.open(recorder)
         #expect(opened.store.append(optOuts(1...5)))
         try #require(recorder.waitCommitted(5))
         let fault = try WriteFault(opened.log.environment, path: "/dev/full", flags: O_RDWR)
@@ -163,7 +147,7 @@ import Testing
         #expect(try !opened.suppresses(10), "not checkpointed yet")
         _ = opened.store.close(deadlineMillis: 0)
 
-        let again = try Store.open(directory: scratch.path, sink: Recorder().sink)
+        let again = try scratch.open(options: StoreOptions())
         #expect(again.restored == nil, "the gap is written down: \(again.restored ?? "")")
         #expect(again.damage.isEmpty)
         #expect(again.nextLocalSequence == 13)
@@ -178,7 +162,7 @@ import Testing
         let recorder = Recorder()
         var options = lazyOptions
         options.logMapBytes = 1 << 20
-        let opened = try Store.open(directory: scratch.path, options: options, sink: recorder.sink)
+        let opened = try scratch.open(recorder, options: options)
         var next: UInt64 = 1
         do {
             // An old snapshot keeps trimmed pages from being used again, so the map does fill.
@@ -193,7 +177,7 @@ import Testing
         #expect(recorder.isRefused)
         let stored = next - 101
         _ = opened.store.close(deadlineMillis: 10_000)
-        let again = try Store.open(directory: scratch.path, sink: recorder.sink)
+        let again = try scratch.open(recorder, options: StoreOptions())
         #expect(again.restored == nil)
         #expect(again.nextLocalSequence == stored + 1)
         for n in 1...(stored + 100) { #expect(try again.suppresses(n) == (n <= stored)) }
@@ -247,11 +231,7 @@ import Testing
     func fullState() throws {
         let scratch = try Scratch()
         let recorder = Recorder()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let opened = try scratch.open(recorder)
         let fault = try WriteFault(
             opened.state.environment,
             path: "/dev/full",
@@ -268,15 +248,26 @@ import Testing
         #expect(opened.store.close(deadlineMillis: 10_000))
     }
 
+    @Test("what the state is told while its disk is full is written when there is room")
+    func fullErrand() throws {
+        let scratch = try Scratch()
+        let recorder = Recorder()
+        let opened = try scratch.open(recorder)
+        let fault = try WriteFault(opened.state.environment, path: "/dev/full", flags: O_RDWR)
+        opened.store.keep(members: [7])
+        try #require(recorder.wait { $0 == .checkpointRefused(.full) })
+        fault.restore()
+        #expect(opened.store.close(deadlineMillis: 10_000))
+        let again = try scratch.open()
+        #expect(again.members == [7])
+        _ = again.store.close(deadlineMillis: 0)
+    }
+
     @Test("any other error latches: one failed, then nothing, and nothing acknowledged is lost")
     func latch() throws {
         let scratch = try Scratch()
         let recorder = Recorder()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let opened = try scratch.open(recorder)
         #expect(opened.store.append(optOuts(1...5)))
         try #require(recorder.waitCommitted(5))
         let fault = try WriteFault(
@@ -293,7 +284,7 @@ import Testing
         if case .failed = recorder.all.last {} else { Issue.record("failed is the last event") }
         #expect(recorder.all.count == 2)
 
-        let again = try Store.open(directory: scratch.path, sink: Recorder().sink)
+        let again = try scratch.open(options: StoreOptions())
         for n in 1...UInt64(5) { #expect(try again.suppresses(n)) }
         #expect(again.store.close(deadlineMillis: 10_000))
     }
@@ -301,11 +292,7 @@ import Testing
     @Test("replaying the same records twice changes no mark, register or held set")
     func idempotent() throws {
         let scratch = try Scratch()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: Recorder().sink
-        )
+        let opened = try scratch.open()
         let changes = [
             suppress(1, dot(1)), suppress(1, dot(2)), consent(1, dot(3), covers: [dot(1)]),
             register("a", dot(4), generation: 2, value: "x"),
@@ -333,7 +320,7 @@ import Testing
         var damage = Damage()
         #expect(try opened.state.registers(&damage).count == 1)
         #expect(damage.isEmpty)
-        #expect(try reader.evidence(of: dot(3)) == [1, 2, 3])
+        #expect(try reader.proofs(of: key(1).person).map(\.evidence) == [[1, 2, 3]])
         _ = opened.store.close(deadlineMillis: 0)
     }
 }

@@ -148,10 +148,6 @@ private let scopes = [
 @Suite(.serialized) struct ScanTests {
     private let sketchKey = SketchKey(k0: 1, k1: 2)
 
-    private func open(_ scratch: Scratch, _ recorder: Recorder = Recorder()) throws -> Opened {
-        try Store.open(directory: scratch.path, options: lazyOptions, sink: recorder.sink)
-    }
-
     /// Suppressions of 1...count, every third one lifted, in one log batch each.
     private func changes(_ count: UInt64, from first: UInt64 = 1) -> [Change] {
         var changes: [Change] = []
@@ -176,7 +172,7 @@ private let scopes = [
     func digests() throws {
         let scratch = try Scratch()
         let recorder = Recorder()
-        let early = try open(scratch, recorder)
+        let early = try scratch.open(recorder)
         #expect(early.digest == nil)
         early.store.adopt(sketchKey)
         let all = changes(3_000)
@@ -186,7 +182,7 @@ private let scopes = [
             if case .checkpointed(_, _, let digest, _) = $0 { digest } else { nil }
         }.last
 
-        let again = try open(scratch)
+        let again = try scratch.open()
         #expect(again.damage.isEmpty)
         #expect(again.digest == last)
         #expect(again.marksCount == 3_000)
@@ -198,7 +194,7 @@ private let scopes = [
         // Another directory, the same changes in another order, the key only afterwards.
         let other = try Scratch()
         let late = Recorder()
-        let second = try open(other, late)
+        let second = try other.open(late)
         try store(all.reversed(), second, late)
         second.store.adopt(sketchKey)
         let isSame = late.wait {
@@ -216,7 +212,7 @@ private let scopes = [
     func foreignDelete() throws {
         let scratch = try Scratch()
         let recorder = Recorder()
-        let opened = try open(scratch, recorder)
+        let opened = try scratch.open(recorder)
         opened.store.adopt(sketchKey)
         try store(changes(50), opened, recorder)
         _ = opened.store.close(deadlineMillis: 10_000)
@@ -229,7 +225,7 @@ private let scopes = [
             try transaction.commit()
         }
         for _ in 0..<2 {
-            let damaged = try open(scratch)
+            let damaged = try scratch.open()
             #expect(damaged.damage.isUnequal)
             _ = damaged.store.close(deadlineMillis: 10_000)
         }
@@ -312,7 +308,7 @@ private let scopes = [
         }
         let scratch = try Scratch()
         let recorder = Recorder()
-        let opened = try open(scratch, recorder)
+        let opened = try scratch.open(recorder)
         opened.store.adopt(sketchKey)
         var overlay = Overlay()
         for (at, change) in changes.enumerated() {
@@ -336,7 +332,7 @@ private let scopes = [
             #expect(try Change(decoding: bytes.span) == changes[1])
         }
         _ = opened.store.close(deadlineMillis: 10_000)
-        let again = try open(scratch)
+        let again = try scratch.open()
         #expect(again.damage.isEmpty && again.marksCount == 3_000)
         _ = again.store.close(deadlineMillis: 0)
     }
@@ -347,11 +343,7 @@ private let scopes = [
         let recorder = Recorder()
         var options = lazyOptions
         options.scanPageCount = 500
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: options,
-            sink: recorder.sink
-        )
+        let opened = try scratch.open(recorder, options: options)
         let first = changes(3_200)
         try store(first, opened, recorder)
         let larger = try RecipientFilter(lineCount: 16_384)

@@ -1,5 +1,6 @@
 // In which format a directory is written, who may raise it, and who refuses it then.
 
+import Foundation
 import Suppression
 import Testing
 
@@ -13,7 +14,7 @@ import Testing
     ) throws -> Opened {
         var options = lazyOptions
         options.format = format
-        return try Store.open(directory: scratch.path, options: options, sink: recorder.sink)
+        return try scratch.open(recorder, options: options)
     }
 
     /// What a pull brought, in the form that the format in force gives it.
@@ -69,21 +70,41 @@ import Testing
     func raised() throws {
         let scratch = try Scratch()
         let recorder = Recorder()
-        let opened = try open(scratch, recorder)
+        let opened = try open(scratch, recorder, as: Format.brief)
         let first = opened.nextLocalSequence
         try append(opened, recorder, pulled(1), at: first)
-        opened.store.raise(to: Format.newest)
+        opened.store.raise(to: Format.brief)
         for file in [StoreFile.state, .log] {
-            try #require(recorder.wait { $0 == .raised(file: file, Format.newest) })
+            try #require(recorder.wait { $0 == .raised(file: file, Format.brief) })
         }
         try append(opened, recorder, pulled(2), at: first + 1)
         _ = opened.store.close(deadlineMillis: 0)
         #expect(try forms(scratch) == [1, 3])
         let again = try open(scratch)
-        #expect(again.format == Format.newest)
+        #expect(again.format == Format.brief)
         #expect(again.marksCount == 2, "both layouts are read back")
         #expect(again.damage.isEmpty)
         _ = again.store.close(deadlineMillis: 0)
+    }
+
+    @Test("a log that may not move stays in its file in the newest format, until it may")
+    func unmoved() throws {
+        let scratch = try Scratch()
+        var options = lazyOptions
+        for n in 1...2 as ClosedRange<UInt64> {
+            let recorder = Recorder()
+            options.movesLog = false
+            let opened = try scratch.open(recorder, options: options)
+            opened.store.raise(to: Format.newest)
+            try #require(recorder.wait { $0 == .raised(file: .log, Format.newest) })
+            try append(opened, recorder, pulled(n), at: opened.nextLocalSequence)
+            _ = opened.store.close(deadlineMillis: 0)
+            #expect(!FileManager.default.fileExists(atPath: scratch.file("1.log")))
+        }
+        let moved = try open(scratch)
+        #expect(moved.marksCount == 2 && moved.restored == nil)
+        #expect(FileManager.default.fileExists(atPath: scratch.file("1.log")))
+        _ = moved.store.close(deadlineMillis: 0)
     }
 
     @Test("the version before refuses what was raised, in either file, with both numbers")
@@ -109,18 +130,32 @@ import Testing
         }
     }
 
-    @Test("what is two behind is refused, and nothing is written")
+    @Test("two behind is read, as a release leaves it that nobody finalized")
+    func twoBehind() throws {
+        let scratch = try Scratch()
+        let first = try open(scratch, as: Format.newest - 1)
+        #expect(first.format == Format.newest - 2)
+        _ = first.store.close(deadlineMillis: 0)
+        let recorder = Recorder()
+        let opened = try open(scratch, recorder)
+        #expect(opened.format == Format.newest - 2)
+        opened.store.raise(to: Format.newest)
+        try #require(recorder.wait { $0 == .raised(file: .log, Format.newest) })
+        _ = opened.store.close(deadlineMillis: 0)
+    }
+
+    @Test("what is three behind is refused, and nothing is written")
     func tooOld() throws {
         let scratch = try Scratch()
         let opened = try open(scratch)
         _ = opened.store.close(deadlineMillis: 0)
         let refusal = StorageError.olderFormat(
             found: UInt32(Format.newest - 1),
-            supported: UInt32(Format.newest + 1)
+            supported: UInt32(Format.newest + 2)
         )
-        #expect(throws: refusal) { try open(scratch, as: Format.newest + 1) }
+        #expect(throws: refusal) { try open(scratch, as: Format.newest + 2) }
         #expect(refusal.description.contains("\(Format.newest - 1)"))
-        #expect(refusal.description.contains("\(Format.newest + 1)"))
+        #expect(refusal.description.contains("\(Format.newest) to \(Format.newest + 2)"))
         #expect(try open(scratch).format == Format.newest - 1)
     }
 

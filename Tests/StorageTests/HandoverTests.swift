@@ -46,5 +46,56 @@ import Testing
         #expect(handover.takeFreezes() == 1)
     }
 
+    @Test("errands are done in their order before a merge, of each kind only the latest")
+    func errands() throws {
+        let handover = try Handover(committedThrough: 0, lingerMillis: 60_000)
+        handover.reached(1)
+        handover.add(write(1), bytes: 1)
+        handover.hurry()
+        handover.ask(.keep(members: [1]))
+        handover.ask(.forgetDamage)
+        handover.ask(.keep(members: [2]))
+        var taken: [LoggedChange] = []
+        guard case .errand(.keep(members: [2])) = handover.next(at: 0, into: &taken),
+            case .errand(.forgetDamage) = handover.next(at: 0, into: &taken),
+            case .merge(behind: false, urgent: true) = handover.next(at: 0, into: &taken)
+        else { throw Unexpected() }
+        #expect(taken.map(\.sequence) == [1])
+    }
+
+    @Test("what the feed may forget waits until no merge is due")
+    func patience() throws {
+        let handover = try Handover(committedThrough: 0, lingerMillis: 60_000)
+        handover.reached(1)
+        handover.add(write(1), bytes: 1)
+        handover.ask(.trimFeed(1))
+        handover.hurry()
+        var taken: [LoggedChange] = []
+        guard case .merge = handover.next(at: 0, into: &taken),
+            case .errand(.trimFeed(1)) = handover.next(at: 1, into: &taken),
+            case .sleep = handover.next(at: 1, into: &taken)
+        else { throw Unexpected() }
+    }
+
+    @Test("an errand that found no room comes first again, unless a later one of its kind waits")
+    func putBack() throws {
+        let handover = try Handover(committedThrough: 0, lingerMillis: 60_000)
+        var taken: [LoggedChange] = []
+        handover.ask(.joined)
+        handover.ask(.keep(members: [1]))
+        guard case .errand(let joined) = handover.next(at: 0, into: &taken) else {
+            throw Unexpected()
+        }
+        handover.putBack(joined)
+        guard case .errand(.joined) = handover.next(at: 0, into: &taken),
+            case .errand(let book) = handover.next(at: 0, into: &taken)
+        else { throw Unexpected() }
+        handover.ask(.keep(members: [2]))
+        handover.putBack(book)
+        guard case .errand(.keep(members: [2])) = handover.next(at: 0, into: &taken),
+            case .sleep = handover.next(at: 0, into: &taken)
+        else { throw Unexpected() }
+    }
+
     private struct Unexpected: Error {}
 }

@@ -24,16 +24,12 @@ private func mark(_ dot: Dot) -> Mark {
     @Test("a pulled mark merges with what is there, gets its index entries, and holds nothing yet")
     func merges() throws {
         let scratch = try Scratch()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: Recorder().sink
-        )
+        let opened = try scratch.open()
         let far = [dot(7, node: 9), dot(8, node: 9)]
         let changes = [suppress(1, dot(1)), merged(1, mark(far[1]), far)]
         #expect(opened.store.append(LogBatch(firstSequence: 1, changes: changes)))
         #expect(opened.store.close(deadlineMillis: 10_000))
-        let again = try Store.open(directory: scratch.path, sink: Recorder().sink)
+        let again = try scratch.open(options: StoreOptions())
         var reader = try again.store.reader()
         try reader.renew()
         guard case .present(let both) = try reader.mark(key(1)) else {
@@ -63,11 +59,7 @@ private func mark(_ dot: Dot) -> Mark {
         let far = [dot(3, node: 9), dot(4, node: 9), dot(5, node: 8)]
         let written = register("r", far[2], generation: 4, value: "v")
         let register = try #require(written.register)
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: Recorder().sink
-        )
+        let opened = try scratch.open()
         let changes = [
             merged(1, mark(far[0]), [far[0]]), merged(2, Mark(covering: [far[1]]), [far[1]]),
             .note(.merged(Merged(.register(register), dots: [far[2]]))), holds(far),
@@ -75,7 +67,7 @@ private func mark(_ dot: Dot) -> Mark {
         #expect(opened.store.append(LogBatch(firstSequence: 1, changes: changes)))
         // Nothing is checkpointed: the next start replays the log.
         _ = opened.store.close(deadlineMillis: 0)
-        let again = try Store.open(directory: scratch.path, sink: Recorder().sink)
+        let again = try scratch.open(options: StoreOptions())
         #expect(far.allSatisfy(again.heldSet.contains))
         #expect(again.heldSet.count == 3)
         #expect(again.registers == [register])
@@ -108,12 +100,12 @@ private func mark(_ dot: Dot) -> Mark {
             let scratch = try Scratch()
             var first: UInt64 = 1
             for batch in batches {
-                let opened = try Store.open(directory: scratch.path, sink: Recorder().sink)
+                let opened = try scratch.open(options: StoreOptions())
                 #expect(opened.store.append(LogBatch(firstSequence: first, changes: batch)))
                 first += UInt64(batch.count)
                 #expect(opened.store.close(deadlineMillis: 10_000))
             }
-            let again = try Store.open(directory: scratch.path, sink: Recorder().sink)
+            let again = try scratch.open(options: StoreOptions())
             var reader = try again.store.reader()
             try reader.renew()
             guard case .whole? = try reader.target(of: far) else {

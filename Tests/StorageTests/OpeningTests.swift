@@ -7,18 +7,10 @@ import Testing
 @testable import Storage
 
 @Suite(.serialized) struct OpeningTests {
-    private func open(_ scratch: Scratch) throws -> Opened {
-        try Store.open(directory: scratch.path, options: lazyOptions, sink: Recorder().sink)
-    }
-
     /// A directory with ten opt-outs: checkpointed and trimmed, or only in the log.
     private func filled(_ scratch: Scratch, checkpointed: Bool) throws {
         let recorder = Recorder()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let opened = try scratch.open(recorder)
         let first = opened.nextLocalSequence
         #expect(opened.store.append(optOuts(first...(first + 9))))
         try #require(recorder.waitCommitted(first + 9))
@@ -40,7 +32,7 @@ import Testing
         var epochs: Set<Epoch> = []
         var nodes: Set<NodeID> = []
         for counter in 1...UInt32(4) {
-            let opened = try open(scratch)
+            let opened = try scratch.open()
             #expect(opened.epoch.counter == counter)
             #expect(opened.created == (counter == 1))
             #expect(opened.restored == nil)
@@ -57,12 +49,12 @@ import Testing
         let scratch = try Scratch()
         try filled(scratch, checkpointed: true)
         for name in ["state.mdb", "log.mdb"] { try copy(scratch, name, to: name + ".copy") }
-        let first = try open(scratch)
+        let first = try scratch.open()
         _ = first.store.close(deadlineMillis: 0)
         for name in ["state.mdb", "log.mdb"] {
             try replace(scratch, name, with: name + ".copy")
         }
-        let second = try open(scratch)
+        let second = try scratch.open()
         #expect(second.epoch.counter == first.epoch.counter)
         #expect(second.epoch != first.epoch)
         _ = second.store.close(deadlineMillis: 0)
@@ -71,9 +63,9 @@ import Testing
     @Test("a second owner is refused with the pid of the first, until that has closed")
     func secondOwner() throws {
         let scratch = try Scratch()
-        let opened = try open(scratch)
+        let opened = try scratch.open()
         let refusal = StorageError.inUse(path: scratch.path, pid: getpid())
-        #expect(throws: refusal) { try open(scratch) }
+        #expect(throws: refusal) { try scratch.open() }
         #expect(refusal.description.contains("process \(getpid())"))
         _ = opened.store.close(deadlineMillis: 0)
     }
@@ -82,7 +74,7 @@ import Testing
     func unusable() throws {
         let scratch = try Scratch()
         try #require(unsafe chmod(scratch.path, 0o500) == 0)
-        #expect(throws: StorageError.readOnly(path: scratch.path)) { try open(scratch) }
+        #expect(throws: StorageError.readOnly(path: scratch.path)) { try scratch.open() }
         try #require(unsafe chmod(scratch.path, 0o700) == 0)
         try Data().write(to: URL(fileURLWithPath: scratch.file("f")))
         #expect(throws: StorageError.self) {
@@ -103,7 +95,7 @@ import Testing
     @Test("files are readable by their owner alone")
     func modes() throws {
         let scratch = try Scratch()
-        let opened = try open(scratch)
+        let opened = try scratch.open()
         for name in ["state.mdb", "log.mdb", "owner.lock"] {
             var about = stat()
             #expect(unsafe stat(scratch.file(name), &about) == 0)
@@ -115,16 +107,16 @@ import Testing
     @Test("a newer format is refused with both numbers, and nothing is written")
     func newerFormat() throws {
         let scratch = try Scratch()
-        let opened = try open(scratch)
+        let opened = try scratch.open()
         let transaction = try WriteTransaction(opened.log.environment)
         try transaction.set(.format, to: 9, in: opened.log.tables.meta)
         try transaction.commit()
         _ = opened.store.close(deadlineMillis: 0)
         let before = try Data(contentsOf: URL(fileURLWithPath: scratch.file("state.mdb")))
-        let refusal = StorageError.newerFormat(found: 9, supported: 2)
-        #expect(throws: refusal) { try open(scratch) }
+        let refusal = StorageError.newerFormat(found: 9, supported: UInt32(Format.newest))
+        #expect(throws: refusal) { try scratch.open() }
         #expect(refusal.description.contains("9"))
-        #expect(refusal.description.contains("2"))
+        #expect(refusal.description.contains("\(Format.newest)"))
         #expect(try Data(contentsOf: URL(fileURLWithPath: scratch.file("state.mdb"))) == before)
     }
 
@@ -134,7 +126,7 @@ import Testing
         let path = scratch.file("state.mdb")
         let bytes = Data(repeating: 0x5A, count: 8_192)
         try bytes.write(to: URL(fileURLWithPath: path))
-        #expect(throws: StorageError.self) { try open(scratch) }
+        #expect(throws: StorageError.self) { try scratch.open() }
         #expect(try Data(contentsOf: URL(fileURLWithPath: path)) == bytes)
     }
 
@@ -142,11 +134,11 @@ import Testing
     func missingState() throws {
         let scratch = try Scratch()
         try filled(scratch, checkpointed: false)
-        let node = try open(scratch)
+        let node = try scratch.open()
         _ = node.store.close(deadlineMillis: 0)
         try FileManager.default.removeItem(atPath: scratch.file("state.mdb"))
         for _ in 0..<2 {
-            let opened = try open(scratch)
+            let opened = try scratch.open()
             #expect(opened.restored == "state.mdb was missing")
             #expect(!opened.created)
             #expect(opened.nodeID == node.nodeID)
@@ -160,13 +152,13 @@ import Testing
         let scratch = try Scratch()
         try filled(scratch, checkpointed: true)
         try FileManager.default.removeItem(atPath: scratch.file("log.mdb"))
-        let opened = try open(scratch)
+        let opened = try scratch.open()
         #expect(opened.restored == "log.mdb was missing")
         #expect(opened.nextLocalSequence == 11)
         let note = Change.note(.own(OwnNote(.doubt, [])))
         #expect(opened.store.append(LogBatch(firstSequence: 11, changes: [note])))
         #expect(opened.store.close(deadlineMillis: 10_000))
-        let again = try open(scratch)
+        let again = try scratch.open()
         #expect(again.restored == nil)
         _ = again.store.close(deadlineMillis: 0)
     }
@@ -180,16 +172,16 @@ import Testing
         try FileManager.default.removeItem(atPath: path)
         try FileManager.default.moveItem(atPath: path + ".copy", toPath: path)
         for _ in 1...2 {
-            let opened = try open(scratch)
+            let opened = try scratch.open()
             #expect(opened.isCopied && opened.restored == nil)
             _ = opened.store.close(deadlineMillis: 10_000)
         }
-        let opened = try open(scratch)
+        let opened = try scratch.open()
         let note = Change.note(.own(OwnNote(.doubt, [])))
         let batch = LogBatch(firstSequence: opened.nextLocalSequence, changes: [note])
         #expect(opened.store.append(batch))
         #expect(opened.store.close(deadlineMillis: 10_000))
-        let again = try open(scratch)
+        let again = try scratch.open()
         #expect(!again.isCopied)
         _ = again.store.close(deadlineMillis: 0)
     }
@@ -205,22 +197,35 @@ import Testing
                 opened.store.close(deadlineMillis: checkpointed ? 10_000 : 0) == checkpointed
             )
         }
-        try append("a peer knows more", try open(scratch), checkpointed: true)
+        try append("a peer knows more", try scratch.open(), checkpointed: true)
         let recorder = Recorder()
-        let doubting = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let doubting = try scratch.open(recorder)
         let first = doubting.nextLocalSequence
         let taken = Change.note(.own(OwnNote(.doubt, [])))
         #expect(doubting.store.append(LogBatch(firstSequence: first, changes: [taken])))
         try #require(recorder.waitCommitted(first))
         #expect(!doubting.store.close(deadlineMillis: 0), "the log still has it")
         for _ in 1...2 {
-            let opened = try open(scratch)
+            let opened = try scratch.open()
             #expect(opened.restored == "a peer knows more", "it was there when this life began")
             _ = opened.store.close(deadlineMillis: 10_000)
+        }
+    }
+
+    @Test("the note of a life is there after a start, with an absence that waits or without")
+    func lifeNotes() throws {
+        let scratch = try Scratch()
+        let dark = DarkTime(wholeMillis: 3, endedMillis: 4)
+        for note in [
+            LifeNote(wallMillis: 5, wholeMillis: 2, dark: dark),
+            LifeNote(wallMillis: 6, wholeMillis: 5),
+        ] {
+            let opened = try scratch.open()
+            opened.store.keep(note)
+            #expect(opened.store.close(deadlineMillis: 10_000))
+            let again = try scratch.open()
+            #expect(again.lastNote == note)
+            _ = again.store.close(deadlineMillis: 0)
         }
     }
 
@@ -228,7 +233,7 @@ import Testing
     func notes() throws {
         let scratch = try Scratch()
         try filled(scratch, checkpointed: true)
-        let opened = try open(scratch)
+        let opened = try scratch.open()
         let changes = [
             Change.note(.own(OwnNote(.ballot, [1]))), .note(.own(OwnNote(.seat, [2]))),
             .note(.own(OwnNote(.ballot, [3]))),
@@ -237,7 +242,7 @@ import Testing
         let batch = LogBatch(firstSequence: opened.nextLocalSequence, changes: changes)
         #expect(opened.store.append(batch))
         #expect(opened.store.close(deadlineMillis: 10_000))
-        let again = try open(scratch)
+        let again = try scratch.open()
         #expect(again.notes == [OwnNote(.ballot, [3]), OwnNote(.seat, [2])])
         #expect(again.restored == "a peer")
         _ = again.store.close(deadlineMillis: 0)
@@ -254,7 +259,7 @@ import Testing
             atPath: theirs.file("log.mdb"),
             toPath: ours.file("log.mdb")
         )
-        let opened = try open(ours)
+        let opened = try ours.open()
         #expect(opened.restored?.hasPrefix("log.mdb belongs to another store") == true)
         #expect(opened.watermark == 10)
         let names = try FileManager.default.contentsOfDirectory(atPath: ours.path)
@@ -269,7 +274,7 @@ import Testing
         try copy(scratch, "state.mdb", to: "old")
         try filled(scratch, checkpointed: true)
         try replace(scratch, "state.mdb", with: "old")
-        let opened = try open(scratch)
+        let opened = try scratch.open()
         #expect(opened.restored != nil)
         _ = opened.store.close(deadlineMillis: 0)
     }
@@ -278,12 +283,12 @@ import Testing
     func trimmedPastWatermark() throws {
         let scratch = try Scratch()
         try filled(scratch, checkpointed: true)
-        let opened = try open(scratch)
+        let opened = try scratch.open()
         let state = try WriteTransaction(opened.state.environment)
         try state.set(.watermark, to: 3, in: opened.state.tables.meta)
         try state.commit()
         _ = opened.store.close(deadlineMillis: 0)
-        let again = try open(scratch)
+        let again = try scratch.open()
         #expect(again.restored == "state.mdb ends at 3, log.mdb was trimmed to 10")
         _ = again.store.close(deadlineMillis: 0)
     }
@@ -296,7 +301,7 @@ import Testing
         try filled(scratch, checkpointed: true)
         try filled(scratch, checkpointed: true)
         try replace(scratch, "log.mdb", with: "old")
-        let opened = try open(scratch)
+        let opened = try scratch.open()
         #expect(opened.restored == "log.mdb and state.mdb come from different starts")
         _ = opened.store.close(deadlineMillis: 0)
     }
@@ -305,7 +310,7 @@ import Testing
     func firstKey() throws {
         let scratch = try Scratch()
         try filled(scratch, checkpointed: false)
-        let opened = try open(scratch)  // replays; put the watermark back as if it had not
+        let opened = try scratch.open()  // replays; put the watermark back as if it had not
         let state = try WriteTransaction(opened.state.environment)
         try state.set(.watermark, to: 0, in: opened.state.tables.meta)
         try state.commit()
@@ -315,7 +320,7 @@ import Testing
         #expect(try log.delete(first, in: opened.log.tables.log))
         try log.commit()
         _ = opened.store.close(deadlineMillis: 0)
-        let again = try open(scratch)
+        let again = try scratch.open()
         #expect(again.restored == "state.mdb ends at 0, log.mdb begins at 2")
         #expect(again.damage.logRecords == 1)
         _ = again.store.close(deadlineMillis: 0)

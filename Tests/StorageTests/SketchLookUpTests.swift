@@ -32,11 +32,7 @@ import Testing
 
     private func opened(_ scratch: Scratch, _ changes: [Change]) throws -> Opened {
         let recorder = Recorder()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let opened = try scratch.open(recorder)
         let first = opened.nextLocalSequence
         let last = first + UInt64(changes.count) - 1
         guard !changes.isEmpty else { return opened }

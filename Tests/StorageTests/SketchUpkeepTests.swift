@@ -19,7 +19,7 @@ import Testing
     }
 
     /// A write of a kind and about people that the dice choose.
-    private func write(_ at: UInt64, _ dice: inout Seeded) -> Change {
+    private func write(_ at: UInt64, _ dice: inout SplitMix) -> Change {
         let n = UInt64.random(in: 1...200, using: &dice)
         let own = dot(at, node: UInt64.random(in: 1...3, using: &dice))
         switch UInt8.random(in: 0..<10, using: &dice) {
@@ -54,7 +54,7 @@ import Testing
                 wallMillis: { 1 }
             )
             checkpoint.sliceCount = 64
-            var dice = Seeded(state: seed)
+            var dice = SplitMix(seed: seed)
             var sequence: UInt64 = 0
             func batch(_ count: Int) -> [LoggedChange] {
                 (0..<count).map { _ in
@@ -109,11 +109,7 @@ import Testing
     func frozen() throws {
         let scratch = try Scratch()
         let recorder = Recorder()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let opened = try scratch.open(recorder)
         opened.store.adopt(sketchKey)
         #expect(opened.store.append(optOuts(1...500)))
         try #require(recorder.waitCommitted(500))
@@ -148,10 +144,7 @@ import Testing
     @Test("what was found is reported, what was written keeps the doubt until repair takes it back")
     func doubt() throws {
         let scratch = try Scratch()
-        func open(_ recorder: Recorder = Recorder()) throws -> Opened {
-            try Store.open(directory: scratch.path, options: lazyOptions, sink: recorder.sink)
-        }
-        let healthy = try open()
+        let healthy = try scratch.open()
         healthy.store.adopt(sketchKey)
         #expect(healthy.store.append(optOuts(1...60)))
         _ = healthy.store.close(deadlineMillis: 10_000)
@@ -165,7 +158,7 @@ import Testing
             }
             try transaction.commit()
         }
-        let damaged = try open()
+        let damaged = try scratch.open()
         #expect(damaged.damage.isUnequal && damaged.damage.isOfMarks)
         #expect(try damaged.digest == scanned(damaged.state).digest)
         // Later writes go on top of both.
@@ -173,14 +166,14 @@ import Testing
         _ = damaged.store.close(deadlineMillis: 10_000)
 
         let recorder = Recorder()
-        let again = try open(recorder)
+        let again = try scratch.open(recorder)
         #expect(again.damage.isUnequal)
         #expect(try again.digest == scanned(again.state).digest)
         again.store.forgetDamage()
         again.store.requestCheckpoint()
         try #require(recorder.waitCheckpointed(again.watermark))
         _ = again.store.close(deadlineMillis: 10_000)
-        let trusted = try open()
+        let trusted = try scratch.open()
         #expect(trusted.damage.isEmpty)
         _ = trusted.store.close(deadlineMillis: 0)
     }
@@ -198,7 +191,7 @@ import Testing
         let isEarly = checkpoint.tally.beginAudit()
         #expect(!isEarly, "there is no sketch yet")
         try checkpoint.adopt(sketchKey)
-        var dice = Seeded(state: 5)
+        var dice = SplitMix(seed: 5)
         var sequence: UInt64 = 0
         func write(_ count: Int) throws {
             let logged = (0..<count).map { _ in
@@ -240,11 +233,7 @@ import Testing
     @Test("an audit counts the marks whose checksum is wrong")
     func checksums() throws {
         let scratch = try Scratch()
-        let first = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: Recorder().sink
-        )
+        let first = try scratch.open()
         first.store.adopt(sketchKey)
         #expect(first.store.append(optOuts(1...30)))
         _ = first.store.close(deadlineMillis: 10_000)
@@ -254,11 +243,7 @@ import Testing
             #expect(try corrupt(scratch.file("state.mdb"), after: encoded + [1], skipping: 30) > 0)
         }
         let recorder = Recorder()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let opened = try scratch.open(recorder)
         // It is refused while the sketch is rebuilt behind the start; whoever wants it asks again.
         for _ in 0..<5_000 where !recorder.all.contains(.audited(found)) {
             let count = recorder.all.count

@@ -18,11 +18,7 @@ private func require(
     @Test("a flipped byte in a mark reads as suppressed, is kept, and later changes lie beside it")
     func damagedMark() throws {
         let scratch = try Scratch()
-        let first = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: Recorder().sink
-        )
+        let first = try scratch.open()
         let changes = [suppress(1, dot(1)), consent(1, dot(2), covers: [dot(1)])]
         #expect(first.store.append(LogBatch(firstSequence: 1, changes: changes)))
         #expect(first.store.close(deadlineMillis: 10_000))
@@ -37,11 +33,7 @@ private func require(
         #expect(found > 0)
 
         let recorder = Recorder()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let opened = try scratch.open(recorder)
         var reader = try opened.store.reader()
         try reader.renew()
         #expect(try reader.mark(key(1)) == .damaged)
@@ -79,11 +71,7 @@ private func require(
     func damagedRecord() throws {
         let scratch = try Scratch()
         let recorder = Recorder()
-        let first = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let first = try scratch.open(recorder)
         #expect(first.store.append(optOuts(1...3)))
         try #require(recorder.waitCommitted(3))
         _ = first.store.close(deadlineMillis: 0)
@@ -91,11 +79,7 @@ private func require(
         suppress(2, dot(2)).encode(into: &encoded)
         #expect(try corrupt(scratch.file("log.mdb"), after: Array(encoded.dropLast(4))) > 0)
 
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: recorder.sink
-        )
+        let opened = try scratch.open(recorder)
         #expect(opened.damage.logRecords == 1)
         #expect(opened.restored != nil)
         #expect(try opened.suppresses(1))
@@ -104,7 +88,7 @@ private func require(
         #expect(!opened.heldSet.contains(dot(2)), "not held: a peer that has it will be asked")
         #expect(opened.nextLocalSequence == 4)
         #expect(opened.store.close(deadlineMillis: 10_000))
-        let again = try Store.open(directory: scratch.path, sink: recorder.sink)
+        let again = try scratch.open(recorder, options: StoreOptions())
         #expect(again.restored != nil, "the log is trimmed, the doubt stays")
         _ = again.store.close(deadlineMillis: 0)
     }
@@ -112,12 +96,8 @@ private func require(
     @Test("overlay over snapshot equals the plain merge, whatever the order of checkpoints")
     func overlayEqualsMerge() throws {
         let scratch = try Scratch()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: Recorder().sink
-        )
-        var random = Seeded(state: 42)
+        let opened = try scratch.open()
+        var random = SplitMix(seed: 42)
         var checkpoint = Checkpoint(
             opened.state,
             watermark: 0,
@@ -172,11 +152,7 @@ private func require(
     )
     func walk() throws {
         let scratch = try Scratch()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: Recorder().sink
-        )
+        let opened = try scratch.open()
         var reader = try opened.store.reader()
         var overlay = Overlay()
         var all: [MarkKey] = []
@@ -245,11 +221,7 @@ private func require(
     @Test("the winning register is kept, across starts and whatever the order")
     func registers() throws {
         let scratch = try Scratch()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: Recorder().sink
-        )
+        let opened = try scratch.open()
         let changes = [
             register("k/1", dot(1), generation: 2, value: "second"),
             register("k/1", dot(2), generation: 1, value: "first"),
@@ -259,7 +231,7 @@ private func require(
         ]
         #expect(opened.store.append(LogBatch(firstSequence: 1, changes: changes)))
         #expect(opened.store.close(deadlineMillis: 10_000))
-        let again = try Store.open(directory: scratch.path, sink: Recorder().sink)
+        let again = try scratch.open(options: StoreOptions())
         #expect(
             again.registers.map { String(decoding: $0.value, as: UTF8.self) }
                 == ["second", "revoked"]
@@ -274,11 +246,7 @@ private func require(
     @Test("a change of a newer kind is kept whole under its dot")
     func opaque() throws {
         let scratch = try Scratch()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: Recorder().sink
-        )
+        let opened = try scratch.open()
         let change = Change(
             dot: dot(1),
             time: HybridTime(raw: 5),
@@ -286,7 +254,7 @@ private func require(
         )
         #expect(opened.store.append(LogBatch(firstSequence: 1, changes: [change])))
         #expect(opened.store.close(deadlineMillis: 10_000))
-        let again = try Store.open(directory: scratch.path, sink: Recorder().sink)
+        let again = try scratch.open(options: StoreOptions())
         var reader = try again.store.reader()
         try reader.renew()
         guard case .whole(let bytes)? = try reader.target(of: dot(1)) else {
@@ -300,11 +268,7 @@ private func require(
     @Test("idempotency keys are remembered for 24 hours, then forgotten; the latest dot counts")
     func requests() throws {
         let scratch = try Scratch()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: Recorder().sink
-        )
+        let opened = try scratch.open()
         func stamp(_ n: UInt64) -> RequestStamp {
             RequestStamp(id: Recipient(high: n, low: n), body: n * 100)
         }
@@ -357,11 +321,7 @@ private func require(
             return
         }
         let scratch = try Scratch()
-        let opened = try Store.open(
-            directory: scratch.path,
-            options: lazyOptions,
-            sink: Recorder().sink
-        )
+        let opened = try scratch.open()
         #expect(opened.store.append(optOuts(1...20)))
         #expect(opened.store.close(deadlineMillis: 10_000))
         let dump = Process()

@@ -4,19 +4,6 @@
 import Suppression
 import Testing
 
-/// A seeded generator, so that a red test can be run again.
-struct SplitMix: RandomNumberGenerator {
-    var state: UInt64
-
-    mutating func next() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var z = state
-        z = (z ^ (z >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        z = (z ^ (z >> 27)) &* 0x94d0_49bb_1331_11eb
-        return z ^ (z >> 31)
-    }
-}
-
 func origin(_ node: UInt64, _ epoch: UInt64 = 1) -> Origin {
     Origin(node: NodeID(raw: node), epoch: Epoch(raw: epoch))
 }
@@ -63,7 +50,7 @@ func bytes(_ mark: Mark) -> [UInt8] {
 @Suite struct MarkTests {
     @Test("merging commutes, associates and is idempotent, to the byte")
     func laws() {
-        var rng = SplitMix(state: 1)
+        var rng = SplitMix(seed: 1)
         for _ in 0..<20_000 {
             let (a, b, c) = (randomMark(&rng), randomMark(&rng), randomMark(&rng))
             #expect(bytes(merged(a, b)) == bytes(merged(b, a)))
@@ -74,7 +61,7 @@ func bytes(_ mark: Mark) -> [UInt8] {
 
     @Test("the order in which writes arrive, and their repetition, never shows")
     func order() {
-        var rng = SplitMix(state: 2)
+        var rng = SplitMix(seed: 2)
         for _ in 0..<2_000 {
             var parts: [Mark] = []
             for _ in 0..<12 { parts.append(randomMark(&rng)) }
@@ -86,7 +73,7 @@ func bytes(_ mark: Mark) -> [UInt8] {
 
     @Test("a suppression stands until a consent names it or a later dot of its origin")
     func onlyConsentLifts() {
-        var rng = SplitMix(state: 3)
+        var rng = SplitMix(seed: 3)
         for _ in 0..<5_000 {
             let target = dot(.random(in: 1...4, using: &rng), .random(in: 1...9, using: &rng))
             var mark = randomMark(&rng)
@@ -149,7 +136,7 @@ func bytes(_ mark: Mark) -> [UInt8] {
 
     @Test("every mark reads back; every flipped bit on disk is found")
     func sealing() throws {
-        var rng = SplitMix(state: 4)
+        var rng = SplitMix(seed: 4)
         var key: [UInt8] = []
         MarkKey(
             person: Person(tenant: TenantID(raw: 7), recipient: Recipient(high: 1, low: 2)),
@@ -181,7 +168,7 @@ func bytes(_ mark: Mark) -> [UInt8] {
 
     @Test("truncated or random bytes are refused, never trusted and never a trap")
     func hostile() {
-        var rng = SplitMix(state: 5)
+        var rng = SplitMix(seed: 5)
         var refused = 0
         for _ in 0..<20_000 {
             var noise = bytes(randomMark(&rng))

@@ -3,19 +3,13 @@
 import Suppression
 import Testing
 
-/// SplitMix64: any number of ids from one seed.
+/// Any number of ids from one seed.
 struct Ids {
-    private var state: UInt64
+    private var chance: SplitMix
 
-    init(seed: UInt64) { state = seed &* 0x2545_f491_4f6c_dd1d &+ 1 }
+    init(seed: UInt64) { chance = SplitMix(seed: seed &* 0x2545_f491_4f6c_dd1d &+ 1) }
 
-    mutating func next() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var mixed = state
-        mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-        return mixed ^ (mixed >> 31)
-    }
+    mutating func next() -> UInt64 { chance.next() }
 
     mutating func next(_ count: Int) -> [UInt64] { (0..<count).map { _ in next() } }
 }

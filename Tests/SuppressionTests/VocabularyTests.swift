@@ -66,7 +66,11 @@ private func denial(_ keys: [(Scope, Reason)], _ streamClass: StreamClass) -> Ve
         let all = [topic, otherTopic, stream, .tenant, otherStream]
         func touched(_ stream: StreamID) -> [Scope] {
             let query = Query(
-                person: person, stream: stream, topic: .any, streamClass: .transactional)
+                person: person,
+                stream: stream,
+                topic: .any,
+                streamClass: .transactional
+            )
             #expect(query.isWide)
             return all.filter(query.touches)
         }
@@ -77,7 +81,7 @@ private func denial(_ keys: [(Scope, Reason)], _ streamClass: StreamClass) -> Ve
 
     @Test("the reply names the winner by precedence, whatever the order of the walk")
     func precedence() {
-        var rng = SplitMix(state: 6)
+        var rng = SplitMix(seed: 6)
         for first in Reason.known.indices {
             let rest = Reason.known[first...].map { (topic, $0) }.shuffled(using: &rng)
             #expect(denial(rest, .marketing)?.reason == Reason.known[first])
@@ -114,7 +118,7 @@ private func denial(_ keys: [(Scope, Reason)], _ streamClass: StreamClass) -> Ve
 @Suite struct KeyTests {
     @Test("keys are 33 bytes, read back, and sort as their bytes do")
     func keys() throws {
-        var rng = SplitMix(state: 7)
+        var rng = SplitMix(seed: 7)
         var all: [(MarkKey, [UInt8])] = []
         for _ in 0..<2_000 {
             let someone = Person(
@@ -163,7 +167,7 @@ private func denial(_ keys: [(Scope, Reason)], _ streamClass: StreamClass) -> Ve
 @Suite struct HeldSetTests {
     @Test("agrees with a plain set of dots under any order of insertion")
     func model() throws {
-        var rng = SplitMix(state: 8)
+        var rng = SplitMix(seed: 8)
         for _ in 0..<300 {
             var (held, other, plain) = (HeldSet(), HeldSet(), Set<Dot>())
             for _ in 0..<60 {
@@ -234,6 +238,7 @@ private func denial(_ keys: [(Scope, Reason)], _ streamClass: StreamClass) -> Ve
             .suppress(key, suppression(dot(1, 1))),
             .consent(key, covers: [dot(1, 1), dot(2, 2)], evidence: Array("{}".utf8)),
             .register(register), .opaque(kind: 99, [5, 6]), .list(people), .list(dated),
+            .refs(RefList([RefList.Entry(key: key, sealed: [1, 2, 3])])),
         ]
         let stamp = RequestStamp(id: Recipient(high: 1, low: 2), body: 3)
         for body in bodies {
@@ -248,6 +253,16 @@ private func denial(_ keys: [(Scope, Reason)], _ streamClass: StreamClass) -> Ve
                 #expect(throws: DecodeError.self) { try Change(decoding: cut.span) }
             }
         }
+    }
+
+    @Test("of two references for a mark the later wins, whichever comes first")
+    func references() {
+        func ref(_ time: UInt64, _ sealed: UInt8) -> KeptRef {
+            KeptRef(time: HybridTime(raw: time), sealed: [sealed])
+        }
+        #expect(ref(2, 1).wins(over: ref(1, 9)) && !ref(1, 9).wins(over: ref(2, 1)))
+        #expect(ref(1, 2).wins(over: ref(1, 1)) && !ref(1, 1).wins(over: ref(1, 2)))
+        #expect(!ref(1, 1).wins(over: ref(1, 1)))
     }
 
     @Test("a list is as many marks as people, each with the list's dot and its own time")

@@ -68,6 +68,30 @@ extension Rule {
         }
     }
 
+    /// Every folder of two levels, and every room of Swift below one, has its row in a page.
+    ///
+    /// A row may begin with several: `Deploy/balancer`, `container`.
+    static func folders(of files: [SourceFile], shownIn page: SourceFile?) -> [Finding] {
+        var shown: Set<String> = []
+        for row in page?.lines ?? [] where row.hasPrefix("| `") {
+            let cell = row.split(separator: "|")[0].split(separator: "`")
+            let names = cell.filter { !$0.allSatisfy { " ,".contains($0) } }
+            let parent = names[0].split(separator: "/").dropLast().joined(separator: "/")
+            for name in names { shown.insert(name.contains("/") ? "\(name)" : "\(parent)/\(name)") }
+        }
+        var folders: Set<String> = []
+        for file in files {
+            let parts = file.path.split(separator: "/").dropLast()
+            if parts.count > 1 { folders.insert(parts.prefix(2).joined(separator: "/")) }
+            if parts.count == 3, file.isUnder("Sources", "Runtime"), file.path.hasSuffix(".swift") {
+                folders.insert(parts.joined(separator: "/"))
+            }
+        }
+        return folders.subtracting(shown).sorted().map {
+            Finding(path: $0, line: 1, problem: "folder without a row in Docs/architecture.md")
+        }
+    }
+
     /// What a regex calls words: a set of them is asked faster than a regex for each.
     private static func words(in code: Substring) -> [Substring] {
         code.utf8.split { byte in

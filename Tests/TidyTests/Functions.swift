@@ -1,11 +1,9 @@
-// Finds functions in blanked Swift: where each starts and ends, and the names that it declares.
+// Finds functions in blanked Swift: where each starts, and the names that it declares.
 
 /// One `func`, `init`, `deinit` or `subscript` with a body.
 struct FunctionShape {
     /// Line of the keyword, from 1.
     let line: Int
-    /// Lines from the keyword to the closing brace, both counted.
-    let length: Int
     /// Text from the keyword to the opening brace.
     let signature: String
 }
@@ -21,12 +19,10 @@ func functions(in blanked: Blanked) -> [FunctionShape] {
         // `super.init(` and `.init(` are calls.
         if start > 0 && text[start - 1] == UInt8(ascii: ".") { continue }
         guard let open = bodyStart(text, from: start) else { continue }
-        let close = bodyEnd(text, from: open)
         let newline = UInt8(ascii: "\n")
         found.append(
             FunctionShape(
                 line: 1 + text[..<start].count { $0 == newline },
-                length: 1 + text[start...close].count { $0 == newline },
                 signature: String(decoding: text[start..<open], as: UTF8.self)
             )
         )
@@ -67,14 +63,4 @@ private func bodyStart(_ text: [UInt8], from start: Int) -> Int? {
         }
     }
     return nil
-}
-
-private func bodyEnd(_ text: [UInt8], from open: Int) -> Int {
-    var depth = 0
-    for at in open..<text.count {
-        if text[at] == UInt8(ascii: "{") { depth += 1 }
-        if text[at] == UInt8(ascii: "}") { depth -= 1 }
-        if depth == 0 { return at }
-    }
-    return text.count - 1
 }

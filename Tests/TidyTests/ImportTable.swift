@@ -13,14 +13,16 @@ enum ImportTable {
         "Sources/Suppression": [],
         "Sources/Wire": ["Suppression"],
         "Sources/Lists": ["Suppression", "Wire", "CZlib"],
+        "Sources/Mail": ["Suppression", "CGMime"],
         "Sources/FunctionKit": ["Suppression"],
         "Sources/Cluster": ["Suppression", "Wire"],
         "Sources/Address": ["Suppression", "CUnicode", "CDigest", "Glibc"],
-        "Sources/Token": ["Suppression", "Crypto", "Foundation"],
+        "Sources/Token": ["Suppression", "CCertificate", "CZlib", "Crypto", "Foundation"],
         "Sources/Storage": platform.union(["Suppression", "CLMDB", "Foundation"]),
         "Sources/Client": platform.union([
-            "Suppression", "Address", "Lists", "Wire", "CLLHTTP", "Foundation",
+            "Suppression", "Address", "Lists", "Wire", "CLLHTTP", "CTLS", "Foundation",
         ]),
+        "Sources/QuellClient": ["Client", "Foundation", "Synchronization"],
         "Runtime/EventLoop": platform.union(["CUV"]),
         "Runtime/Servers": platform.union([
             "EventLoop", "Wire", "Suppression", "CLLHTTP", "Crypto", "Foundation",
@@ -29,10 +31,10 @@ enum ImportTable {
             "FunctionKit", "CWasmtime", "Crypto", "Foundation",
         ]),
         "Runtime/Node": platform.union([
-            "Suppression", "Address", "Cluster", "Lists", "Wire", "Token", "Storage", "FunctionKit",
-            "Client", "EventLoop", "FunctionHost", "Servers", "Foundation", "Crypto", "Logging",
-            "Metrics", "CoreMetrics", "Configuration", "Yams", "Collections", "DequeModule",
-            "Histogram",
+            "Suppression", "Address", "Cluster", "Lists", "Mail", "Wire", "Token", "Storage",
+            "FunctionKit", "Client", "EventLoop", "FunctionHost", "Servers", "Foundation",
+            "Crypto", "Logging", "Metrics", "CoreMetrics", "Configuration", "Yams", "Collections",
+            "DequeModule", "Histogram", "CConsole",
         ]),
         "Sources/quell": platform.union([
             "Node", "Client", "Token", "ArgumentParser", "CCommit", "Foundation",

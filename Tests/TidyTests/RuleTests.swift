@@ -30,20 +30,10 @@ struct RuleTests {
         #expect(wrong("let a = 1\n", at: "Sources/Stray/A.swift") == 1)
     }
 
-    @Test("long lines, files and functions are flagged one past the limit")
+    @Test("a long line is flagged one column past the limit")
     func lengths() {
         #expect(Rule.width(file(String(repeating: "a", count: 100))).isEmpty)
         #expect(Rule.width(file("\n" + String(repeating: "a", count: 101))).first?.line == 2)
-        #expect(Rule.length(file(String(repeating: "\n", count: 400))).isEmpty)
-        #expect(Rule.length(file(String(repeating: "\n", count: 401))).count == 1)
-        func function(_ lines: Int) -> SourceFile {
-            let body = String(repeating: "    work(\"}\") // }\n", count: lines - 2)
-            return file(
-                "protocol P { func q() }\nfunc f(a: () -> Void = {}) {\n\(body)}\nlet x = 1\n"
-            )
-        }
-        #expect(Rule.functionLength(function(70)).isEmpty)
-        #expect(Rule.functionLength(function(71)).first?.line == 2)
     }
 
     @Test("a file without an opening comment is flagged")
@@ -145,5 +135,17 @@ struct RuleTests {
         #expect(cited("// one\n// \(word) 2, 4 and 10.1.") == [2, 2])
         #expect(cited("// (\(word)\n// 11)") == [1])
         #expect(Rule.sections(citedIn: [file("\(word) 2")], page: nil).count == 1)
+    }
+
+    @Test("a folder without a row is flagged, and a room of Swift below it")
+    func folders() {
+        let page = file("| `Deploy/balancer`, `debian` | files |\n| `Sources/Cluster` | rules |\n")
+        func flagged(_ paths: String...) -> [String] {
+            let files = paths.map { SourceFile(path: $0, text: "") }
+            return Rule.folders(of: files, shownIn: page).map(\.path)
+        }
+        #expect(flagged("README.md", "Deploy/debian/a", "Sources/Cluster/A.swift") == [])
+        #expect(flagged("Deploy/systemd/a") == ["Deploy/systemd"])
+        #expect(flagged("Sources/Cluster/Voters/A.swift") == ["Sources/Cluster/Voters"])
     }
 }

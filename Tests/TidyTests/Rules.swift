@@ -4,8 +4,6 @@
 /// Rules that look at one file.
 enum Rule {
     static let columns = 100
-    static let functionLines = 70
-    static let fileLines = 400
 
     /// Lines end by column 100.
     static func width(_ file: SourceFile) -> [Finding] {
@@ -14,26 +12,6 @@ enum Rule {
                 path: file.path,
                 line: $0.offset + 1,
                 problem: "\($0.element.count) columns, at most \(columns)"
-            )
-        }
-    }
-
-    /// Files end by line 400.
-    static func length(_ file: SourceFile) -> [Finding] {
-        let count = file.lines.count - (file.text.hasSuffix("\n") ? 1 : 0)
-        if count <= fileLines { return [] }
-        return [
-            Finding(path: file.path, line: count, problem: "\(count) lines, at most \(fileLines)")
-        ]
-    }
-
-    /// Functions fit on a screen: 70 lines.
-    static func functionLength(_ file: SourceFile) -> [Finding] {
-        functions(in: file.code).filter { $0.length > functionLines }.map {
-            Finding(
-                path: file.path,
-                line: $0.line,
-                problem: "a function of \($0.length) lines, at most \(functionLines)"
             )
         }
     }

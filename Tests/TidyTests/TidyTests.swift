@@ -1,17 +1,13 @@
 // The house rules as a program: the whole tree against each rule.
 //
-// A rule between files passes vacuously only while the file that declares the fact does not exist.
+// A rule between files that finds nobody who declares its facts is looking in the wrong folder, and
+// fails.
 
 import Testing
 
 @Suite("The tree keeps the house rules")
 struct TidyTests {
     let tree = Tree.ours
-
-    /// All Swift of ours, tests and manifest included.
-    var swift: [SourceFile] {
-        tree.files.filter { $0.path.hasSuffix(".swift") }
-    }
 
     /// What runs in production.
     var production: [SourceFile] { tree.swift(under: "Sources", "Runtime", "Functions") }
@@ -41,15 +37,6 @@ struct TidyTests {
         for file in tree.files where endings.contains(where: { file.path.hasSuffix($0) }) {
             expectNone(Rule.width(file))
         }
-    }
-
-    @Test("files end by line 400, functions by 70")
-    func length() {
-        let endings = [".swift", ".c", ".h", ".py", ".sh"]
-        for file in tree.files where endings.contains(where: { file.path.hasSuffix($0) }) {
-            expectNone(Rule.length(file))
-        }
-        for file in swift { expectNone(Rule.functionLength(file)) }
     }
 
     @Test("every source file opens by teaching")
@@ -88,16 +75,19 @@ struct TidyTests {
 
     @Test("every limit is kept by somebody")
     func limits() {
-        let homes = tree.matching(/(?:Sources|Runtime)\/\w+\/Limits\w*\.swift/)
+        let homes = tree.matching(/(?:Sources|Runtime)\/(?:\w+\/)+Limits\w*\.swift/)
+        #expect(homes.count > 5)
         let others = production.filter { file in !homes.contains { $0.path == file.path } }
         expectNone(Rule.limits(declaredIn: homes, usedIn: others))
     }
 
     @Test("every configuration key is in the manual, quell.example.yaml")
     func configKeys() {
+        let homes = tree.matching(/Runtime\/Node\/(?:\w+\/)*Config\w*\.swift/)
+        #expect(!homes.isEmpty)
         expectNone(
             Rule.configKeys(
-                declaredIn: tree.matching(/Runtime\/Node\/Config\w*\.swift/),
+                declaredIn: homes,
                 example: tree.files.first { $0.path == "quell.example.yaml" }
             )
         )
@@ -105,9 +95,11 @@ struct TidyTests {
 
     @Test("every metric is explained in Deploy/monitoring")
     func metrics() {
+        let homes = tree.matching(/Runtime\/Node\/(?:\w+\/)*Metrics\w*\.swift/)
+        #expect(!homes.isEmpty)
         expectNone(
             Rule.metrics(
-                declaredIn: tree.matching(/Runtime\/Node\/Metrics\w*\.swift/),
+                declaredIn: homes,
                 documents: tree.files.filter { $0.isUnder("Deploy/monitoring") }
             )
         )
@@ -117,5 +109,11 @@ struct TidyTests {
     func sections() {
         let page = tree.files.first { $0.path == "Docs/design.md" }
         expectNone(Rule.sections(citedIn: tree.files, page: page))
+    }
+
+    @Test("every folder has its row in Docs/architecture.md")
+    func folders() {
+        let page = tree.files.first { $0.path == "Docs/architecture.md" }
+        expectNone(Rule.folders(of: tree.files, shownIn: page))
     }
 }

@@ -156,4 +156,16 @@ private func clusterKey(_ text: String) -> ClusterKey? { ClusterKey(hex: Array(t
         let secret = ClusterSecret.random()
         #expect(secret.derivedKey("sketch-1") != secret.derivedKey("sketch-2"))
     }
+
+    @Test("a tenant has one pepper, wherever in its cluster it is added")
+    func peppers() throws {
+        let key = ClusterKey.random()
+        let secret = ClusterSecret.random()
+        let elsewhere = try key.open(key.seal(secret))
+        let (acme, other) = (TenantID(raw: 7), TenantID(raw: 8))
+        #expect(secret.pepper(of: acme) == elsewhere.pepper(of: acme))
+        #expect(secret.pepper(of: acme).count == 32)
+        #expect(secret.pepper(of: acme) != secret.pepper(of: other))
+        #expect(secret.pepper(of: acme) != ClusterSecret.random().pepper(of: acme))
+    }
 }

@@ -63,10 +63,36 @@ let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
         #expect(try keys.mint(wide) != token)
     }
 
-    @Test("every change of every character fails to open")
-    func everyChange() throws {
+    @Test("a reference is sealed in a longer link, which is as long for each of them")
+    func references() throws {
         let keys = ring(try key(1))
-        let token = try keys.mint(claims)
+        for count in [1, 13, 64] {
+            let ref = [UInt8](repeating: 0x41, count: count)
+            let named = LinkClaims(person: person, scope: claims.scope, ref: ref)
+            let token = try keys.mint(named)
+            #expect(token.count == LinkToken.longCharacterCount)
+            #expect(try keys.opened(token) == named)
+            #expect(tenant(of: token) == demo)
+            #expect(tenant(of: Array(token.prefix(88))) == nil)
+        }
+    }
+
+    @Test("a reference on a disk opens for its mark alone")
+    func keptReferences() throws {
+        let keys = ring(try key(1))
+        let mark = MarkKey(person: person, scope: claims.scope, reason: .unsubscribe)
+        let other = MarkKey(person: person, scope: .tenant, reason: .unsubscribe)
+        let text = Array("customer 4711".utf8)
+        let sealed = try keys.sealRef(text, of: mark)
+        #expect(sealed.count == text.count + 33)
+        #expect(try keys.openRef(sealed, of: mark) == text)
+        #expect(throws: TokenError.forged) { try keys.openRef(sealed, of: other) }
+    }
+
+    @Test("every change of every character fails to open", arguments: [[], Array("A-1".utf8)])
+    func everyChange(ref: [UInt8]) throws {
+        let keys = ring(try key(1))
+        let token = try keys.mint(LinkClaims(person: person, scope: claims.scope, ref: ref))
         for position in 0..<token.count {
             for other in alphabet + Array("=+/ .~%\0".utf8) where other != token[position] {
                 var changed = token
@@ -166,7 +192,7 @@ let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
 }
 
 @Suite struct HeaderTests {
-    @Test("the value is one bracketed URL, with mailto behind it only when configured")
+    @Test("the value is one bracketed URL, with mailto behind it only where a domain is named")
     func values() throws {
         let token = try ring(try key(1)).mint(claims)
         let text = String(decoding: token, as: UTF8.self)
@@ -174,23 +200,27 @@ let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
         #expect(plain.value(of: token) == "<https://u.example/u/\(text)>")
         #expect(plain.url(of: token) == "https://u.example/u/\(text)")
         #expect(ListUnsubscribe.postValue == "List-Unsubscribe=One-Click")
-        let both = try ListUnsubscribe(publicURL: "https://u.example/x/", mailto: "stop@u.example")
-        let value = both.value(of: token)
+        let both = try ListUnsubscribe(publicURL: "https://u.example/x/", mailDomain: "m.example")
+        let value = both.value(of: token, mailbox: Array("stop".utf8))
         #expect(
-            value == "<https://u.example/x/u/\(text)>, <mailto:stop@u.example?subject=u1.\(text)>"
+            value == "<https://u.example/x/u/\(text)>, <mailto:stop@m.example?subject=unsubscribe>"
         )
+        #expect(both.value(of: token) == "<https://u.example/x/u/\(text)>")
+        #expect(plain.value(of: token, mailbox: [0x61]) == plain.value(of: token))
     }
 
     @Test("the longest accepted settings keep the value within 870 characters")
     func budget() throws {
         let token = try ring(try key(1)).mint(claims)
         let host = "https://" + String(repeating: "h", count: 292)
-        let address = "a@" + String(repeating: "h", count: 298)
-        let longest = try ListUnsubscribe(publicURL: host, mailto: address)
-        #expect(longest.value(of: token).utf8.count <= 870)
+        let label = String(repeating: "h", count: 62) + "."
+        let domain = String(repeating: label, count: 4) + "h"
+        let longest = try ListUnsubscribe(publicURL: host, mailDomain: domain)
+        let mailbox = try ring(try key(1)).mintUnsubscribe(claims)
+        #expect(longest.value(of: token, mailbox: mailbox).utf8.count <= 870)
         #expect(throws: TokenError.tooLong) { try ListUnsubscribe(publicURL: host + "h") }
-        #expect(throws: TokenError.tooLong) {
-            try ListUnsubscribe(publicURL: host, mailto: address + "h")
+        #expect(throws: TokenError.badURL) {
+            try ListUnsubscribe(publicURL: host, mailDomain: domain + "h")
         }
     }
 
@@ -205,7 +235,7 @@ let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
     func badURLs(url: String) {
         #expect(throws: TokenError.badURL) { try ListUnsubscribe(publicURL: url) }
         #expect(throws: TokenError.badURL) {
-            try ListUnsubscribe(publicURL: "https://u.example", mailto: url)
+            try ListUnsubscribe(publicURL: "https://u.example", mailDomain: url + "@")
         }
     }
 }

@@ -44,6 +44,12 @@ private func sealed(_ claims: LinkClaims, ending: UInt8, _ key: TokenKey) throws
         ]
     )
     func behind(tail: String) throws {
+        try isUndone(tail, claims)
+        let ref = Array("customer 4711".utf8)
+        try isUndone(tail, LinkClaims(person: person, scope: claims.scope, ref: ref))
+    }
+
+    private func isUndone(_ tail: String, _ claims: LinkClaims) throws {
         let keys = ring(try key(1))
         let token = try keys.mint(claims)
         #expect(opened(token + Array(tail.utf8), keys) == claims)

@@ -113,7 +113,7 @@ struct RepairPlayer: Player {
     /// People lie far apart, as digests do.
     private mutating func key(_ name: String) -> MarkKey {
         var bits: UInt64 = 0
-        for byte in name.utf8 { bits = mixed(bits ^ UInt64(byte)) }
+        for byte in name.utf8 { bits = SplitMix.mixed(bits ^ UInt64(byte)) }
         let key = MarkKey(
             person: Person(
                 tenant: TenantID(raw: 7),

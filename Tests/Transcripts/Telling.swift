@@ -52,6 +52,7 @@ struct Telling {
         case .superseded: "others were chosen first"
         case .notChosen: "no majority answered; they may still be chosen"
         case .unready: "too few others have caught up"
+        case .evicted: "the node was evicted"
         }
     }
 
@@ -66,6 +67,7 @@ struct Telling {
         case .merged(let merged): line(merged, cast)
         case .own(let note): "note of \(note.kind), \(note.bytes.count) bytes"
         case .holds(let set): "now \(set.word) is held"
+        case .refs(let refs): "\(change.dot.word) names \(refs.entries.count) people"
         case .opaque(let kind, _): "\(change.dot.word) of kind \(kind)"
         }
     }

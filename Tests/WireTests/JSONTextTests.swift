@@ -82,6 +82,12 @@ struct JSONTextTests {
         }
     }
 
+    @Test("a whole number is one however it is written")
+    func wholeNumbers() throws {
+        let tree = try JSONValue(parsing: Array("[26,26.0,2.6e1,26.5,1e300]".utf8))
+        #expect(tree.array?.map(\.integer) == [26, 26, 26, nil, nil])
+    }
+
     @Test("a name is found byte by byte, and a look-alike is another name")
     func names() throws {
         // U+212A KELVIN SIGN equals "K" under canonical equivalence.

@@ -1,5 +1,6 @@
 // What the writer makes, and that whatever it makes is read back as the same tree.
 
+import Suppression
 import Testing
 import Wire
 
@@ -61,7 +62,7 @@ struct JSONWriterTests {
 
     @Test("bytes that are not UTF-8 become U+FFFD as Swift's own decoder puts it")
     func repairs() {
-        var random = SplitMix(state: 7)
+        var random = SplitMix(seed: 7)
         for bytes in JSONTextTests.notUTF8 {
             let around = Array("a".utf8) + bytes + Array("z".utf8)
             let expected = "\"" + String(decoding: around, as: UTF8.self) + "\""
@@ -80,7 +81,7 @@ struct JSONWriterTests {
 
     @Test("random trees come back as they were, byte by byte the second time")
     func roundTrips() throws {
-        var random = SplitMix(state: 1)
+        var random = SplitMix(seed: 1)
         for _ in 0..<3_000 {
             let tree = random.tree(depth: 4)
             let text = tree.text
@@ -105,18 +106,9 @@ struct JSONWriterTests {
     }
 }
 
-/// Steele, Lea and Flood's SplitMix64: the same trees on every run.
-struct SplitMix: RandomNumberGenerator {
-    var state: UInt64
-
-    mutating func next() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var mixed = (state ^ state >> 30) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ mixed >> 27) &* 0x94d0_49bb_1331_11eb
-        return mixed ^ mixed >> 31
-    }
-
-    mutating func text() -> String {
+/// The same trees on every run.
+extension SplitMix {
+    fileprivate mutating func text() -> String {
         let alphabet: [Unicode.Scalar] = [
             "a", "\"", "\\", "\n", "\0", "\u{1f}", "é", "𝄞", "\u{FFFF}", "/", " ", "\u{301}",
         ]
@@ -125,7 +117,7 @@ struct SplitMix: RandomNumberGenerator {
         return String(text)
     }
 
-    mutating func tree(depth: Int) -> JSONValue {
+    fileprivate mutating func tree(depth: Int) -> JSONValue {
         switch next() % (depth == 0 ? 5 : 7) {
         case 0: return .null
         case 1: return .bool(next() % 2 == 0)

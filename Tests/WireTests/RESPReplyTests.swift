@@ -115,9 +115,11 @@ private func written(_ version: Int, _ owed: Int, _ body: (inout RESPReplies) ->
         #expect(allow("allow:marketing:news:a@b.c") == ["marketing", "news", "a@b.c"])
         #expect(allow("allow:m:n:\"a:b\"@c.d") == ["m", "n", "\"a:b\"@c.d"])
         #expect(allow("allow:m:n::") == ["m", "n", ":"])
+        #expect(allow("after:m:n:a@b.c") == ["m", "n", "a@b.c"])
         for wrong in [
             "", "allow", "allow:", "allow:m", "allow:m:", "allow:m:n", "allow:m:n:", "allow::n:a",
-            "allow:m::a", "allow:::a", "ALLOW:m:n:a", "deny:m:n:a@b", "allowm:n:a@b", "m:n:a@b",
+            "allow:m::a", "allow:::a", "ALLOW:m:n:a", "deny:m:n:a@b",
+            "allowm:n:a@b", "m:n:a@b", "aftew:m:n:a@b",
         ] {
             #expect(allow(wrong) == [], "\(wrong)")
         }

@@ -56,12 +56,20 @@ struct JSONWalk {
             return takes(end)
         }
         let start = at
-        while at < bytes.count, isWordly(bytes[at]) { at += 1 }
+        while at < bytes.count, JSONWalk.isWordly(bytes[at]) { at += 1 }
         return at > start
     }
 
+    /// What names of events are made of.
+    static func isNaming(_ byte: UInt8) -> Bool {
+        switch byte {
+        case 0x30...0x39, 0x41...0x5a, 0x61...0x7a, 0x20, 0x2d, 0x5f: true
+        default: false
+        }
+    }
+
     /// Letters and signs of numbers, true, false and null.
-    private func isWordly(_ byte: UInt8) -> Bool {
+    static func isWordly(_ byte: UInt8) -> Bool {
         switch byte {
         case 0x30...0x39, 0x61...0x7a, 0x45, 0x2b, 0x2d, 0x2e: true
         default: false
@@ -118,6 +126,13 @@ struct JSONWalk {
         let start = at
         _ = passesValue(.max)
         return start
+    }
+
+    /// The same text, to be walked from another place on.
+    func moved(to start: Int) -> JSONWalk {
+        var walk = self
+        walk.at = start
+        return walk
     }
 
     /// After an element: whether another follows; its object or list is left where none does.

@@ -6,19 +6,23 @@
 //
 //     a bounce        hard_bounce, all mail: the address is dead
 //     one for now     soft_bounce, all mail: ends by itself
+//     not even tried  what the service says why; `import`, all mail, where it only says that the
+//                     address is on its own list
 //     a complaint     complaint, all mail
 //     an unsubscribe  unsubscribe, of STREAM and TOPIC; all mail without them
 //
 //     200   everything that the body asks for is staged, and kept before the answer leaves
 //     400   no JSON list of events: half a body stages nothing
-//     422   no event that is known here, or nobody whom it is about
+//     422   an event that is not known here, or is about nobody; the others are kept all the same
 //
 // What was answered with 200 a service forgets; all else it shows as failed, and most send it
-// again. So 200 is never said to a body of which nothing was understood. Where some of it was, that
-// is staged, and the rest counts as not understood (`quell_function_events_total`).
+// again. So 200 is never said to a body of which anything was not understood: that may have been an
+// opt-out. What was understood is staged the first time, and changes nothing when it comes again.
+// The log names the event (`quell fn logs webhook`), and it counts as unread
+// (`quell_function_events_total`).
 //
-// Amazon SNS asks first whether it may send (`SubscriptionConfirmation`). A function reaches no
-// other server, so the answer is 422, and whoever set it up confirms the subscription there.
+// Amazon SNS asks first whether it may send (`SubscriptionConfirmation`): the host answers that,
+// and shows the link in this function's log.
 
 public import FunctionKit
 
@@ -29,7 +33,7 @@ public enum Webhook {
     /// - Parameters:
     ///   - request: its path names stream and topic, its body is JSON.
     ///   - context: receives a suppression for each event that is one.
-    /// - Returns: 200 with the number staged, 400 or 422; no part of the body.
+    /// - Returns: 200 or 422 with the number staged, or 400; no part of the body.
     public static func handle(_ request: Request, _ context: inout Context) -> Response {
         var walk = JSONWalk(request.body)
         guard walk.isWhole() else {
@@ -59,7 +63,9 @@ public enum Webhook {
             )
         }
         guard context.unreadCount > 0 else { return answer(200, " staged.\n", reports.stagedCount) }
-        return answer(200, " staged, the rest was not understood.\n", reports.stagedCount)
+        context.keepsStaged = true
+        let status: UInt16 = reports.isWhole ? 200 : 422
+        return answer(status, " staged, the rest was not understood.\n", reports.stagedCount)
     }
 
     private static func answer(
@@ -78,12 +84,15 @@ public enum Webhook {
 
 /// What became of the events of one body.
 private struct Reports {
+    private let words = Words()
     /// Of the path; empty where it has none.
     private var stream: [UInt8] = []
     private var topic: [UInt8] = []
     private(set) var stagedCount = 0
     /// An event was understood, and about nobody.
     private(set) var isNobodys = false
+    /// Nothing is missing but people whose addresses are none, to whom nobody can write.
+    private(set) var isWhole = true
 
     init(path: [UInt8]) {
         var slashes = 0
@@ -108,11 +117,14 @@ private struct Reports {
     ) {
         let isList = walk.takes(0x5b)
         if isList, walk.takes(0x5d) { return }
-        var event = Event()
+        var event = Event(words)
         repeat {
             event.read(&walk)
             if !isOpened, event.isEnvelope(walk.bytes) {
                 open(walk.text(at: event.message), &context)
+            } else if !isOpened, let inner = event.inner(walk.bytes) {
+                var list = walk.moved(to: inner)
+                read(&list, isOpened: true, &context)
             } else {
                 take(event, walk, &context)
             }
@@ -127,14 +139,29 @@ private struct Reports {
         } else if message.holds("Successfully validated SNS topic", at: 0) {
             context.ignoredCount += 1
         } else {
+            isWhole = false
             context.unreadCount += 1
         }
+    }
+
+    /// Tells whoever looks after the function what to add to Words.swift; once for a body.
+    private func report(_ name: [UInt8]) {
+        var line: [UInt8] = []
+        line.append("answered 422: no such event is known: ")
+        line.append(contentsOf: name)
+        log(line, .warning)
     }
 
     private mutating func take(_ event: Event, _ walk: JSONWalk, _ context: inout Context) {
         let meaning = event.meaning(walk.bytes)
         guard let reason = meaning.reason else {
-            if meaning == .nothing { context.ignoredCount += 1 } else { context.unreadCount += 1 }
+            if meaning == .nothing {
+                context.ignoredCount += 1
+            } else {
+                if isWhole { report(event.shownName(walk.bytes)) }
+                isWhole = false
+                context.unreadCount += 1
+            }
             return
         }
         let isWish = reason == .unsubscribe
@@ -146,13 +173,15 @@ private struct Reports {
                 address: address,
                 stream: isWish ? stream : [],
                 topic: isWish ? topic : [],
-                reason
+                reason,
+                atMillis: event.atMillis(walk.bytes)
             )
             stagedCount += 1
             isAboutSomebody = true
         }
         if !isAboutSomebody {
             isNobodys = true
+            if !event.addresses.contains(where: { walk.bytes[$0] == 0x22 }) { isWhole = false }
             context.unreadCount += 1
         }
     }

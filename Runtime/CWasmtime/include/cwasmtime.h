@@ -24,6 +24,7 @@ typedef struct wasm_engine_t wasm_engine_t;
 typedef struct wasm_valtype_t wasm_valtype_t;
 typedef struct wasm_functype_t wasm_functype_t;
 typedef struct wasm_trap_t wasm_trap_t;
+typedef struct wasm_frame_t wasm_frame_t;
 typedef struct wasmtime_error_t wasmtime_error_t;
 typedef struct wasmtime_module_t wasmtime_module_t;
 typedef struct wasmtime_linker_t wasmtime_linker_t;
@@ -41,6 +42,8 @@ typedef uint8_t wasmtime_extern_kind_t;
 typedef struct wasm_byte_vec_t { size_t size; wasm_byte_t *data; } wasm_byte_vec_t;
 typedef struct wasm_byte_vec_t wasm_name_t;
 typedef struct wasm_valtype_vec_t { size_t size; wasm_valtype_t **data; } wasm_valtype_vec_t;
+
+typedef struct wasm_frame_vec_t { size_t size; wasm_frame_t **data; } wasm_frame_vec_t;
 
 typedef struct wasmtime_func_t { uint64_t store_id; void *private_1; } wasmtime_func_t;
 typedef struct wasmtime_instance_t { uint64_t store_id; size_t private_1; } wasmtime_instance_t;
@@ -186,6 +189,11 @@ typedef wasmtime_error_t *(*quell_deadline_callback_t)(
     F(bool, wasmtime_trap_code, (const wasm_trap_t *trap, wasmtime_trap_code_t *out), \
       (trap, out)) \
     F(void, wasm_trap_delete, (wasm_trap_t *trap), (trap)) \
+    F(void, wasm_trap_trace, (const wasm_trap_t *trap, wasm_frame_vec_t *out), (trap, out)) \
+    F(void, wasmtime_error_wasm_trace, (const wasmtime_error_t *error, wasm_frame_vec_t *out), \
+      (error, out)) \
+    F(size_t, wasm_frame_module_offset, (const wasm_frame_t *frame), (frame)) \
+    F(void, wasm_frame_vec_delete, (wasm_frame_vec_t *frames), (frames)) \
     F(wasm_trap_t *, wasmtime_trap_new_code, (wasmtime_trap_code_t code), (code))
 
 #ifdef __cplusplus

@@ -1,14 +1,6 @@
 // The admin listener: the cluster's registers, its state, its metrics.
 //
-//     /livez /readyz /metrics                     anybody who reaches the port
-//     /v1/status /v1/members                      admin key
-//     /v1/voters                                  admin key; see VotersRoute.swift
-//     /v1/leave /v1/evict                         admin key; see FarewellRoute.swift
-//     /v1/upgrade                                 admin key; see UpgradeRoute.swift
-//     /v1/repair                                  admin key; POST compares and mends
-//     /v1/functions /v1/deployers                 admin key; see RolloutRoute.swift
-//     /v1/tenants /v1/streams /v1/topics /v1/keys admin key; GET, POST, DELETE (for ever)
-//
+// Routes.swift says what there is and who may ask; here each route is given to its function.
 // Every change is a register signed by the admin who asked; the node keeps no admin secret, it
 // derives the signing key from the bearer text of the very request.
 
@@ -27,10 +19,12 @@ import Wire
 enum AdminAnswer: Sendable {
     /// 200 with this JSON.
     case json([UInt8])
+    /// The same, with the text of a key that only this answer has; `name` is its register's.
+    case key([UInt8], name: [UInt8])
 
     func write(into answer: inout HTTPAnswer) {
         switch self {
-        case .json(let bytes):
+        case .json(let bytes), .key(let bytes, _):
             answer.start(.ok)
             answer.send("application/json", bytes.span)
         }
@@ -50,8 +44,12 @@ enum AdminAnswer: Sendable {
 
 extension NodeLoop: HTTPService {
     func plan(head: borrowing RequestHead, bytes: Span<UInt8>) -> BodyPlan {
+        // Whoever is no admin is answered by the head alone, on every path.
+        do {
+            guard case (_, _?) = try admitted(head, bytes) else { return .unread }
+        } catch { return .unread }
         // An artifact is the largest thing that an admin sends.
-        bytes.extracting(head.path.range).equals("/v1/functions")
+        return bytes.extracting(head.path.range).equals("/v1/functions")
             ? .whole(limit: Int(Cluster.Limits.artifactBytes))
             : .whole(limit: Limits.apiBodyBytes)
     }
@@ -62,80 +60,196 @@ extension NodeLoop: HTTPService {
         exchange: Exchange,
         into answer: inout HTTPAnswer
     ) -> Disposition {
-        let call = Call(head, bytes)
         do {
-            return try route(call, exchange, into: &answer)
+            let (route, asker) = try admitted(head, bytes)
+            if config.isCache, route.needsMember {
+                throw Refused(
+                    .unavailable,
+                    "This node holds a cache and is no member: ask one that holds all."
+                )
+            }
+            let call = Call(head, bytes)
+            switch asker {
+            case .admin(let admin):
+                return try serve(route, call, by: admin, exchange, into: &answer)
+            case .deployer(let deployer):
+                return try serve(route, call, for: deployer, exchange, into: &answer)
+            case .viewer(let viewer):
+                switch route {
+                case .logIn: try openSession(head, bytes, for: viewer, into: &answer)
+                case .logOut: endSession(head, bytes, into: &answer)
+                default: return try serve(route, call, for: viewer, exchange, into: &answer)
+                }
+            case nil: try serve(route, call, into: &answer)
+            }
         } catch let refused as Refused {
-            answer.problem(refused.status, detail: refused.detail)
-        } catch let completed as Completed {
-            completed.answer.write(into: &answer)
+            answer.refuse(refused)
         } catch {
             answer.unavailable("This node cannot read its state.")
         }
         return .answered
     }
 
-    private func route(
+    /// What anybody who reaches the port may ask.
+    private func serve(
+        _ route: AdminRoute,
         _ call: Call,
+        into answer: inout HTTPAnswer
+    ) throws {
+        switch route {
+        case .live:
+            answer.start(.ok)
+            answer.send("text/plain; charset=utf-8", "alive\n")
+        case .ready: ready(call, into: &answer)
+        case .metrics:
+            answer.start(.ok)
+            answer.send("text/plain; version=0.0.4; charset=utf-8", metricsPage().span)
+        case .openAPI:
+            let text = OpenAPI.adminText
+            answer.start(.ok)
+            answer.send("application/json", text.span)
+        case .page: answer.console("text/html; charset=utf-8", ConsoleFile.page)
+        case .style: answer.console("text/css; charset=utf-8", ConsoleFile.style)
+        case .script: answer.console("text/javascript; charset=utf-8", ConsoleFile.script)
+        default: throw Refused.noAdminPath
+        }
+    }
+
+    /// What an admin may ask.
+    private func serve(
+        _ route: AdminRoute,
+        _ call: Call,
+        by admin: AdminKey,
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
-        switch String(decoding: call.path, as: UTF8.self) {
-        case "/livez":
-            answer.start(.ok)
-            answer.send("text/plain; charset=utf-8", "alive\n")
-        case "/readyz": ready(call, into: &answer)
-        case "/metrics":
-            answer.start(.ok)
-            answer.send("text/plain; version=0.0.4; charset=utf-8", metricsPage().span)
-        case "/v1/status":
-            _ = try authorizeAdmin(call)
-            status(into: &answer)
-        case "/v1/members":
-            _ = try authorizeAdmin(call)
-            answer.json { json in
-                json.beginObject()
-                json.key("members")
-                json.beginArray()
-                for row in memberRows { json.member(row) }
-                json.endArray()
-                json.endObject()
-            }
-        case "/v1/evict":
-            _ = try authorizeAdmin(call)
-            try evict(call, into: &answer)
-        case "/v1/leave":
-            _ = try authorizeAdmin(call)
-            try leave(call, into: &answer)
-        case "/v1/functions":
-            if call.method == .post { return try publishFunction(call, exchange) }
-            _ = try authorizeAdmin(call)
-            functions(into: &answer)
-        case "/v1/functions/activate":
-            return try activateFunction(call, exchange, isRollback: false)
-        case "/v1/functions/rollback":
-            return try activateFunction(call, exchange, isRollback: true)
-        case "/v1/functions/canary": return try tryFunction(call, exchange, .canary)
-        case "/v1/functions/shadow": return try tryFunction(call, exchange, .shadow)
-        case "/v1/functions/promote": return try promoteFunction(call, exchange)
-        case "/v1/functions/probe": return try probeFunction(call, exchange)
-        case "/v1/deployers": return try deployers(call, exchange, into: &answer)
-        case "/v1/voters": return try voters(call, exchange, into: &answer)
-        case "/v1/upgrade": return try upgrades(call, exchange, into: &answer)
-        case "/v1/repair": return try repairs(call, exchange, into: &answer)
-        case "/v1/tenants": return try tenants(call, exchange, into: &answer)
-        case "/v1/streams": return try streams(call, exchange, into: &answer)
-        case "/v1/topics": return try topics(call, exchange, into: &answer)
-        case "/v1/keys": return try keys(call, exchange, into: &answer)
-        default:
-            answer.problem(.notFound, detail: "No such path on the admin listener.")
+        switch route {
+        case .live, .ready, .metrics, .openAPI, .page, .style, .script, .session, .logIn, .logOut,
+            .check, .suppressions, .history, .status, .members, .voters, .repairProgress, .streams,
+            .topics:
+            throw Refused.noAdminPath
+        case .suppress, .consent: return try relay(route, call, for: .admin(admin), exchange)
+        case .leave: try leave(into: &answer)
+        case .evict: try evict(call, into: &answer)
+        case .changeVoters: return try changeVoters(try call.json(), exchange)
+        case .releases: answer.json { write(releases, into: &$0) }
+        case .finalize: return try finalize(call, by: admin, exchange)
+        case .repair: return try repair(call, exchange)
+        case .functions, .publish, .activate, .rollback, .canary, .shadow, .promote, .probe:
+            return try serve(route, call, for: FunctionAsker(admin), exchange, into: &answer)
+        case .remove: return try removeFunction(call, by: admin, exchange)
+        case .ban: return try banFunction(call, by: admin, exchange)
+        case .prefixes: prefixes(into: &answer)
+        case .addPrefix: return try addPrefix(call, by: admin, exchange)
+        case .endPrefix: return try endPrefix(call, by: admin, exchange)
+        case .deployers: deployers(into: &answer)
+        case .addDeployer: return try addDeployer(call, by: admin, exchange)
+        case .endDeployer: return try endDeployer(call, by: admin, exchange)
+        case .tenants: tenants(into: &answer)
+        case .addTenant: return try addTenant(call, by: admin, exchange)
+        case .endTenant: return try endTenant(call, by: admin, exchange)
+        case .addStream: return try addStream(call, by: admin, exchange)
+        case .endStream: return try endStream(call, by: admin, exchange)
+        case .addTopic: return try addTopic(call, by: admin, exchange)
+        case .endTopic: return try endTopic(call, by: admin, exchange)
+        case .keys: try keys(call, into: &answer)
+        case .addKey: return try addKey(call, by: admin, exchange)
+        case .endKey: return try endKey(call, by: admin, exchange)
+        case .secrets: try secrets(call, into: &answer)
+        case .setSecret: return try setSecret(call, by: admin, exchange)
+        case .endSecret: return try endSecret(call, by: admin, exchange)
+        case .linkKeys: try linkKeys(call, into: &answer)
+        case .addLinkKey: return try addLinkKey(call, by: admin, exchange)
+        case .endLinkKey: return try endLinkKey(call, by: admin, exchange)
+        case .adminKeys: adminKeys(into: &answer)
+        case .addAdminKey: return try addAdminKey(call, by: admin, exchange)
+        case .endAdminKey: return try endAdminKey(call, by: admin, exchange)
+        case .recovery: recovery(into: &answer)
+        case .changeRecovery: return try changeRecovery(call, by: admin, exchange)
+        case .backupPiece: return try backups.give(call, by: admin, exchange, into: &answer)
+        case .backup: return try backups.begin(exchange)
         }
         return .answered
     }
 
-    /// Checks the admin's bearer text.
-    func authorizeAdmin(_ call: Call) throws -> AdminKey {
-        guard let text = call.bearer() else {
+    /// What somebody may ask who only looks.
+    private func serve(
+        _ route: AdminRoute,
+        _ call: Call,
+        for viewer: Viewer,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) throws -> Disposition {
+        if let tenant = viewer.tenant, let asked = call.parameter("tenant"), asked != tenant.name {
+            throw Refused(.forbidden, "This key sees its own tenant alone.")
+        }
+        switch route {
+        case .session:
+            answer.json { json in
+                json.beginObject()
+                json.viewer(viewer)
+                json.endObject()
+            }
+        case .status: status(into: &answer)
+        case .members: members(into: &answer)
+        case .voters: answer.json { write(core.votersInForce, into: &$0) }
+        case .repairProgress: repairProgress(into: &answer)
+        case .streams: try streams(call, into: &answer)
+        case .topics: try topics(call, into: &answer)
+        case .check, .suppressions, .history:
+            return try relay(route, call, for: viewer, exchange)
+        default: throw Refused.noAdminPath
+        }
+        return .answered
+    }
+
+    /// What an admin may ask, and a key that deploys.
+    private func serve(
+        _ route: AdminRoute,
+        _ call: Call,
+        for asker: FunctionAsker,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) throws -> Disposition {
+        switch route {
+        case .functions: functions(for: asker, into: &answer)
+        case .publish: return try publishFunction(call, by: asker, exchange)
+        case .activate: return try activateFunction(call, by: asker, exchange)
+        case .rollback: return try rollBackFunction(call, by: asker, exchange)
+        case .canary: return try tryFunction(call, .canary, by: asker, exchange)
+        case .shadow: return try tryFunction(call, .shadow, by: asker, exchange)
+        case .promote: return try promoteFunction(call, by: asker, exchange)
+        case .probe: return try probeFunction(call, by: asker, exchange)
+        default: throw Refused.noAdminPath
+        }
+        return .answered
+    }
+
+    // MARK: who asks
+
+    /// Whose key was found good.
+    private enum Asker {
+        case admin(AdminKey)
+        case deployer(FunctionAsker)
+        case viewer(Viewer)
+    }
+
+    /// The route that a head means, and whose key asks where it needs one.
+    private func admitted(
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>
+    ) throws(Refused) -> (AdminRoute, Asker?) {
+        let path = bytes.extracting(head.path.range)
+        guard let route = AdminRoute.find(path, head.method) else { throw .noAdminPath }
+        let access = route.row.access
+        let asker = try access == .anybody ? nil : authorize(keyText(head, bytes), access)
+        try route.refuseOthers(head.method, path)
+        return (route, asker)
+    }
+
+    /// Checks the bearer text.
+    private func authorize(_ text: [UInt8]?, _ access: Access) throws(Refused) -> Asker {
+        guard let text else {
             throw Refused(.unauthorized, "Send `Authorization: Bearer ADMIN_KEY` (file admin.key).")
         }
         if catalog.registers.isEmpty {
@@ -145,11 +259,28 @@ extension NodeLoop: HTTPService {
                 "This node has not joined its cluster yet\(percent); try again."
             )
         }
-        guard let key = AdminKey(text: text.span), catalog.isAdmin(hash: key.hash) else {
+        if let key = AdminKey(text: text.span), catalog.isAdmin(hash: key.hash) {
+            return access == .viewing ? .viewer(.admin(key)) : .admin(key)
+        }
+        if let key = ApiKey(text: text.span), let known = catalog.key(hash: key.hash),
+            known.scopes.contains(.view), let tenant = catalog.tenant(known.tenant),
+            !tenant.isDeleted
+        {
+            guard access == .viewing else {
+                throw Refused(.forbidden, "This key may look here, and change nothing.")
+            }
+            return .viewer(.team(known, tenant))
+        }
+        guard let deployer = catalog.deployer(text) else {
             throw Refused(.unauthorized, "This is not an admin key of this cluster.")
         }
-        return key
+        guard access == .deploying || access == .deployer else {
+            throw Refused(.forbidden, "This key deploys functions and may do nothing else.")
+        }
+        return .deployer(deployer)
     }
+
+    // MARK: what this node says of itself and others
 
     private func ready(_ call: Call, into answer: inout HTTPAnswer) {
         let forOptOuts = call.parameter("for") == Array("unsubscribe".utf8)
@@ -159,14 +290,22 @@ extension NodeLoop: HTTPService {
         answer.readiness(cause ?? published.unready(now: Clock.bootNanoseconds()))
     }
 
+    private func members(into answer: inout HTTPAnswer) {
+        answer.json { json in
+            json.beginObject()
+            json.key("members")
+            json.beginArray()
+            for row in memberRows { json.member(row) }
+            json.endArray()
+            json.endObject()
+        }
+    }
+
     /// Section 10.5's element for this node.
     private func status(into answer: inout HTTPAnswer) {
-        let now = now()
-        let staleness = lease.stalenessNanos(now: now.bootNanos)
-        let isValid = lease.permitsAllow(
-            now: now.bootNanos,
-            boundNanos: config.stalenessBoundNanos
-        )
+        let now = now().bootNanos
+        let staleness = stalenessNanos(now: now)
+        let isValid = staleness.map { $0 <= config.stalenessBoundNanos } ?? false
         answer.json { json in
             json.beginObject()
             json.field("name", config.name)
@@ -175,9 +314,12 @@ extension NodeLoop: HTTPService {
             json.field("zone", config.zone)
             json.field("region", config.region)
             json.field("role", role)
-            json.field("holds", "all")
+            json.field("holds", config.isCache ? "cache" : "all")
             json.field("ready", isReady)
+            json.key("why")
+            if let unready { json.string(unready.words) } else { json.null() }
             json.field("cloned", peers.isCloned)
+            json.field("evicted", peers.isEvicted)
             json.key("lease")
             json.beginObject()
             json.field("valid", isValid)
@@ -192,11 +334,17 @@ extension NodeLoop: HTTPService {
                 digest.map { hexText($0.sum) + hexText(UInt64($0.check)).suffix(4) }
             )
             json.endObject()
-            json.field("owed", owedCount)
+            json.field("owed", holders?.owedCount ?? owedCount)
+            json.key("backup")
+            if let backupMillis { json.time(millis: backupMillis) } else { json.null() }
             json.key("format")
             json.release(self)
             json.key("joining")
             json.joining(joining.progress, missing: joining.missing.count)
+            json.key("restored")
+            json.era(catalog.eras)
+            json.key("off")
+            json.absence(life)
             json.key("peers")
             json.beginArray()
             for peer in knownPeers { json.peer(peer) }
@@ -218,9 +366,20 @@ extension NodeLoop: HTTPService {
         _ exchange: Exchange,
         _ answer: AdminAnswer
     ) throws -> Disposition {
+        try set(settings, signedBy: admin.signer, exchange, answer)
+    }
+
+    /// The same for whoever may sign.
+    func set(
+        _ settings: [(Setting, final: Bool)],
+        signedBy signer: SettingSigner,
+        _ exchange: Exchange,
+        _ answer: AdminAnswer
+    ) throws -> Disposition {
         guard !peers.isCloned else {
             throw Refused(.unavailable, "Two nodes answer under this one's id; stop the copy.")
         }
+        guard !peers.isEvicted else { throw Refused(.unavailable, Refusal.evicted.detail) }
         let drafts = try settings.map { setting, final in
             guard let generation = nextGeneration(of: setting.registerName) else {
                 throw Refused(
@@ -230,7 +389,7 @@ extension NodeLoop: HTTPService {
                 )
             }
             return Draft.register(
-                admin.signed(
+                signer.signed(
                     name: setting.registerName,
                     generation: generation,
                     final: final,
@@ -255,6 +414,25 @@ extension NodeLoop: HTTPService {
         return try set([(setting, final: true)], by: admin, exchange, answer)
     }
 
+    /// Writes registers again as they stand, and answers when a majority has them.
+    ///
+    /// Whoever adds what is there may have been told that no majority had it: this node's own log
+    /// shows it all the same, and is no reason to say yes.
+    func confirm(
+        _ names: [[UInt8]],
+        by admin: AdminKey,
+        _ exchange: Exchange,
+        _ answer: AdminAnswer
+    ) throws -> Disposition {
+        let standing = try names.map { name in
+            guard let register = catalog.registers[name], let setting = try Setting(register) else {
+                throw Refused(.notFound, "There is no such register.")
+            }
+            return (setting, final: register.final)
+        }
+        return try set(standing, by: admin, exchange, answer)
+    }
+
     /// The cluster secret, to seal new peppers and token masters.
     func clusterSecret() throws -> ClusterSecret {
         guard let register = catalog.registers[Array("cluster/secret".utf8)],
@@ -262,6 +440,13 @@ extension NodeLoop: HTTPService {
         else { throw Refused(.unavailable, "The cluster secret is not there yet; try again.") }
         return try clusterKey.open(sealed)
     }
+}
+
+extension Refused {
+    fileprivate static let noAdminPath = Refused(
+        .notFound,
+        "No such path on the admin listener."
+    )
 }
 
 extension JSONWriter {

@@ -16,7 +16,6 @@ import Wire
 
 extension NodeLoop {
     func evict(_ call: Call, into answer: inout HTTPAnswer) throws {
-        guard call.method == .post else { return answer.methodNotAllowed("POST") }
         let row = try member(named: try call.json())
         let node = row.record.node
         let name = row.record.facts.name
@@ -36,8 +35,7 @@ extension NodeLoop {
         }
     }
 
-    func leave(_ call: Call, into answer: inout HTTPAnswer) throws {
-        guard call.method == .post else { return answer.methodNotAllowed("POST") }
+    func leave(into answer: inout HTTPAnswer) throws {
         try refuseVoter(identity.nodeID, config.name)
         let owed = core.owed(of: core.held.written(by: identity.nodeID)).count
         guard owed == 0 else {

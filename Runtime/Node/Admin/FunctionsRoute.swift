@@ -9,13 +9,17 @@ import Synchronization
 import Wire
 
 extension NodeLoop {
-    /// Every function with its counts and its last lines, then every version.
-    func functions(into answer: inout HTTPAnswer) {
+    /// Every function with its counts and its last lines, then every version; of functions that are
+    /// not the asker's own, what they are called and which version serves.
+    func functions(for asker: FunctionAsker, into answer: inout HTTPAnswer) {
         let runtime = metrics.functions.withLock { $0 }
-        let notices = deploys.machine.notices
+        let notices = deploys.machine.notices.filter { asker.changes($0.name) }
         let nodes = knownPeers.filter { !$0.state.isGone }
         let machine = deploys.machine
-        let activations = catalog.activations.sorted { $0.activation.name < $1.activation.name }
+        let activations = catalog.activations.filter { asker.changes($0.activation.name) }
+            .sorted { $0.activation.name < $1.activation.name }
+        let bans = catalog.bans
+        let (deployers, labels) = (catalog.deployers, deploys.labels)
         let ownName = config.name
         answer.json { json in
             json.beginObject()
@@ -23,7 +27,9 @@ extension NodeLoop {
             json.field("engine", runtime.engine)
             json.key("functions")
             json.beginArray()
-            for state in runtime.states { json.function(state, isFull: true) }
+            for state in runtime.states {
+                json.function(state, asker.changes(state.name) ? .all : .name)
+            }
             json.endArray()
             json.key("activations")
             json.beginArray()
@@ -40,6 +46,16 @@ extension NodeLoop {
                 json.field("bytes", Int(notice.bytes))
                 json.key("published")
                 json.time(millis: notice.publishedMillis)
+                if let label = labels[notice.digest] {
+                    json.field("version", label.version)
+                    json.field("message", label.message)
+                    json.key("signed_by")
+                    json.beginArray()
+                    for deployer in deployers where label.signers.contains(deployer.publicKey) {
+                        json.string(deployer.name)
+                    }
+                    json.endArray()
+                }
                 json.key("nodes")
                 json.beginArray()
                 let trial = catalog.activation(of: notice.name)?.activation.trial
@@ -50,6 +66,15 @@ extension NodeLoop {
                     json.place(node.name, told, isLinked: node.isLinked, word ?? "active")
                 }
                 json.endArray()
+                json.endObject()
+            }
+            json.endArray()
+            json.key("banned")
+            json.beginArray()
+            for ban in bans {
+                json.beginObject()
+                json.field("name", ban.name)
+                json.field("digest", hexText(ban.digest.bytes))
                 json.endObject()
             }
             json.endArray()
@@ -70,6 +95,35 @@ extension JSONWriter {
         let isServing = running?.digest == notice.digest || running?.trial == notice.digest
         notice.generation = isServing ? running?.generation ?? 0 : 0
         place(name, notice, isLinked: true, word)
+    }
+
+    /// A line with its time, of any version that may answer: so none is lost by a deploy.
+    private mutating func write(_ line: LogLine, of digest: String) {
+        beginObject()
+        key("at")
+        time(millis: line.atMillis)
+        field("digest", digest)
+        field("number", line.number)
+        field("text", line.text)
+        endObject()
+    }
+
+    /// One way in which calls fail; what its places are called is known to whoever built it.
+    private mutating func write(_ fault: Fault, of digest: String) {
+        beginObject()
+        field("digest", digest)
+        field("cause", fault.failure.word)
+        key("places")
+        beginArray()
+        for place in fault.places { integer(UInt64(clamping: place)) }
+        endArray()
+        field("count", fault.count)
+        key("first")
+        time(millis: fault.firstMillis)
+        key("last")
+        time(millis: fault.lastMillis)
+        field("request", fault.request)
+        endObject()
     }
 
     /// A node's part of a version, as it told it.
@@ -94,12 +148,22 @@ extension JSONWriter {
     }
 }
 
+/// How much is said of a function.
+enum FunctionDetail {
+    /// What it is called, and which version serves.
+    case name
+    /// The same, and what is wrong.
+    case state
+    /// The same, with counts, log and faults.
+    case all
+}
+
 extension JSONWriter {
     /// Section 10.5's element of `functions`; `error` only where there is one.
     ///
     /// A module that the configuration put there counts as deployed, with generation 0: nobody has
     /// activated it over the cluster.
-    mutating func function(_ state: FunctionState, isFull: Bool = false) {
+    mutating func function(_ state: FunctionState, _ detail: FunctionDetail = .state) {
         beginObject()
         field("name", state.name)
         field(
@@ -108,10 +172,15 @@ extension JSONWriter {
         )
         field("generation", Int(clamping: state.generation))
         field("source", state.version == nil && !state.isMissing ? "built-in" : "deployed")
-        if let problem = state.problem ?? state.version?.tally.lastFailure?.word {
+        let problem = state.problem ?? state.version?.tally.lastFailure?.word
+        if detail != .name, let problem {
             field("error", problem)
         }
-        if isFull, let version = state.version {
+        if detail == .all, let version = state.version {
+            key("routes")
+            beginArray()
+            for route in version.grants.routes { string(route.pattern) }
+            endArray()
             field("calls", version.tally.calls)
             field("overruled", version.tally.overruled)
             key("failures")
@@ -123,7 +192,16 @@ extension JSONWriter {
             endObject()
             key("log")
             beginArray()
-            for line in version.log.lines { string(line) }
+            for line in version.log.lines { string(line.text) }
+            endArray()
+            let versions = [state.version, state.trial?.version, state.lastGood].compactMap { $0 }
+            key("lines")
+            beginArray()
+            for one in versions { for line in one.log.lines { write(line, of: one.digest) } }
+            endArray()
+            key("faults")
+            beginArray()
+            for one in versions { for fault in one.faults.all { write(fault, of: one.digest) } }
             endArray()
         }
         endObject()

@@ -16,12 +16,16 @@ import Storage
 import Synchronization
 import Wire
 
+/// What `/readyz` says of a node that was ruled out; a command line asks another one then.
+public let evictedWords = "this node was evicted from the cluster; stop it"
+
 /// The first thing that is against sending requests here; the raw value travels between loops.
 enum Unready: Int {
-    case starting, stopping, failed, stands, full, shedding, cloned, noCatalog, doubted, damaged,
-        learner
-    case joining
-    case noLease, stale, functions
+    case starting, stopping, failed, stands, full, shedding, cloned, noCatalog, doubted, dark,
+        damaged, learner
+    case joining, closed, held
+    case noLease, stale, functions, evicted
+    case noHolder
 
     /// For the operator; after "not ready: ".
     var words: String {
@@ -33,13 +37,18 @@ enum Unready: Int {
         case .full: "the disk is full"
         case .shedding: "too many changes wait for the checkpointer"
         case .cloned: "two nodes answer under this one's id; see the log"
+        case .evicted: evictedWords
         case .noCatalog: "no tenant, API key and token key yet"
-        case .doubted: "no lease: this data directory was put back from a copy"
+        case .doubted: "no lease: this data directory was put back from a copy; see `quell recover`"
+        case .dark: "no lease: off for long, and not all voters are back; see `quell recover`"
         case .damaged: "no lease: marks are damaged; run `quell repair`"
         case .learner: "no lease: a learner, which catches up with the voters"
         case .joining: "joining: marks of the others are still coming; see `quell status`"
+        case .closed: "restored: opt-outs may be missing; see `quell recover`"
+        case .held: "off for long, and `after_dark` is hold; see `quell recover`"
         case .noLease: "no lease: a majority of voters has not confirmed what is shown here"
         case .stale: "the lease is older than the staleness bound"
+        case .noHolder: "none of the nodes in --join answers and has a lease; see the log"
         case .functions: "the active `check` is not here yet; see `quell fn status`"
         }
     }
@@ -51,13 +60,18 @@ extension NodeLoop {
         if let cause = common { return cause }
         if peers.isCloned { return .cloned }
         if core.isJoining { return .joining }
+        if isClosed { return life.isHeld ? .held : .closed }
         let now = Clock.bootNanoseconds()
-        if lease.permitsAllow(now: now, boundNanos: config.stalenessBoundNanos) {
+        let mayAllow =
+            holders?.mayAllow(now: now)
+            ?? lease.permitsAllow(now: now, boundNanos: config.stalenessBoundNanos)
+        if mayAllow {
             let check = metrics.functions.withLock { $0.state(FunctionSpec.check.name) }
             return check?.isMissing == true ? .functions : nil
         }
+        if holders != nil { return .noHolder }
         if lease.asOfNanos != nil { return .stale }
-        if core.isDoubted { return .doubted }
+        if core.isDoubted { return core.isDark ? .dark : .doubted }
         if desk.isDamaged { return .damaged }
         return role == "learner" ? .learner : .noLease
     }
@@ -68,6 +82,7 @@ extension NodeLoop {
     /// What is against opt-outs here; nil while a local commit works.
     var unwritable: Unready? {
         if let cause = common { return cause }
+        if let holders { return holders.isLinked ? nil : .noHolder }
         if isLogFull { return .full }
         if peers.isCloned { return .cloned }
         return view.isFull ? .shedding : nil
@@ -76,6 +91,7 @@ extension NodeLoop {
     private var common: Unready? {
         if ending != nil { return .stopping }
         if metrics.failed.now == 1 { return .failed }
+        if peers.isEvicted { return .evicted }
         if listening.count < doors.count { return .starting }
         return catalog.isUsable ? nil : .noCatalog
     }

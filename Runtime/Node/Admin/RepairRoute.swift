@@ -16,28 +16,18 @@ import Storage
 import Wire
 
 extension NodeLoop {
-    func repairs(
-        _ call: Call,
-        _ exchange: Exchange,
-        into answer: inout HTTPAnswer
-    ) throws -> Disposition {
-        _ = try authorizeAdmin(call)
-        switch call.method {
-        case .get:
-            answer.json { json in
-                json.beginObject()
-                json.field("running", !desk.orders.isEmpty)
-                json.field("peer", desk.orders.first?.current?.name)
-                json.field("found", desk.machine.progress.found)
-                json.field("settled", desk.machine.progress.settled)
-                json.endObject()
-            }
-            return .answered
-        case .post: break
-        default:
-            answer.methodNotAllowed("GET, POST")
-            return .answered
+    func repairProgress(into answer: inout HTTPAnswer) {
+        answer.json { json in
+            json.beginObject()
+            json.field("running", !desk.orders.isEmpty)
+            json.field("peer", desk.orders.first?.current?.name)
+            json.field("found", desk.machine.progress.found)
+            json.field("settled", desk.machine.progress.settled)
+            json.endObject()
         }
+    }
+
+    func repair(_ call: Call, _ exchange: Exchange) throws -> Disposition {
         let wish = try RepairWish(call)
         var peers = repairPeers
         if let name = wish.peer {
@@ -53,7 +43,7 @@ extension NodeLoop {
             waiting: peers,
             all: peers
         )
-        guard begin(order) else {
+        guard desk.begin(order) else {
             throw Refused(.unavailable, "Other repairs wait already; try again in a moment.")
         }
         return .later
@@ -69,6 +59,11 @@ private struct RepairWish {
     init(_ call: Call) throws {
         guard !call.body.isEmpty else { return }
         let json = try call.json()
+        guard json.members != nil else {
+            throw Refused(.badRequest, "The body is no object; leave it out to mend all.")
+        }
+        // A misspelled `dry_run` would mend.
+        try json.refuseOthers(than: ["peer", "dry_run", "deep"])
         peer = try json.optional("peer")
         isDry = try json.flag("dry_run")
         isDeep = try json.flag("deep")
@@ -76,6 +71,12 @@ private struct RepairWish {
 }
 
 extension JSONValue {
+    fileprivate func refuseOthers(than names: [String]) throws(Refused) {
+        guard let other = members?.first(where: { !names.contains($0.name) }) else { return }
+        let known = names.map { "`\($0)`" }.joined(separator: ", ")
+        throw Refused(.badRequest, "`\(other.name)` is unknown here; there are \(known).")
+    }
+
     /// A member that may be missing, but must be true or false if it is there.
     fileprivate func flag(_ name: String) throws -> Bool {
         guard let member = self[name], !member.isNull else { return false }

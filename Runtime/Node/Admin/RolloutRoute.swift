@@ -3,10 +3,14 @@
 //     GET  /v1/functions            what serves, and what became of each artifact on each node
 //     POST /v1/functions            the bytes of a .qfn -> {"name","digest","bytes"}
 //     POST /v1/functions/activate   {"name","digest"} -> {"name","digest","generation"}
-//     POST /v1/functions/rollback   {"name"} -> the same, with the digest that served before
+//     POST /v1/functions/rollback   {"name","to"?} -> the same, with the digest that served before;
+//                                   the next one goes further back
+//     DELETE /v1/functions?name=    no version serves: 404 at /f/NAME/, or the built-in is back
+//     POST /v1/functions/ban        see BanRoute.swift
 //     POST /v1/functions/canary, shadow, promote    see TrialRoute.swift
 //     POST /v1/functions/probe      {"name","digest"?}
 //                                   -> {"name","digest","loops","answered","well"}
+//     GET, POST, DELETE /v1/functions/prefixes      see PrefixRoute.swift
 //     GET, POST, DELETE /v1/deployers   {"key","name"}; DELETE ?key= ends it for ever
 //
 // Publishing refuses at once what no node would run. Activating waits for a majority of voters that
@@ -23,8 +27,11 @@ import Wire
 
 extension NodeLoop {
     /// Publishes an artifact.
-    func publishFunction(_ call: Call, _ exchange: Exchange) throws -> Disposition {
-        _ = try authorizeAdmin(call)
+    func publishFunction(
+        _ call: Call,
+        by asker: FunctionAsker,
+        _ exchange: Exchange
+    ) throws -> Disposition {
         let artifact: Artifact
         do throws(LoadError) {
             artifact = try Artifact(bytes: call.body)
@@ -35,6 +42,7 @@ extension NodeLoop {
             throw Refused(.forbidden, "The artifact is refused: \(error.description).")
         }
         let name = artifact.manifest.spec.name
+        try asker.mayChange(name)
         guard let digest = ArtifactDigest(artifact.digest) else {
             throw Refused(.badRequest, "The artifact has no digest.")
         }
@@ -42,61 +50,93 @@ extension NodeLoop {
             let most = Cluster.Limits.deployedFunctionsCount
             throw Refused(.conflict, "There are \(most) functions already; no more are kept.")
         }
-        // Ready and failed ones are published again: that makes them the newest.
-        let notice = ArtifactNotice(artifact, digest, Clock.wallMilliseconds())
-        guard deploys.machine.notices.first(where: { $0.digest == digest }) == nil else {
-            let reply = AdminAnswer.published(notice)
-            throw Completed(reply)
+        guard !catalog.banned.contains(digest) else { throw banned(digest) }
+        // One that is here is published again: that makes it the newest on all nodes, whatever
+        // their clocks say, and where it failed it is tried once more.
+        var notice = ArtifactNotice(artifact, digest, Clock.wallMilliseconds())
+        if let known = deploys.machine.notices.first(where: { $0.digest == digest }) {
+            notice.publishedMillis = max(notice.publishedMillis, known.publishedMillis + 1)
         }
-        guard deploys.thread.post(.keep(artifact, notice)) else {
+        guard deploys.publish(artifact, notice, for: exchange) else {
             throw Refused(.unavailable, "Too much waits for the functions' thread; try again.")
         }
-        deploys.publishing[digest, default: []].append(exchange)
         return .later
     }
 
     /// An artifact is on the disk; whoever published it hears so.
-    func published(_ notice: ArtifactNotice) {
-        for exchange in deploys.publishing.removeValue(forKey: notice.digest) ?? [] {
-            _ = admin?.complete(exchange) { AdminAnswer.published(notice).write(into: &$0) }
-        }
+    func published(_ notice: ArtifactNotice, _ exchange: Exchange) {
+        _ = admin?.complete(exchange) { AdminAnswer.published(notice).write(into: &$0) }
     }
 
-    /// Activates a version, or rolls back to the one before; where one is on trial, rolling back
-    /// ends the trial.
+    /// Activates a version.
     func activateFunction(
         _ call: Call,
-        _ exchange: Exchange,
-        isRollback: Bool
+        by asker: FunctionAsker,
+        _ exchange: Exchange
     ) throws -> Disposition {
-        let admin = try authorizeAdmin(call)
         let body = try call.json()
         let name = try body.required("name")
-        guard isRollback else {
-            let digest = try published(name, try body.required("digest"))
-            return propose(name, .serve(digest), by: admin, exchange)
+        try asker.mayChange(name)
+        let digest = try published(name, try body.required("digest"))
+        return try propose(name, .serve(digest), by: asker, exchange)
+    }
+
+    /// Rolls back to the version before; where one is on trial, ends the trial.
+    func rollBackFunction(
+        _ call: Call,
+        by asker: FunctionAsker,
+        _ exchange: Exchange
+    ) throws -> Disposition {
+        let body = try call.json()
+        let name = try body.required("name")
+        try asker.mayChange(name)
+        if let text = try body.optional("to") {
+            return try propose(name, .goBack(try published(name, text)), by: asker, exchange)
         }
         guard let now = catalog.activation(of: name)?.activation else {
             throw Refused(.notFound, "No version of \(name) is active.")
         }
-        if now.trial != nil { return propose(name, .endTrial, by: admin, exchange) }
-        guard now.digest != nil else {
+        if now.trial != nil { return try propose(name, .endTrial, by: asker, exchange) }
+        guard now.digest != nil || !now.before.isEmpty else {
             throw Refused(.notFound, "No version of \(name) is active.")
         }
-        guard now.previous != nil || Functions.isBuiltIn(name) else {
-            throw Refused(.conflict, "No version of \(name) served before this one.")
+        let notices = deploys.machine.notices
+        // An older one may have been forgotten since.
+        let target = now.before.first { digest in notices.contains { $0.digest == digest } }
+        guard target != nil || Functions.isBuiltIn(name) else {
+            let others = notices.filter { $0.name == name && $0.digest != now.digest }
+                .map { hexText($0.digest.bytes).prefix(12) }.joined(separator: ", ")
+            throw Refused(
+                .conflict,
+                "No version of \(name) served before this one, or none that is left."
+                    + (others.isEmpty
+                        ? "" : " `quell fn rollback \(name) --to DIGEST` takes any of: \(others).")
+            )
         }
-        return propose(name, .serve(now.previous), by: admin, exchange)
+        return try propose(name, .goBack(target), by: asker, exchange)
     }
 
-    /// The digest of a version that this node has.
+    /// Has no version of a function serve; what did comes back with a rollback or a deploy.
+    func removeFunction(
+        _ call: Call,
+        by admin: AdminKey,
+        _ exchange: Exchange
+    ) throws -> Disposition {
+        let name = try parameter(call, "name")
+        guard let now = catalog.activation(of: name)?.activation,
+            now.digest != nil || now.trial != nil
+        else { throw Refused(.notFound, "No version of \(name) is active.") }
+        return try propose(name, .serve(nil), by: FunctionAsker(admin), exchange)
+    }
+
+    /// The digest of a version that this node has, by 8 digits of it or more.
     func published(_ name: String, _ text: String) throws -> ArtifactDigest {
-        guard let digest = ArtifactDigest(hex: text) else {
-            throw Refused(.badRequest, "`digest` is not 64 hexadecimal digits.")
+        let known = deploys.machine.notices.filter { $0.name == name }.map(\.digest)
+        let digest = try version(text, among: known + catalog.bans.map(\.digest))
+        guard !catalog.banned.contains(digest) else { throw banned(digest) }
+        guard known.contains(digest) else {
+            throw Refused(.notFound, "No such version of \(name) was published.")
         }
-        guard
-            deploys.machine.notices.contains(where: { $0.digest == digest && $0.name == name })
-        else { throw Refused(.notFound, "No such version of \(name) was published.") }
         return digest
     }
 
@@ -104,29 +144,50 @@ extension NodeLoop {
     func propose(
         _ name: String,
         _ proposal: RolloutRequest,
-        by admin: AdminKey,
+        by asker: FunctionAsker,
         _ exchange: Exchange
-    ) -> Disposition {
-        let ticket = deploys.nextNumber
-        deploys.nextNumber += 1
-        deploys.asking[ticket] = (exchange, admin)
-        deploys.asked.append(.asked(ticket: ticket, name: name, proposal))
+    ) throws -> Disposition {
+        let (digest, isBack): (ArtifactDigest?, Bool) =
+            switch proposal {
+            case .serve(let digest): (digest, false)
+            case .goBack(let digest): (digest, true)
+            case .test(let trial): (trial.digest, false)
+            case .endTrial: (nil, false)
+            }
+        if let digest {
+            if !asker.isAdmin { try refuseMore(than: name, digest) }
+            try refuseTaken(by: name, digest, isBack: isBack)
+        }
+        deploys.ask(name, proposal, by: asker, for: exchange)
         return .later
     }
 
-    /// Serves admins, then lets the machine hear what they asked for: what it refuses at once can
-    /// only be answered when the exchange is known to wait.
-    func serveAdmin() {
-        admin?.serveReady()
-        while !deploys.asked.isEmpty { rollout(deploys.asked.removeFirst()) }
+    /// Refuses a key's version that would be told more than an admin has let the function know.
+    private func refuseMore(than name: String, _ digest: ArtifactDigest) throws {
+        guard let wanted = deploys.grants(of: digest) else {
+            throw Refused(.conflict, RolloutRefusal.notReady.words)
+        }
+        let admitted = catalog.activation(of: name)?.activation.admitted
+        let known = admitted.flatMap(deploys.grants(of:)) ?? Grants()
+        guard let line = wanted.surplus(over: known) else { return }
+        throw Refused(
+            .forbidden,
+            "This version says `\(line)`, and the one of \(name) that an admin activated last does "
+                + "not. An admin has to activate it."
+        )
     }
 
     /// A majority would run it: the register says so from now on.
-    func record(_ ticket: UInt64, _ activation: Activation, _ generation: UInt64) {
-        guard let asking = deploys.asking.removeValue(forKey: ticket) else { return }
+    func record(
+        _ activation: Activation,
+        _ generation: UInt64,
+        by asker: FunctionAsker,
+        _ exchange: Exchange
+    ) {
         // The catalog is ahead of the machine for the rest of a turn.
-        guard (catalog.activation(of: activation.name)?.generation ?? 0) + 1 == generation else {
-            return refuse(asking.exchange, .raced)
+        let before = catalog.activation(of: activation.name)
+        guard (before?.generation ?? 0) + 1 == generation else {
+            return refuse(exchange, .raced)
         }
         let reply = AdminAnswer.object { json in
             json.field("name", activation.name)
@@ -135,11 +196,11 @@ extension NodeLoop {
             if let trial = activation.trial { json.trial(trial) }
         }
         do {
-            let settings = [(Setting.function(activation), final: false)]
-            _ = try set(settings, by: asking.admin, asking.exchange, reply)
+            let settings = [(asker.granted(activation, after: before?.activation), final: false)]
+            _ = try set(settings, signedBy: asker.signer, exchange, reply)
         } catch {
             let why = error as? Refused ?? Refused(.unavailable, "\(error)")
-            _ = admin?.complete(asking.exchange) { $0.problem(why.status, detail: why.detail) }
+            _ = self.admin?.complete(exchange) { $0.problem(why.status, detail: why.detail) }
         }
     }
 
@@ -154,23 +215,16 @@ extension NodeLoop {
     // MARK: probes
 
     /// Asks every serving loop for what it runs.
-    func probeFunction(_ call: Call, _ exchange: Exchange) throws -> Disposition {
-        _ = try authorizeAdmin(call)
+    func probeFunction(
+        _ call: Call,
+        by asker: FunctionAsker,
+        _ exchange: Exchange
+    ) throws -> Disposition {
         let body = try call.json()
         let name = try body.required("name")
+        try asker.mayChange(name)
         let digest = try body.optional("digest")
-        let number = deploys.nextNumber
-        deploys.nextNumber += 1
-        deploys.probes[number] = FunctionProbe(
-            exchange: exchange,
-            name: name,
-            digest: digest,
-            startedNanos: Clock.bootNanoseconds()
-        )
-        for door in doors {
-            // A loop whose mailbox is full does not answer, and is counted so.
-            _ = door.mailbox.post(.probe(number, function: name, digest: digest))
-        }
+        deploys.probe(name, digest, for: exchange)
         return .later
     }
 
@@ -193,60 +247,57 @@ extension NodeLoop {
 
     // MARK: deployers
 
-    func deployers(
-        _ call: Call,
-        _ exchange: Exchange,
-        into answer: inout HTTPAnswer
-    ) throws -> Disposition {
-        let admin = try authorizeAdmin(call)
-        switch call.method {
-        case .get:
-            let rows = catalog.deployers
-            answer.json { json in
+    func deployers(into answer: inout HTTPAnswer) {
+        let rows = catalog.deployers
+        answer.json { json in
+            json.beginObject()
+            json.key("deployers")
+            json.beginArray()
+            for row in rows {
                 json.beginObject()
-                json.key("deployers")
-                json.beginArray()
-                for row in rows {
-                    json.beginObject()
-                    json.field("key", hexText(row.publicKey))
-                    json.field("name", row.name)
-                    json.field("revoked", row.isRevoked)
-                    json.endObject()
-                }
-                json.endArray()
+                json.field("key", hexText(row.publicKey))
+                json.field("name", row.name)
+                json.field("revoked", row.isRevoked)
                 json.endObject()
             }
-            return .answered
-        case .post:
-            let body = try call.json()
-            let key = try deployerKey(try body.required("key"))
-            let name = try body.optional("name") ?? "deployer"
-            guard name.utf8.count <= Cluster.Limits.nameBytes else {
-                throw Refused(.badRequest, "`name` is longer than 64 bytes.")
-            }
-            let reply = AdminAnswer.deployer(key, name)
-            if let known = catalog.deployers.first(where: { $0.publicKey == key }) {
-                guard !known.isRevoked else {
-                    throw Refused(.conflict, "This deployer key was revoked; make another.")
-                }
-                throw Completed(reply)
-            }
-            let setting = Setting.deployer(publicKey: key, name: name)
-            return try set([(setting, final: false)], by: admin, exchange, reply)
-        case .delete:
-            let text = call.parameter("key").map { String(decoding: $0, as: UTF8.self) } ?? ""
-            let key = try deployerKey(text)
-            let setting = Setting.deployer(publicKey: key, name: "")
-            return try finish(
-                setting.registerName,
-                by: admin,
-                exchange,
-                .deployer(key, "")
-            )
-        default:
-            answer.methodNotAllowed("GET, POST, DELETE")
-            return .answered
+            json.endArray()
+            json.endObject()
         }
+    }
+
+    func addDeployer(
+        _ call: Call,
+        by admin: AdminKey,
+        _ exchange: Exchange
+    ) throws -> Disposition {
+        let body = try call.json()
+        let key = try deployerKey(try body.required("key"))
+        let name = try body.optional("name") ?? "deployer"
+        guard name.utf8.count <= Cluster.Limits.nameBytes else {
+            throw Refused(.badRequest, "`name` is longer than 64 bytes.")
+        }
+        let reply = AdminAnswer.deployer(key, name)
+        if let known = catalog.deployers.first(where: { $0.publicKey == key }) {
+            guard !known.isRevoked else {
+                throw Refused(.conflict, "This deployer key was revoked; make another.")
+            }
+            // Perhaps on this disk alone so far.
+            let standing = Setting.deployer(publicKey: key, name: known.name).registerName
+            return try confirm([standing], by: admin, exchange, reply)
+        }
+        let setting = Setting.deployer(publicKey: key, name: name)
+        return try set([(setting, final: false)], by: admin, exchange, reply)
+    }
+
+    func endDeployer(
+        _ call: Call,
+        by admin: AdminKey,
+        _ exchange: Exchange
+    ) throws -> Disposition {
+        let text = call.parameter("key").map { String(decoding: $0, as: UTF8.self) } ?? ""
+        let key = try deployerKey(text)
+        let setting = Setting.deployer(publicKey: key, name: "")
+        return try finish(setting.registerName, by: admin, exchange, .deployer(key, ""))
     }
 
     private func deployerKey(_ text: String) throws -> [UInt8] {
@@ -255,13 +306,6 @@ extension NodeLoop {
         }
         return key.bytes
     }
-}
-
-/// An answer that needs no write.
-struct Completed: Error {
-    let answer: AdminAnswer
-
-    init(_ answer: AdminAnswer) { self.answer = answer }
 }
 
 extension AdminAnswer {

@@ -19,19 +19,20 @@ extension NodeLoop {
     /// Puts a version on trial, changes its share, or ends the trial.
     func tryFunction(
         _ call: Call,
-        _ exchange: Exchange,
-        _ kind: Trial.Kind
+        _ kind: Trial.Kind,
+        by asker: FunctionAsker,
+        _ exchange: Exchange
     ) throws -> Disposition {
-        let admin = try authorizeAdmin(call)
         let body = try call.json()
         let name = try body.required("name")
+        try asker.mayChange(name)
         guard let percent = body["percent"]?.integer, (0...100).contains(percent) else {
             throw Refused(.badRequest, "`percent` is a number from 0 to 100.")
         }
         let now = catalog.activation(of: name)?.activation
         guard percent > 0 else {
             guard now?.trial != nil else { throw noTrial(name) }
-            return propose(name, .endTrial, by: admin, exchange)
+            return try propose(name, .endTrial, by: asker, exchange)
         }
         guard now?.digest != nil || Functions.isBuiltIn(name) else {
             throw Refused(.conflict, "No version of \(name) serves yet; deploy one first.")
@@ -47,17 +48,21 @@ extension NodeLoop {
             throw Refused(.conflict, "This version of \(name) serves already.")
         }
         guard let trial = Trial(kind, percent: Int(percent), digest) else { throw noTrial(name) }
-        return propose(name, .test(trial), by: admin, exchange)
+        return try propose(name, .test(trial), by: asker, exchange)
     }
 
     /// Lets what is on trial serve.
-    func promoteFunction(_ call: Call, _ exchange: Exchange) throws -> Disposition {
-        let admin = try authorizeAdmin(call)
+    func promoteFunction(
+        _ call: Call,
+        by asker: FunctionAsker,
+        _ exchange: Exchange
+    ) throws -> Disposition {
         let name = try call.json().required("name")
+        try asker.mayChange(name)
         guard let trial = catalog.activation(of: name)?.activation.trial else {
             throw noTrial(name)
         }
-        return propose(name, .serve(trial.digest), by: admin, exchange)
+        return try propose(name, .serve(trial.digest), by: asker, exchange)
     }
 
     private func noTrial(_ name: String) -> Refused {

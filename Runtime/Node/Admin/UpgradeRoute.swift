@@ -12,6 +12,7 @@ import EventLoop
 import Servers
 import Storage
 import Suppression
+import Token
 import Wire
 
 /// How far the own disk is.
@@ -62,21 +63,11 @@ extension NodeLoop {
         log.notice("the disk format was raised", ["disk.format": "\(upgrade.format)"])
     }
 
-    func upgrades(
+    func finalize(
         _ call: Call,
-        _ exchange: Exchange,
-        into answer: inout HTTPAnswer
+        by admin: AdminKey,
+        _ exchange: Exchange
     ) throws -> Disposition {
-        let admin = try authorizeAdmin(call)
-        switch call.method {
-        case .get:
-            answer.json { write(releases, into: &$0) }
-            return .answered
-        case .post: break
-        default:
-            answer.methodNotAllowed("GET, POST")
-            return .answered
-        }
         guard try call.json().required("action") == "finalize" else {
             throw Refused(.badRequest, "`action` is finalize.")
         }
@@ -93,7 +84,7 @@ extension NodeLoop {
     }
 
     /// What each member runs, this one included; nil for one that is not linked.
-    private var releases: [(name: String, format: UInt16?)] {
+    var releases: [(name: String, format: UInt16?)] {
         let linked = peers.peers
         let others = knownPeers.filter { !$0.state.isGone }.map { peer in
             (name: peer.name, format: linked.first { $0.node == peer.node }?.format)
@@ -101,7 +92,7 @@ extension NodeLoop {
         return [(name: config.name, format: config.release.format)] + others
     }
 
-    private func write(
+    func write(
         _ releases: [(name: String, format: UInt16?)],
         into json: inout JSONWriter
     ) {

@@ -24,31 +24,14 @@ extension NodeLoop {
         return voters.slots.contains { $0.name == config.name } ? "learner" : "edge"
     }
 
-    func voters(
-        _ call: Call,
-        _ exchange: Exchange,
-        into answer: inout HTTPAnswer
-    ) throws -> Disposition {
-        _ = try authorizeAdmin(call)
-        switch call.method {
-        case .get:
-            answer.json { write(core.votersInForce, into: &$0) }
-            return .answered
-        case .post: return try changeVoters(try call.json(), exchange)
-        default:
-            answer.methodNotAllowed("GET, POST")
-            return .answered
-        }
-    }
-
-    private func changeVoters(_ body: JSONValue, _ exchange: Exchange) throws -> Disposition {
+    func changeVoters(_ body: JSONValue, _ exchange: Exchange) throws -> Disposition {
         let change: VoterChange
         switch try body.required("action") {
         case "replace":
             let name = try body.required("name")
             change = .replace(slot: name, by: try body.optional("by") ?? name)
-        case "add": change = .add(try body.names())
-        case "remove": change = .remove(try body.names())
+        case "add": change = .add(try body.names("names"))
+        case "remove": change = .remove(try body.names("names"))
         default: throw Refused(.badRequest, "`action` is replace, add or remove.")
         }
         let next: VoterSet
@@ -67,7 +50,7 @@ extension NodeLoop {
     }
 
     /// Nodes that a slot can be bound to: this one, and those that are linked.
-    private var candidates: [Candidate] {
+    var candidates: [Candidate] {
         let own = Origin(node: identity.nodeID, epoch: identity.epoch)
         let here = Candidate(name: config.name, origin: own, zone: config.zone)
         return [here]
@@ -77,7 +60,7 @@ extension NodeLoop {
             }
     }
 
-    private func write(_ voters: VoterSet, into json: inout JSONWriter) {
+    func write(_ voters: VoterSet, into json: inout JSONWriter) {
         let linked = peers.peers
         json.beginObject()
         json.field("generation", voters.generation)
@@ -114,13 +97,13 @@ extension VoterSlot.Side {
 
 extension JSONValue {
     /// A member that must be a list of 1 to 5 strings.
-    fileprivate func names() throws -> [String] {
-        guard let items = self["names"]?.array, !items.isEmpty,
+    func names(_ member: String) throws -> [String] {
+        guard let items = self[member]?.array, !items.isEmpty,
             items.count <= Cluster.Limits.votersCount
-        else { throw Refused(.badRequest, "`names` takes 1 to 5 names of nodes.") }
+        else { throw Refused(.badRequest, "`\(member)` takes 1 to 5 names of nodes.") }
         return try items.map { item in
             guard let text = item.string else {
-                throw Refused(.badRequest, "`names` holds something that is no string.")
+                throw Refused(.badRequest, "`\(member)` holds something that is no string.")
             }
             return text
         }

@@ -5,7 +5,10 @@
 // stands.
 
 public import Cluster
+import EventLoop
 import Foundation
+public import Servers
+import Token
 
 /// Everything that `quell serve` needs to know.
 public struct Config: Sendable {
@@ -15,6 +18,14 @@ public struct Config: Sendable {
     public var dataDirectory: String
     /// The address that listeners bind.
     public var listenHost: String
+    /// The address that the admin listener binds.
+    public var adminHost: String
+    /// The address that the doors for mail servers bind; nil: they stay closed.
+    public var mailHost: String?
+    /// The address that the door for mails binds; nil: it stays closed.
+    public var lmtpHost: String?
+    /// Whose Authentication-Results are believed, in lower case; nil: nobody's.
+    public var authservID: String?
     /// The host under which others reach this node.
     public var advertiseHost: String
     /// The failure domain.
@@ -31,10 +42,30 @@ public struct Config: Sendable {
     public var clusterKeyFile: String
     /// Path of the admin key, read at bootstrap only.
     public var adminKeyFile: String
+    /// Keeps no marks: a guest of those that do.
+    public var isCache: Bool
+    /// Bytes that the cache may take, all loops together.
+    public var cacheMemoryBytes: UInt64
     /// Serving loops, at least 1.
     public var loops: Int
+    /// Milliseconds of silence after which a kept HTTP connection ends.
+    public var idleMillis: UInt64
+    /// Whose X-Forwarded-For is believed.
+    public var trustedProxies: Networks
+    /// Whose connections begin with a PROXY header.
+    public var proxyProtocol: Networks
     /// S, in nanoseconds.
     public var stalenessBoundNanos: UInt64
+    /// After a long absence allow nobody before an operator has accepted it.
+    public var holdsAfterDark: Bool
+    /// D: off for longer, others may have gone on without this node.
+    public var darkAfterNanos: UInt64
+    /// Where the node's own backups go; empty for none.
+    public var backupFolder: String
+    /// Nanoseconds between two of them.
+    public var backupEveryNanos: UInt64
+    /// How many stay.
+    public var backupKeepCount: Int
     /// Nanoseconds between background repairs; 0 for never.
     public var repairIntervalNanos: UInt64
     /// Bytes of pages that are taken in a second.
@@ -43,8 +74,10 @@ public struct Config: Sendable {
     public var release: Release
     /// What public opt-outs get past the deadline.
     public var policy: Policy
-    /// The base of unsubscribe links, no slash at the end.
-    public var publicURL: String
+    /// Makes unsubscribe links and their headers.
+    let listUnsubscribe: ListUnsubscribe
+    /// What links begin with.
+    public var linkBase: String { listUnsubscribe.url(of: []) }
     /// Public HTTP.
     public var httpPort: Int
     /// Admin HTTP.
@@ -63,6 +96,8 @@ public struct Config: Sendable {
     public var runsWasm: Bool
     /// Absolute path of the folder with `NAME.wasm`; nil: what ships beside the program.
     public var functionsFolder: String?
+    /// Bytes that functions may keep.
+    public var stateMemoryBytes: Int
     /// Least severe level that is logged.
     public var logLevel: String
 
@@ -80,7 +115,7 @@ public struct Config: Sendable {
         var values: [ConfigKey: ConfigValue] = [:]
         if let file { values = try ConfigFile.read(path: file) }
         for key in ConfigKey.allCases {
-            if let text = environment[key.variable] {
+            if let text = environment[key.variable], !key.isOfKubernetes(text) {
                 values[key] = ConfigValue(text: text, place: key.variable)
             }
             if let text = flags[key] { values[key] = ConfigValue(text: text, place: key.flag) }
@@ -94,26 +129,66 @@ public struct Config: Sendable {
         dataDirectory = absolute(reader.text(.dataDirectory, default: "quell-data"))
         let base = try reader.number(.basePort, default: 8_100, in: 1...65_529)
         listenHost = reader.text(.listen, default: "127.0.0.1")
+        adminHost = reader.text(.adminListen, default: listenHost)
+        mailHost = reader.isSet(.mailListen) ? reader.text(.mailListen, default: "") : nil
+        lmtpHost = reader.isSet(.lmtpListen) ? reader.text(.lmtpListen, default: "") : nil
+        let server = reader.text(.authservID, default: "").lowercased()
+        authservID = server.isEmpty ? nil : server
         advertiseHost = reader.text(.advertise, default: listenHost)
         zone = try reader.word(.zone, default: "z1")
         region = try reader.word(.region, default: "local")
         bootstrap = try reader.flag(.bootstrap)
         voters = reader.list(.voters, default: [name])
         join = try reader.addresses(.join)
-        clusterKeyFile = absolute(reader.text(.clusterKey, default: "keys/cluster.key"))
+        clusterKeyFile = absolute(
+            KeyFile.path(reader.text(.clusterKey, default: "keys/cluster.key"))
+        )
         let beside = (clusterKeyFile as NSString).deletingLastPathComponent
-        adminKeyFile = absolute(reader.text(.adminKeyFile, default: beside + "/admin.key"))
-        let cores = ProcessInfo.processInfo.activeProcessorCount
-        loops = try reader.number(.loops, default: cores, in: 1...256)
+        adminKeyFile = absolute(
+            KeyFile.path(reader.text(.adminKeyFile, default: beside + "/admin.key"))
+        )
+        isCache = try reader.choice(.holds, default: "all", ["all": false, "cache": true])
+        cacheMemoryBytes = try reader.bytes(
+            .cacheMemory,
+            default: Limits.cacheMemoryBytes,
+            in: Limits.cacheMemoryRange
+        )
+        loops = try reader.number(.loops, default: Cores.usable, in: 1...Limits.loopsCount)
+        idleMillis =
+            try reader.duration(.idleTimeout, default: "620s", in: Limits.idleNanos) / 1_000_000
+        trustedProxies = try reader.networks(.trustedProxies, default: .loopback)
+        proxyProtocol = try reader.networks(.proxyProtocol, default: Networks())
         stalenessBoundNanos = try reader.duration(
             .stalenessBound,
             default: "60s",
-            in: 5_000_000_000...600_000_000_000
+            in: Limits.stalenessNanos
+        )
+        holdsAfterDark = try reader.choice(
+            .afterDark,
+            default: "serve",
+            ["serve": false, "hold": true]
+        )
+        darkAfterNanos = try reader.duration(
+            .darkAfter,
+            default: "10m",
+            in: Limits.darkAfterNanos
+        )
+        let backups = reader.text(.backup, default: "")
+        backupFolder = backups.isEmpty ? "" : absolute(backups)
+        backupEveryNanos = try reader.duration(
+            .backupEvery,
+            default: "24h",
+            in: Limits.backupEveryNanos
+        )
+        backupKeepCount = try reader.number(
+            .backupKeep,
+            default: 14,
+            in: Limits.backupKeepCounts
         )
         repairIntervalNanos = try reader.duration(
             .repairInterval,
             default: "60s",
-            in: 0...86_400_000_000_000
+            in: Limits.repairIntervalNanos
         )
         pullBytesPerSecond = try reader.bytesPerSecond(
             .pullRate,
@@ -131,9 +206,9 @@ public struct Config: Sendable {
         policyPort = try reader.port(.policyPort, base, 4)
         socketmapPort = try reader.port(.socketmapPort, base, 5)
         lmtpPort = try reader.port(.lmtpPort, base, 6)
-        publicURL = try reader.url(
+        listUnsubscribe = try reader.links(
             .publicURL,
-            default: "http://\(advertiseHost):\(httpPort)"
+            default: "http://\(addressText(advertiseHost, httpPort))"
         )
         runsWasm = try reader.choice(
             .functions,
@@ -142,6 +217,12 @@ public struct Config: Sendable {
         )
         let folder = reader.text(.functionsFolder, default: "")
         functionsFolder = folder.isEmpty ? nil : absolute(folder)
+        let stateMemory = try reader.bytes(
+            .stateMemory,
+            default: UInt64(Cluster.Limits.stateMemoryBytes),
+            in: Limits.stateMemoryRange
+        )
+        stateMemoryBytes = Int(stateMemory)
         let levels = ["debug", "info", "notice", "warning", "error"]
         logLevel = try reader.choice(
             .logLevel,
@@ -151,19 +232,67 @@ public struct Config: Sendable {
         try checkTogether(reader)
     }
 
+    /// What the node's own backups need to know.
+    var backupPlace: BackupPlace {
+        BackupPlace(
+            folder: backupFolder,
+            keepCount: backupKeepCount,
+            everyMillis: backupEveryNanos / 1_000_000,
+            nodeName: name
+        )
+    }
+
+    /// Bounds of cache nodes and of what holders do for them.
+    var cacheBounds: CacheBounds {
+        var bounds = CacheBounds()
+        bounds.stalenessNanos = stalenessBoundNanos
+        bounds.entriesCount = Int(cacheMemoryBytes) / Cluster.Limits.entryBytes / loops
+        return bounds
+    }
+
+    /// Whether others than this machine reach the admin port, where keys travel in clear.
+    var isAdminOpen: Bool { !isLoopback(adminHost) }
+
     /// Rules that concern more than one key.
     private func checkTogether(_ reader: ConfigReader) throws(ConfigError) {
-        let isLoopback = listenHost == "::1" || listenHost.hasPrefix("127.")
-        if !isLoopback, try !reader.flag(.insecureListen) {
+        let doors = [
+            (ConfigKey.listen, listenHost), (.adminListen, adminHost),
+            (.mailListen, mailHost ?? listenHost), (.lmtpListen, lmtpHost ?? listenHost),
+        ]
+        for (key, host) in doors where !isNumericHost(host) {
             throw ConfigError(
-                "\(reader.place(.listen)): \(listenHost) is not loopback and Quell speaks no TLS; "
+                "\(reader.place(key)): `\(host)` is no address to bind; write one of this machine, "
+                    + "or 0.0.0.0, and the name in advertise"
+            )
+        }
+        let isConsented = try reader.flag(.insecureListen)
+        for (key, host) in doors where !isConsented && !isLoopback(host) {
+            throw ConfigError(
+                "\(reader.place(key)): \(host) is not loopback and Quell speaks no TLS; "
                     + "put a TLS proxy in front and listen on loopback, or pass --insecure-listen"
             )
         }
-        let holds = try reader.choice(.holds, default: "all", ["all": true, "cache": false])
-        if !holds {
+        guard isNumericHost(advertiseHost) || isHostName(advertiseHost) else {
             throw ConfigError(
-                "\(reader.place(.holds)): this version has no cache nodes yet; use `all`"
+                "\(reader.place(.advertise)): `\(advertiseHost)` is neither an address nor a name "
+                    + "of up to 58 characters"
+            )
+        }
+        if !isCache, isWildcard(advertiseHost), voters.count > 1 || !join.isEmpty {
+            throw ConfigError(
+                "\(reader.place(reader.isSet(.advertise) ? .advertise : .listen)): nobody reaches "
+                    + "this node at \(advertiseHost); name the host that others dial in advertise"
+            )
+        }
+        if isCache, bootstrap {
+            throw ConfigError(
+                "\(reader.place(.bootstrap)): a node that holds a cache creates no cluster; leave "
+                    + "out either"
+            )
+        }
+        if isCache, join.isEmpty {
+            throw ConfigError(
+                "\(reader.place(.holds)): a cache asks other nodes; name two or more with --join"
             )
         }
         if ![1, 3, 5].contains(voters.count) || Set(voters).count != voters.count {
@@ -177,6 +306,12 @@ public struct Config: Sendable {
                     + "leave out either --join or --bootstrap"
             )
         }
+        if darkAfterNanos < stalenessBoundNanos {
+            throw ConfigError(
+                "\(reader.place(.darkAfter)): a node that was off may have missed opt-outs for as "
+                    + "long as others allow without it; set it to staleness_bound at least"
+            )
+        }
         let ports = [
             httpPort, adminPort, respPort, peerPort, policyPort, socketmapPort, lmtpPort,
         ]
@@ -188,10 +323,20 @@ public struct Config: Sendable {
 
 /// Where a peer listens.
 public struct PeerAddress: Equatable, Sendable {
-    /// An IPv4 or IPv6 literal, or `localhost`.
+    /// An IPv4 or IPv6 literal, or a name that is looked up at every dial.
     public let host: String
     /// Its peer port.
     public let port: Int
+}
+
+private func isLoopback(_ host: String) -> Bool {
+    host == "::1" || host == "localhost" || host.hasPrefix("127.") && isNumericHost(host)
+}
+
+/// Every address of the machine, so none that others could dial.
+private func isWildcard(_ host: String) -> Bool {
+    // `::` has many spellings, all of zeros and colons.
+    host == "0.0.0.0" || host.contains(":") && host.allSatisfy { $0 == "0" || $0 == ":" }
 }
 
 private func absolute(_ path: String) -> String {

@@ -16,9 +16,19 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case basePort = "base_port"
     /// The address that listeners bind.
     case listen = "listen"
+    /// The address that the admin listener binds.
+    case adminListen = "admin_listen"
+    /// The address that the doors for mail servers bind.
+    case mailListen = "mail_listen"
+    /// The address that the door for mails binds.
+    case lmtpListen = "lmtp_listen"
+    /// The domain whose mail reaches that door.
+    case mailDomain = "mail_domain"
+    /// The mail server whose Authentication-Results are believed.
+    case authservID = "authserv_id"
     /// The host under which others reach this node.
     case advertise = "advertise"
-    /// Allows public listeners beyond loopback without TLS in front.
+    /// Allows listeners beyond loopback without TLS in front.
     case insecureListen = "insecure_listen"
     /// The failure domain.
     case zone = "zone"
@@ -36,10 +46,28 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case adminKeyFile = "admin_key_file"
     /// A full copy, or verdicts only.
     case holds = "holds"
+    /// What a cache may keep in memory.
+    case cacheMemory = "cache_memory"
     /// Serving loops.
     case loops = "loops"
+    /// How long a kept connection may be silent.
+    case idleTimeout = "idle_timeout"
+    /// Whose X-Forwarded-For is believed.
+    case trustedProxies = "trusted_proxies"
+    /// Whose connections begin with a PROXY header.
+    case proxyProtocol = "proxy_protocol"
     /// S of DESIGN 6.
     case stalenessBound = "staleness_bound"
+    /// Whether a node that was off for long serves, or waits for an operator.
+    case afterDark = "after_dark"
+    /// How long is long.
+    case darkAfter = "dark_after"
+    /// Where the node puts backups of its own.
+    case backup = "backup"
+    /// How often.
+    case backupEvery = "backup_every"
+    /// How many of them stay.
+    case backupKeep = "backup_keep"
     /// How often the background repair runs.
     case repairInterval = "repair_interval"
     /// How fast pages of others are taken in.
@@ -66,6 +94,8 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case functions = "functions"
     /// Where their modules are.
     case functionsFolder = "functions_dir"
+    /// How much functions may keep.
+    case stateMemory = "state_memory"
     /// Least severe level that is logged.
     case logLevel = "log_level"
 
@@ -74,4 +104,11 @@ public enum ConfigKey: String, CaseIterable, Sendable {
 
     /// The environment variable.
     public var variable: String { "QUELL_" + rawValue.uppercased() }
+
+    /// Whether Kubernetes has put this text into the variable, and no operator.
+    ///
+    /// In a pod beside a service called `quell-http` it sets QUELL_HTTP_PORT=tcp://10.96.0.7:8100.
+    func isOfKubernetes(_ text: String) -> Bool {
+        rawValue.hasSuffix("_port") && (text.hasPrefix("tcp://") || text.hasPrefix("udp://"))
+    }
 }

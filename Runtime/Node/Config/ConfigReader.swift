@@ -1,6 +1,8 @@
 // Texts into numbers, durations, words and addresses; each complaint names the place and the fix.
 
 import EventLoop
+import Servers
+import Token
 
 struct ConfigReader {
     let values: [ConfigKey: ConfigValue]
@@ -100,6 +102,27 @@ struct ConfigReader {
         return nanos
     }
 
+    /// A number with `MiB` or `GiB`.
+    func bytes(
+        _ key: ConfigKey,
+        default fallback: UInt64,
+        in range: ClosedRange<UInt64>
+    ) throws(ConfigError) -> UInt64 {
+        guard let value = values[key] else { return fallback }
+        let digits = value.text.prefix { $0.isASCII && $0.isNumber }
+        let units: [String: UInt64] = ["MiB": 1 << 20, "GiB": 1 << 30]
+        guard digits.count <= 6, let number = UInt64(digits),
+            let scale = units[String(value.text.dropFirst(digits.count))],
+            range.contains(number * scale)
+        else {
+            throw ConfigError(
+                "\(value.place): `\(value.text)` is no size from \(range.lowerBound >> 20)MiB to "
+                    + "\(range.upperBound >> 30)GiB"
+            )
+        }
+        return number * scale
+    }
+
     /// A number with `KiB` or `MiB`.
     func bytesPerSecond(_ key: ConfigKey, default fallback: UInt64) throws(ConfigError) -> UInt64 {
         guard let value = values[key] else { return fallback }
@@ -123,16 +146,19 @@ struct ConfigReader {
             guard parts.count >= 2, let port = Int(parts[parts.count - 1]),
                 (1...65_535).contains(port)
             else {
-                throw ConfigError("\(place(key)): `\(text)` is no address; write 10.0.0.2:8103")
+                throw ConfigError(
+                    "\(place(key)): `\(text)` is no address; write 10.0.0.2:8103 or "
+                        + "n2.example.com:8103"
+                )
             }
             var host = parts.dropLast().joined(separator: ":")
             if host.hasPrefix("["), host.hasSuffix("]") {
                 host = String(host.dropFirst().dropLast())
             }
-            guard isNumericHost(host) else {
+            guard isNumericHost(host) || isHostName(host) else {
                 throw ConfigError(
-                    "\(place(key)): `\(text)` is no address; write 10.0.0.2:8103, names are not "
-                        + "looked up"
+                    "\(place(key)): `\(text)` is no address; write 10.0.0.2:8103, or a name of up "
+                        + "to 58 characters"
                 )
             }
             found.append(PeerAddress(host: host == "localhost" ? "127.0.0.1" : host, port: port))
@@ -140,17 +166,42 @@ struct ConfigReader {
         return found
     }
 
-    func url(_ key: ConfigKey, default fallback: String) throws(ConfigError) -> String {
-        var text = text(key, default: fallback)
-        while text.hasSuffix("/") { text.removeLast() }
-        let isPlain = text.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f && $0 != 0x3c && $0 != 0x3e }
-        guard text.hasPrefix("https://") || text.hasPrefix("http://"), isPlain,
-            text.utf8.count <= 512
-        else {
+    /// Networks, comma by comma; `none` for none.
+    func networks(_ key: ConfigKey, default fallback: Networks) throws(ConfigError) -> Networks {
+        guard let value = values[key] else { return fallback }
+        var networks = Networks()
+        if value.text == "none" { return networks }
+        for text in list(key, default: []) where !networks.add(text) {
             throw ConfigError(
-                "\(place(key)): `\(text)` is no URL; write https://unsubscribe.example.com"
+                "\(value.place): `\(text)` is no network; write 10.0.0.0/24, an address, or none"
             )
         }
-        return text
+        return networks
+    }
+
+    /// The base of unsubscribe links.
+    func links(
+        _ key: ConfigKey,
+        default fallback: String
+    ) throws(ConfigError) -> ListUnsubscribe {
+        var text = text(key, default: fallback)
+        while text.hasSuffix("/") { text.removeLast() }
+        let domain = self.text(.mailDomain, default: "")
+        guard domain.isEmpty || ListUnsubscribe.isDomain(domain) else {
+            throw ConfigError(
+                "\(place(.mailDomain)): `\(domain)` is no domain that mail can be sent to"
+            )
+        }
+        do {
+            return try ListUnsubscribe(
+                publicURL: text,
+                mailDomain: domain.isEmpty ? nil : domain
+            )
+        } catch {
+            throw ConfigError(
+                "\(place(key)): `\(text)` is no URL that links can begin with; write "
+                    + "https://unsubscribe.example.com, without `?` and `#`, up to 300 characters"
+            )
+        }
     }
 }

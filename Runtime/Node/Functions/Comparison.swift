@@ -16,19 +16,23 @@ enum Comparison {
     /// A request to a link.
     case link(Request, Response, [FunctionKit.Effect])
     /// A request to /f/NAME/.
-    case direct(Request, DirectReply, mayStage: Bool)
+    case direct(Request, DirectReply, DirectCaller)
     /// Checks of one call, and the word on each.
     case checks(CheckCall, [Decision], tenant: TenantID, nowMillis: UInt64, isBatch: Bool)
 }
 
 /// The questions of one turn.
 struct Comparisons {
-    private var waiting: [(shadow: ServedVersion, question: Comparison)] = []
+    private var waiting: [(shadow: ServedVersion, sender: Sender, question: Comparison)] = []
 
     /// Takes a question; false when too many wait: that answer is not compared, nor counted so.
-    mutating func append(_ shadow: ServedVersion, _ question: Comparison) -> Bool {
+    mutating func append(
+        _ shadow: ServedVersion,
+        _ sender: Sender,
+        _ question: Comparison
+    ) -> Bool {
         guard waiting.count < Limits.comparisonsCount else { return false }
-        waiting.append((shadow, question))
+        waiting.append((shadow, sender, question))
         return true
     }
 
@@ -38,8 +42,10 @@ struct Comparisons {
     mutating func settle(_ buffer: inout [UInt8]) {
         guard !waiting.isEmpty else { return }
         let end = Clock.bootNanoseconds() + Limits.comparisonsNanos
-        for (shadow, question) in waiting where Clock.bootNanoseconds() < end {
-            Comparisons.ask(shadow, question, &buffer)
+        for (shadow, sender, question) in waiting where Clock.bootNanoseconds() < end {
+            Comparisons.ask(shadow, sender, question, &buffer)
+            // What serves has answered the same.
+            shadow.blame()
         }
         // Questions hold requests of up to a window; their room is not kept.
         waiting = []
@@ -47,25 +53,26 @@ struct Comparisons {
 
     private static func ask(
         _ shadow: ServedVersion,
+        _ sender: Sender,
         _ question: Comparison,
         _ buffer: inout [UInt8]
     ) {
         let tally = shadow.guest.version.tally
         switch question {
         case .link(let request, let response, let effects):
-            let other = shadow.answer { guest throws(CallFailure) in
+            let other = shadow.answer(sender) { guest throws(CallFailure) in
                 try guest.answer(request, &buffer)
             }
             guard let other else { return }
             tally.compared((response, effects), (other.response, other.context.effects))
-        case .direct(let request, let reply, let mayStage):
-            let other = shadow.answer { guest throws(CallFailure) in
-                try guest.sendable(request, mayStage: mayStage, &buffer)
+        case .direct(let request, let reply, let caller):
+            let other = shadow.answer(sender) { guest throws(CallFailure) in
+                try guest.sendable(request, caller, &buffer)
             }
             guard let other else { return }
             tally.compared((reply.response, reply.effects), (other.response, other.effects))
         case .checks(var call, let words, let tenant, let nowMillis, let isBatch):
-            let isAnswered: Void? = shadow.answer { guest throws(CallFailure) in
+            let isAnswered: Void? = shadow.answer(sender) { guest throws(CallFailure) in
                 try call.ask(guest, tenant: tenant, isBatch: isBatch, nowMillis: nowMillis)
             }
             guard isAnswered != nil else { return }
@@ -97,10 +104,10 @@ extension Guest {
     /// The answer to a request to /f/NAME/, where its status is one that this server sends.
     func sendable(
         _ request: Request,
-        mayStage: Bool,
+        _ caller: DirectCaller,
         _ buffer: inout [UInt8]
     ) throws(CallFailure) -> DirectReply {
-        let reply = try direct(request, mayStage: mayStage, &buffer)
+        let reply = try direct(request, caller, &buffer)
         guard reply.response.isSendable else { throw .badResponse }
         return reply
     }

@@ -63,6 +63,25 @@ struct FunctionShelf: Sendable {
         return contents
     }
 
+    /// Files that another directory can begin with: the list, and the artifacts that it names.
+    func copied() -> [(name: String, bytes: [UInt8])] {
+        guard let list = FileManager.default.contents(atPath: listPath) else { return [] }
+        let artifacts = read().artifacts.map { notice, bytes in
+            ("\(hexText(notice.digest.bytes)).qfn", bytes)
+        }
+        return [("shelf.txt", Array(list))] + artifacts
+    }
+
+    /// Puts such files into a directory that has none.
+    func fill(_ files: [(name: String, bytes: [UInt8])]) throws(LoadError) {
+        for (name, bytes) in files {
+            // Names come out of a file.
+            let digest = name.hasSuffix(".qfn") ? ArtifactDigest(hex: "\(name.dropLast(4))") : nil
+            guard digest != nil || name == "shelf.txt" else { continue }
+            try write(bytes, to: folder + "/" + name)
+        }
+    }
+
     /// Whether these bytes are the artifact of this name. Others are not handed on, nor prepared as
     /// what they are not: the artifact is fetched again.
     private func holds(_ bytes: [UInt8], _ digest: ArtifactDigest) -> Bool {

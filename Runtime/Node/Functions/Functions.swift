@@ -32,9 +32,10 @@ enum Functions {
     /// the log says why.
     static func start(_ parts: NodeParts) -> FunctionStart {
         let settings = settings(parts)
-        let runtime =
+        let configured =
             parts.config.runsWasm
             ? FunctionRuntime.start(specs, settings) : .builtIn(specs.map(\.name))
+        let runtime = configured.without(modules: parts.catalog.bannedWords)
         if parts.config.runsWasm { report(runtime, parts.log) }
         let shelf = FunctionShelf(folder: settings.cache)
         var start = FunctionStart(
@@ -95,6 +96,9 @@ extension FunctionStart {
             do throws(LoadError) {
                 guard let file = contents.artifacts.first(where: { $0.notice.digest == digest })
                 else { throw .artifact("its file is missing or damaged") }
+                guard !parts.catalog.banned.contains(digest) else {
+                    throw .untrusted("it was banned")
+                }
                 let artifact = try Artifact(bytes: file.bytes)
                 // Whoever signed it was trusted when it was activated.
                 try artifact.verify(trusting: parts.catalog.deployers.map(\.publicKey))
@@ -145,7 +149,6 @@ extension Node {
     /// - Parameter words: what to do; see `ChildWork`.
     /// - Returns: what is to be printed, if anything.
     public static func work(_ words: [String]) throws(NodeFailure) -> String? {
-        Crash.endAtOnce()
         do throws(LoadError) {
             return try ChildWork.run(words)
         } catch { throw .broken(error.description) }

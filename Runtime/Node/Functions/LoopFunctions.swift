@@ -20,6 +20,7 @@ import EventLoop
 import FunctionHost
 import FunctionKit
 import PreferencesFunction
+import Servers
 import Suppression
 import UnsubscribeFunction
 
@@ -29,14 +30,22 @@ final class LoopFunctions {
     private var preferences: ServedFunction?
     private var checking: ServedFunction?
     private var direct: [[UInt8]: ServedFunction] = [:]
+    /// Which paths lead to them, below these prefixes.
+    private var allowed: (prefixes: [String], routes: [(name: [UInt8], routes: [FunctionRoute])])?
     private var buffer: [UInt8] = []
     private var lanes = CheckLanes()
+    /// When the deployed `check` wants to be asked again about messages of the last run, in
+    /// milliseconds since 1970, by their places.
+    private(set) var postponed: [Int: UInt64] = [:]
     private var comparisons = Comparisons()
+    /// Allows of the last run that count, and may be one too many.
+    private(set) var counted: [CountedAllow] = []
 
     init(_ runtime: FunctionRuntime) { adopt(runtime) }
 
     /// Serves these versions from now on; a version that stays keeps its instances.
     func adopt(_ runtime: FunctionRuntime) {
+        allowed = nil
         unsubscribe = runtime.state(FunctionSpec.unsubscribe.name)
             .map { ServedFunction($0, replacing: unsubscribe) }
         preferences = runtime.state(FunctionSpec.preferences.name)
@@ -55,20 +64,36 @@ final class LoopFunctions {
     /// to then.
     private var lacksCheck: Bool { checking?.isLacking == true }
 
+    /// Whether a check says what the marks say, and nothing else.
+    var isOfMarksAlone: Bool { !lacksCheck && checking?.isBuiltIn ?? true }
+
     /// Asks shadows what was answered in this turn; its answers have left.
     func compare() { comparisons.settle(&buffer) }
 
+    /// Hands them over; whoever asks for a run does so before the next.
+    func takeCounted() -> [CountedAllow] {
+        defer { counted = [] }
+        return counted
+    }
+
     /// The page of a link, and what the function adds to the host's own suppression.
     ///
-    /// - Parameter isPreferences: the page of what the link offers beyond its one click.
-    func shaped(_ request: Request, isPreferences: Bool) -> (Response, Context) {
+    /// - Parameters:
+    ///   - peer: who asks, where no link says it.
+    ///   - isPreferences: the page of what the link offers beyond its one click.
+    func shaped(
+        _ request: Request,
+        from peer: @autoclosure () -> PeerKey?,
+        isPreferences: Bool
+    ) -> (Response, Context) {
         // Sticky by recipient; without a valid link there is none, and nothing to try.
         let subject = request.claims?.person.recipient.low
         let served = isPreferences ? preferences : unsubscribe
-        let given = given(request, served, subject, isPreferences: isPreferences)
+        let sender = request.claims.map { Sender(person: $0.person) } ?? Sender(peer: peer())
+        let given = given(request, served, subject, sender, isPreferences: isPreferences)
         if let subject, let shadow = served?.shadow(for: subject) {
             let (response, context) = given
-            _ = comparisons.append(shadow, .link(request, response, context.effects))
+            _ = comparisons.append(shadow, sender, .link(request, response, context.effects))
         }
         return given
     }
@@ -77,11 +102,12 @@ final class LoopFunctions {
         _ request: Request,
         _ served: ServedFunction?,
         _ subject: UInt64?,
+        _ sender: Sender,
         isPreferences: Bool
     ) -> (Response, Context) {
         let canary = subject.flatMap { served?.canary(for: $0) }
         let ask = { (guest: Guest) throws(CallFailure) in try guest.answer(request, &self.buffer) }
-        if let answer = canary?.answer(ask) ?? served?.answer(ask) {
+        if let answer = served?.answer(sender, canary: canary, ask) {
             return (answer.response, answer.context)
         }
         var context = Context()
@@ -103,10 +129,70 @@ final class LoopFunctions {
         case answer(DirectReply)
     }
 
+    /// The function whose own path this is, below a prefix that is allowed.
+    ///
+    /// Two functions may have come by one path at the same moment: then all nodes ask the one whose
+    /// name comes first.
+    func place(of path: Span<UInt8>, below prefixes: [String]) -> FunctionPlace? {
+        guard !prefixes.isEmpty else { return nil }
+        var best: (route: FunctionRoute, place: FunctionPlace)?
+        for (name, routes) in routes(below: prefixes) {
+            guard let found = routes.place(of: path) else { continue }
+            if let best, !found.route.isMoreSpecific(than: best.route) {
+                let isEqual = found.route == best.route
+                if !isEqual || !name.lexicographicallyPrecedes(best.place.name) { continue }
+            }
+            best = (found.route, FunctionPlace(name: name, base: found.base))
+        }
+        return best?.place
+    }
+
+    /// Paths of each function that are allowed; found once for the versions and prefixes of now.
+    private func routes(below prefixes: [String]) -> [(name: [UInt8], routes: [FunctionRoute])] {
+        if let allowed, allowed.prefixes == prefixes { return allowed.routes }
+        let served = [unsubscribe, preferences].compactMap { $0 } + Array(direct.values)
+        let routes = served.map { served in
+            (
+                name: Array(served.state.name.utf8),
+                routes: (served.state.version?.grants.routes ?? []).filter {
+                    prefixes.contains(where: $0.isBelow)
+                }
+            )
+        }
+        allowed = (prefixes, routes)
+        return routes
+    }
+
+    /// Whether some function should serve here and has not come yet.
+    var lacksOne: Bool { direct.values.contains { $0.state.isMissing } }
+
+    /// Whether there is such a function.
+    func serves(_ name: [UInt8]) -> Bool { direct[name] != nil }
+
     /// Whether a function may stage suppressions, and so wants a key that may.
     func stages(_ name: [UInt8]) -> Bool {
         (direct[name]?.state.version?.spec.stagedEffects ?? 0) > 0
     }
+
+    /// How callers of a function may prove who they are, besides an API key as `Bearer`.
+    func proofs(_ name: [UInt8]) -> [CallerProof] {
+        direct[name]?.state.version?.grants.callers ?? []
+    }
+
+    /// What each version that a request may meet is told.
+    func grants(_ name: [UInt8]) -> [Grants] {
+        guard let state = direct[name]?.state else { return [] }
+        return [state.version, state.trial?.version, state.lastGood].compactMap { $0?.grants }
+    }
+
+    /// Bytes of path, query and body that a function takes.
+    func requestBytes(_ name: [UInt8]) -> Int {
+        let own = direct[name]?.state.version?.spec.requestBytes ?? 0
+        return max(own, FunctionKit.Limits.requestBytes) - Limits.directOverheadBytes
+    }
+
+    /// Writes into a function's log.
+    func note(_ name: [UInt8], _ text: String) { direct[name]?.state.version?.log.note(text) }
 
     /// Counts what a function staged: marks, and addresses that are none.
     func staged(_ name: [UInt8], marks: Int, strays: Int) {
@@ -116,27 +202,32 @@ final class LoopFunctions {
     }
 
     /// Asks a deployed function of kind `http`.
-    ///
-    /// - Parameter mayStage: the request brought a key that may suppress.
-    func direct(_ name: [UInt8], _ request: Request, mayStage: Bool) -> DirectAnswer {
+    func direct(
+        _ name: [UInt8],
+        _ request: Request,
+        _ caller: DirectCaller,
+        from sender: Sender
+    ) -> DirectAnswer {
         guard let served = direct[name] else { return .unknown }
         guard let version = served.state.version else { return .failed }
         // Sticky by request: there is no recipient that the host knows of.
         let subject = served.trial == nil ? 0 : request.hash
         let ask = { (guest: Guest) throws(CallFailure) in
-            try guest.sendable(request, mayStage: mayStage, &self.buffer)
+            try guest.sendable(request, caller, &self.buffer)
         }
-        if let canary = served.canary(for: subject),
-            canary.guest.version.takes(request.method), let answer = canary.answer(ask)
-        {
-            return .answer(answer)
+        let canary = served.canary(for: subject)
+            .flatMap { $0.guest.version.takes(request.method) ? $0 : nil }
+        guard version.takes(request.method) else {
+            // The canary takes more methods than what serves.
+            if let answer = canary?.answer(sender, ask) { return .answer(answer) }
+            return .methods(version.methods)
         }
-        guard version.takes(request.method) else { return .methods(version.methods) }
-        guard let answer = served.answer(ask) else { return .failed }
-        if let shadow = served.shadow(for: subject),
-            shadow.guest.version.takes(request.method)
+        guard let answer = served.answer(sender, canary: canary, ask) else { return .failed }
+        // What waits for a shadow is kept whole: only as much as most functions take.
+        if request.body.count <= FunctionKit.Limits.requestBytes,
+            let shadow = served.shadow(for: subject), shadow.guest.version.takes(request.method)
         {
-            _ = comparisons.append(shadow, .direct(request, answer, mayStage: mayStage))
+            _ = comparisons.append(shadow, sender, .direct(request, answer, caller))
         }
         return .answer(answer)
     }
@@ -163,26 +254,31 @@ final class LoopFunctions {
     func tighten(
         _ queries: [Query?],
         _ tenant: TenantID,
+        by key: KnownKey,
         now: Instant,
         _ decisions: inout [Decision]
     ) {
-        guard !lacksCheck else { return withhold(&decisions) }
-        // The built-in has nothing to add to what the marks say.
-        guard let checking, checking.serving != nil || checking.trial != nil else { return }
+        if !postponed.isEmpty { postponed = [:] }
+        guard !lacksCheck else { return withhold(&decisions, now: now) }
+        guard let checking, !checking.isBuiltIn else { return }
         lanes.run(
             checking,
             queries,
             tenant,
+            by: Sender(key: key),
             now: now,
             allowsOnly: true,
             &decisions,
+            &counted,
+            &postponed,
             &comparisons
         )
     }
 
-    /// A check that should be asked cannot be: what it would have to say counts as no.
-    private func withhold(_ decisions: inout [Decision]) {
+    /// A check that should be asked cannot be: what it would have to say counts as no, for now.
+    private func withhold(_ decisions: inout [Decision], now: Instant) {
         for index in decisions.indices where decisions[index] == .allow {
+            postponed[index] = now.wallMillis + Limits.checkRetryMillis
             decisions[index] = .deny
         }
     }
@@ -191,27 +287,36 @@ final class LoopFunctions {
     func tighten(
         _ queries: [Query?],
         _ tenant: TenantID,
+        by sender: Sender,
         now: Instant,
         _ verdicts: inout ArraySlice<(Verdict, isValid: Bool)>
     ) {
+        if !postponed.isEmpty { postponed = [:] }
+        if let checking, !lacksCheck, checking.isBuiltIn { return }
         var decisions = verdicts.map(\.0.decision)
         if let checking, !lacksCheck {
             lanes.run(
                 checking,
                 queries,
                 tenant,
+                by: sender,
                 now: now,
                 allowsOnly: false,
                 &decisions,
+                &counted,
+                &postponed,
                 &comparisons
             )
         } else {
             // A malformed address is denied already.
-            withhold(&decisions)
+            withhold(&decisions, now: now)
         }
         for (index, place) in verdicts.indices.enumerated() {
             guard decisions[index] != verdicts[place].0.decision else { continue }
-            verdicts[place].0 = Verdict(decision: decisions[index])
+            verdicts[place].0 = Verdict(
+                decision: decisions[index],
+                notBeforeMillis: postponed[index]
+            )
         }
     }
 }

@@ -4,8 +4,10 @@
 //     canary, for its share ─► fails ─► what serves ─► fails ─► the version before
 //     shadow, for its share: asked after the answer has left, compared, forgotten
 //
-// A breaker for each version keeps one that fails from being waited for; when it opens, that is
-// this node's word that the version is broken (TrialDoor.swift).
+// Breakers for each version keep one that fails from being waited for: its sender's first, then
+// everybody's (FairBreaker.swift). A version is called broken, which is this node's vote against it
+// (TrialBaseline.swift), only over a request that what stands behind it could answer: what fails
+// there as well is a bad request.
 
 import EventLoop
 import FunctionHost
@@ -15,33 +17,51 @@ import Suppression
 /// One version on one loop, and how it has been doing.
 final class ServedVersion {
     let guest: Guest
-    private var breaker = Breaker()
+    private var breaker = FairBreaker()
+    /// Whose request it has just failed, until it is known what others make of that.
+    private var accuser: Sender?
 
     init?(_ version: FunctionVersion?) {
         guard let guest = version?.guest() else { return nil }
         self.guest = guest
     }
 
-    /// Asks it, unless it has failed too often of late; counts what came of it.
-    func answer<Answer>(_ body: (Guest) throws(CallFailure) -> Answer) -> Answer? {
+    /// Asks it, unless it has failed this sender too often of late; counts what came of it.
+    func answer<Answer>(
+        _ sender: Sender,
+        _ body: (Guest) throws(CallFailure) -> Answer
+    ) -> Answer? {
         let tally = guest.version.tally
         let started = Clock.bootNanoseconds()
-        guard breaker.permits(now: started) else {
+        accuser = nil
+        guard breaker.permits(sender.number, now: started) else {
             tally.failed(.breakerOpen)
             return nil
         }
         do throws(CallFailure) {
             let answer = try body(guest)
             let now = Clock.bootNanoseconds()
-            tally.answered(nanoseconds: now - started)
-            breaker.succeeded(now: now)
+            tally.answered(nanoseconds: now - started, to: sender.number)
+            breaker.succeeded(sender.number, now: now)
             return answer
         } catch {
             tally.failed(error)
-            breaker.failed(now: Clock.bootNanoseconds())
+            breaker.failed(sender.number, now: Clock.bootNanoseconds())
             // A node without room for an instance says nothing about the version.
-            if breaker.isOpen, error != .unavailable { tally.opened() }
+            if error != .unavailable { accuser = sender }
             return nil
+        }
+    }
+
+    /// The request that it has just failed was a good one: what stands behind it has answered it,
+    /// or nothing stands there.
+    func blame() {
+        guard let sender = accuser?.number else { return }
+        accuser = nil
+        let tally = guest.version.tally
+        let isOnlyOne = !tally.answersOthers(than: sender)
+        if breaker.condemns(sender, isOnlyOne: isOnlyOne, now: Clock.bootNanoseconds()) {
+            tally.opened()
         }
     }
 }
@@ -61,14 +81,10 @@ struct TrialShare {
     /// Whether somebody is in the share.
     ///
     /// - Parameter subject: 64 bits of the recipient's digest, or a hash of the request where there
-    ///   is no recipient. They are mixed once more (SplitMix64), so that two trials do not meet the
+    ///   is no recipient. They are mixed once more, so that two trials do not meet the
     ///   same people.
     func contains(_ subject: UInt64) -> Bool {
-        var mixed = subject ^ salt
-        mixed = (mixed ^ mixed >> 30) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ mixed >> 27) &* 0x94d0_49bb_1331_11eb
-        mixed ^= mixed >> 31
-        return mixed % 100 < percent
+        SplitMix.mixed(subject ^ salt) % 100 < percent
     }
 }
 
@@ -84,6 +100,8 @@ final class ServedFunction {
     let state: FunctionState
     let serving: ServedVersion?
     let trial: ServedTrial?
+    /// Whether nothing is deployed or on trial. What is built in adds nothing to the marks' word.
+    var isBuiltIn: Bool { serving == nil && trial == nil }
     /// Made when it is needed first.
     private var before: ServedVersion?
 
@@ -118,9 +136,31 @@ final class ServedFunction {
     }
 
     /// The answer of the version that serves, else of the one before; nil when neither has one.
-    func answer<Answer>(_ body: (Guest) throws(CallFailure) -> Answer) -> Answer? {
-        if let answer = serving?.answer(body) { return answer }
-        return lastGood?.answer(body)
+    func answer<Answer>(
+        _ sender: Sender,
+        _ body: (Guest) throws(CallFailure) -> Answer
+    ) -> Answer? {
+        if let answer = serving?.answer(sender, body) { return answer }
+        guard let before = lastGood else {
+            serving?.blame()
+            return nil
+        }
+        guard let answer = before.answer(sender, body) else { return nil }
+        serving?.blame()
+        return answer
+    }
+
+    /// The same, the canary asked first where this one's request is in its share.
+    func answer<Answer>(
+        _ sender: Sender,
+        canary: ServedVersion?,
+        _ body: (Guest) throws(CallFailure) -> Answer
+    ) -> Answer? {
+        if let answer = canary?.answer(sender, body) { return answer }
+        let answer = answer(sender, body)
+        // Without a version that serves, the built-in answers whatever is asked.
+        if answer != nil || serving == nil { canary?.blame() }
+        return answer
     }
 
     /// The canary, if it is this one's to answer.

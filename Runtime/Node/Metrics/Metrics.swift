@@ -6,6 +6,7 @@
 
 import Cluster
 import FunctionHost
+import Glibc
 import Suppression
 import Synchronization
 
@@ -14,6 +15,7 @@ enum MetricName: String, CaseIterable {
     case acknowledge = "quell_write_acknowledge_seconds"
     case writeRefusals = "quell_write_refusals_total"
     case acknowledgments = "quell_write_acknowledged_total"
+    case clicks = "quell_link_clicks_total"
     case owed = "quell_write_owed_changes"
     case visible = "quell_write_visible_seconds"
     case unseen = "quell_write_unseen_seconds"
@@ -28,19 +30,31 @@ enum MetricName: String, CaseIterable {
     case filter = "quell_state_filter_bytes"
     case damaged = "quell_state_damaged_total"
     case failed = "quell_store_failed_state"
+    case diskFree = "quell_store_free_bytes"
+    case diskSize = "quell_store_disk_bytes"
     case loopLag = "quell_loop_lag_seconds"
     case overlay = "quell_loop_overlay_changes"
     case missed = "quell_loop_mailbox_full_total"
     case requests = "quell_http_requests_total"
     case connections = "quell_http_open_connections"
     case refused = "quell_http_refused_total"
+    case crowded = "quell_loop_crowded_total"
+    case turnedAway = "quell_loop_turned_away_total"
+    case busy = "quell_loop_busy_seconds_total"
+    case cacheHits = "quell_cache_hits_total"
+    case cacheMisses = "quell_cache_misses_total"
+    case cacheWaiting = "quell_cache_waiting_checks"
+    case cachePeople = "quell_cache_people_count"
+    case cacheGuests = "quell_cache_linked_nodes"
     case badTokens = "quell_token_invalid_total"
+    case mails = "quell_mail_recipients_total"
     case peersLinked = "quell_peer_linked_nodes"
     case peersMissing = "quell_peer_missing_nodes"
     case peersDropped = "quell_peer_dropped_total"
     case peerFirsts = "quell_peer_first_changes_total"
     case peerRepeats = "quell_peer_repeated_changes_total"
     case peersMalformed = "quell_peer_malformed_total"
+    case peerStrangers = "quell_peer_strangers_total"
     case cloned = "quell_peer_cloned_state"
     case refusedRegisters = "quell_register_refused_total"
     case memberProbes = "quell_member_probes_total"
@@ -72,8 +86,21 @@ enum MetricName: String, CaseIterable {
     case functionDiffering = "quell_function_differing_total"
     case functionLoosened = "quell_function_loosened_total"
     case functionReverted = "quell_function_reverted_state"
+    case keptBytes = "quell_function_kept_bytes"
+    case keptLimit = "quell_function_kept_limit_bytes"
+    case keptRecords = "quell_function_kept_records"
+    case keptUnwritten = "quell_function_kept_unwritten_records"
+    case keptSent = "quell_function_kept_sent_bytes_total"
+    case keptMalformed = "quell_function_kept_malformed_total"
+    case keptAhead = "quell_function_kept_ahead_nodes"
+    case counted = "quell_function_counted_total"
     case ready = "quell_node_ready_state"
     case writable = "quell_node_writable_state"
+    case adminOpen = "quell_node_admin_open_state"
+    case closed = "quell_recovery_closed_state"
+    case off = "quell_node_off_seconds"
+    case start = "quell_node_start_seconds"
+    case backupAge = "quell_backup_age_seconds"
     case build = "quell_node_build_labels"
 }
 
@@ -90,10 +117,19 @@ public final class LoopMetrics: Sendable {
     let requests = Gauge()
     let connections = Gauge()
     let refusedRequests = Gauge()
+    let crowded = Gauge()
+    let turnedAway = Gauge()
+    let busyNanos = Gauge()
+    let cacheHits = Counter()
+    let cacheMisses = Counter()
+    let cacheWaiting = Gauge()
+    let cachePeople = Gauge()
     let badTokens = Counter()
+    let mails = InlineArray<5, Counter> { _ in Counter() }
     let quorumAcknowledgments = Counter()
     let localAcknowledgments = Counter()
-    let refusals = InlineArray<9, Counter> { _ in Counter() }
+    let clicks = Counter()
+    let refusals = InlineArray<10, Counter> { _ in Counter() }
     let damaged = Counter()
 
     init() {}
@@ -115,15 +151,22 @@ public final class NodeMetrics: Sendable {
     let filterBytes = Gauge()
     let loopLag = Histogram()
     let failed = Gauge()
+    /// Of the file system of the data directory, for who is not root.
+    let diskFree = Gauge()
+    let diskSize = Gauge()
     let peersLinked = Gauge()
     let peersMissing = Gauge()
     let peersDropped = Gauge()
     let peerFirsts = Gauge()
     let peerRepeats = Gauge()
     let peersMalformed = Gauge()
+    let peerStrangers = Gauge()
     let cloned = Gauge()
+    /// Cache nodes that ask this one.
+    let guests = Gauge()
     let refusedRegisters = Counter()
     let members = MemberMetrics()
+    let state = StateMetrics()
     let repairDifferences = Counter()
     let repairBytes = Counter()
     let repairUnequal = Gauge()
@@ -131,6 +174,13 @@ public final class NodeMetrics: Sendable {
     let joiningLeft = Gauge()
     let readiness = PublishedReadiness()
     let writability = PublishedReadiness()
+    let adminOpen = Gauge()
+    let closed = Gauge()
+    let offSeconds = Gauge()
+    /// Since 1970.
+    let startSeconds = Gauge()
+    /// -1 without a backup.
+    let backupSeconds = Gauge()
     let owed = Gauge()
     let unseenNanos = Gauge()
     let receiptsSent = Gauge()
@@ -213,6 +263,8 @@ extension MetricsPage {
         page.gauge(.filter, node.filterBytes)
         page.sum(.damaged, "counter", loops.map(\.damaged.total))
         page.gauge(.failed, node.failed)
+        page.gauge(.diskFree, node.diskFree)
+        page.gauge(.diskSize, node.diskSize)
         page.histogram(.loopLag, loops.map(\.loopLag) + [node.loopLag])
         page.head(.overlay, "gauge")
         for (i, loop) in loops.enumerated() {
@@ -222,13 +274,18 @@ extension MetricsPage {
         page.sum(.requests, "counter", loops.map { UInt64($0.requests.now) })
         page.sum(.connections, "gauge", loops.map { UInt64($0.connections.now) })
         page.sum(.refused, "counter", loops.map { UInt64($0.refusedRequests.now) })
+        page.sum(.crowded, "counter", loops.map { UInt64($0.crowded.now) })
+        page.sum(.turnedAway, "counter", loops.map { UInt64($0.turnedAway.now) })
+        page.caches(node, loops)
         page.sum(.badTokens, "counter", loops.map(\.badTokens.total))
+        page.mails(loops)
         page.gauge(.peersLinked, node.peersLinked)
         page.gauge(.peersMissing, node.peersMissing)
         page.sum(.peersDropped, "counter", [UInt64(node.peersDropped.now)])
         page.sum(.peerFirsts, "counter", [UInt64(node.peerFirsts.now)])
         page.sum(.peerRepeats, "counter", [UInt64(node.peerRepeats.now)])
         page.sum(.peersMalformed, "counter", [UInt64(node.peersMalformed.now)])
+        page.sum(.peerStrangers, "counter", [UInt64(node.peerStrangers.now)])
         page.gauge(.cloned, node.cloned)
         page.sum(.refusedRegisters, "counter", [node.refusedRegisters.total])
         page.members(node.members)
@@ -242,7 +299,19 @@ extension MetricsPage {
         page.sample(.ready, node.readiness.isReady ? "1" : "0")
         page.head(.writable, "gauge")
         page.sample(.writable, node.writability.isReady ? "1" : "0")
+        page.gauge(.adminOpen, node.adminOpen)
+        page.gauge(.closed, node.closed)
+        page.head(.off, "gauge")
+        // For ever, so that the shortest time of all is that of a node which has been here before.
+        let off = node.offSeconds.now
+        page.sample(.off, off < 0 ? "+Inf" : "\(off)")
+        page.gauge(.start, node.startSeconds)
+        page.head(.backupAge, "gauge")
+        // Infinitely old, so that a rule about old ones finds a cluster that has none.
+        let age = node.backupSeconds.now
+        page.sample(.backupAge, age < 0 ? "+Inf" : "\(age)")
         page.functions(node.functions.withLock { $0 })
+        page.state(node.state)
         page.head(.build, "gauge")
         page.sample(.build, labels: "node=\"\(name)\",version=\"\(version)\"", "1")
         return page.text
@@ -255,10 +324,24 @@ extension MetricsPage {
         let local = loops.reduce(0) { $0 + $1.localAcknowledgments.total }
         sample(.acknowledgments, labels: "durability=\"quorum\"", "\(quorum)")
         sample(.acknowledgments, labels: "durability=\"local\"", "\(local)")
+        sum(.clicks, "counter", loops.map(\.clicks.total))
         gauge(.owed, node.owed)
         histogram(.visible, [node.visible])
         head(.unseen, "gauge")
         sample(.unseen, "\(Double(node.unseenNanos.now) / 1_000_000_000)")
+    }
+
+    /// What an autoscaler of cache nodes looks at, and what they cost their holders.
+    private mutating func caches(_ node: NodeMetrics, _ loops: [LoopMetrics]) {
+        head(.busy, "counter")
+        for (i, loop) in loops.enumerated() {
+            sample(.busy, labels: "loop=\"\(i)\"", "\(Double(loop.busyNanos.now) / 1_000_000_000)")
+        }
+        sum(.cacheHits, "counter", loops.map(\.cacheHits.total))
+        sum(.cacheMisses, "counter", loops.map(\.cacheMisses.total))
+        sum(.cacheWaiting, "gauge", loops.map { UInt64($0.cacheWaiting.now) })
+        sum(.cachePeople, "gauge", loops.map { UInt64($0.cachePeople.now) })
+        gauge(.cacheGuests, node.guests)
     }
 
     /// One sample a known node: voters and linked nodes, 64 at the most.
@@ -304,7 +387,7 @@ extension Refusal {
     /// All of them, for the metric's label.
     static let all: [Refusal] = [
         .notDurable, .full, .busy, .failed, .otherBody, .unobserved, .superseded, .notChosen,
-        .unready,
+        .unready, .evicted,
     ]
 
     /// The label.
@@ -319,6 +402,43 @@ extension Refusal {
         case .superseded: "superseded"
         case .notChosen: "not_chosen"
         case .unready: "unready"
+        case .evicted: "evicted"
         }
+    }
+}
+
+extension NodeLoop {
+    /// When the last backup of the cluster was made; nil for never.
+    var backupMillis: UInt64? {
+        [catalog.backupMillis, backups.schedule?.madeMillis].compactMap { $0 }.max()
+    }
+
+    /// The numbers that are worked out when somebody asks.
+    func metricsPage() -> [UInt8] {
+        metrics.owed.set(owedCount)
+        var disk = statvfs()
+        if unsafe statvfs(config.dataDirectory, &disk) == 0 {
+            metrics.diskFree.set(Int(clamping: disk.f_bavail * disk.f_frsize))
+            metrics.diskSize.set(Int(clamping: disk.f_blocks * disk.f_frsize))
+        }
+        metrics.closed.set(isClosed ? 1 : 0)
+        let wall = now().wallMillis
+        let age = backupMillis.map { Int((wall - min(wall, $0)) / 1_000) }
+        metrics.backupSeconds.set(age ?? -1)
+        // For a day: later nobody asks why.
+        let isFresh = now().wallMillis < life.beganMillis + 86_400_000
+        let off = life.last == nil ? -1 : Int(clamping: life.offMillis / 1_000)
+        metrics.offSeconds.set(isFresh ? off : min(off, 0))
+        metrics.startSeconds.set(Int(clamping: life.beganMillis / 1_000))
+        metrics.unseenNanos.set(Int(clamping: progress.unseenNanos(now: now().bootNanos)))
+        metrics.receiptsSent.set(progress.receiptsSent)
+        metrics.receiptsReceived.set(progress.receiptsReceived)
+        return MetricsPage.write(
+            node: metrics,
+            loops: doors.map(\.metrics),
+            peers: knownPeers.filter(\.isClose),
+            name: config.name,
+            version: Version.number
+        )
     }
 }

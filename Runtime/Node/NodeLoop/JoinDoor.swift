@@ -15,12 +15,13 @@ import Wire
 extension NodeLoop {
     /// Once, before the loop runs.
     func joiningBegins() {
-        if core.isJoining { repair(.joining(true)) }
+        if core.isJoining { desk.step(.joining(true)) }
     }
 
     /// Once a tick.
     func joiningTick() {
-        guard !joining.isOver else { return }
+        // A cache node stays as empty as it began: its directory may become a member's one day.
+        guard !joining.isOver, !config.isCache else { return }
         guard core.isJoining else {
             // It founded the cluster, or was there when it was founded.
             joining.end()
@@ -44,7 +45,7 @@ extension NodeLoop {
     }
 
     private func finishJoining() {
-        repair(.joining(false))
+        desk.step(.joining(false))
         store.joined()
         metrics.joiningLeft.set(0)
     }
@@ -55,7 +56,7 @@ extension NodeLoop {
         }
         var order = RepairOrder(exchange: nil, isDry: false, waiting: [peer], all: [peer])
         order.isForJoining = true
-        if !begin(order) { joining.compared(node, .failed, now: now) }
+        if !desk.begin(order) { joining.compared(node, .failed, now: now) }
     }
 
     /// A comparison has ended; a peer that was lost meanwhile gives a report too.

@@ -54,7 +54,7 @@ final class MemberDoor {
         precondition(Cluster.Limits.memberPacketBytes <= PeerServer.datagramBytes)
         self.log = log
         self.keep = keep
-        self.joined = Set(joined.map { "\($0.host):\($0.port)" })
+        self.joined = Set(joined.map { addressText($0.host, $0.port) })
         var known: MemberBook?
         if let book {
             do { known = try MemberBook(decoding: book.span) } catch {
@@ -104,6 +104,15 @@ final class MemberDoor {
         carryOut()
     }
 
+    /// A member says that this node is ruled out.
+    func evicted() {
+        machine.evicted(into: &effects)
+        carryOut()
+    }
+
+    /// This node is no member any more: it must serve nobody.
+    var isEvicted: Bool { machine.isRuledOut }
+
     /// Tells the others that this node goes.
     func leave() {
         machine.leave(into: &effects)
@@ -133,7 +142,15 @@ final class MemberDoor {
             packets.append((node, try MemberPacket(decoding: bytes)))
         } catch {
             refusedPackets += 1
-            log.warning("a packet says what no version says; it is dropped", error)
+            if refusedPackets.isTold {
+                log.warning(
+                    "a packet says what no version says; it is dropped",
+                    [
+                        "peer.id": hexText(node.raw), "cause": "\(error)",
+                        "packets": "\(refusedPackets)",
+                    ]
+                )
+            }
         }
     }
 
@@ -178,7 +195,9 @@ final class MemberDoor {
             var bytes: [UInt8] = []
             book.encode(into: &bytes)
             keep(bytes)
-        case .turned(let node, let before, let after): report(node, before, after)
+        case .turned(let node, let before, let after):
+            report(node, before, after)
+            if after == .evicted, node != machine.own.node { server?.evict(node) }
         case .holds(let node, let hash): hashes.append((node, hash))
         }
     }
@@ -212,6 +231,8 @@ final class MemberDoor {
         case .unreachable: log.warning("a member is unreachable", fields)
         case .alive: log.notice("a member answers again", fields)
         case .left: log.notice("a member has left", fields)
+        case .evicted where node == machine.own.node:
+            log.warning("this node was evicted: it serves nobody any more; stop it", fields)
         case .evicted: log.warning("a member was evicted", fields)
         }
     }
@@ -281,7 +302,10 @@ extension NodeLoop {
 
     /// A slot that was bound to another id under the same name: the disk of the id before is gone,
     /// and nobody need wait for it.
+    ///
+    /// Not in a new era: what the ruled out have is merged when they come back.
     func evictReplaced(_ before: VoterSet, by next: VoterSet) {
+        guard Era(of: before.generation) == Era(of: next.generation) else { return }
         for slot in before.slots where next.slot(of: slot.node) == nil {
             if next.slots.contains(where: { $0.name == slot.name }) {
                 peers.members?.evict(slot.node)
@@ -291,6 +315,11 @@ extension NodeLoop {
 
     /// Once a tick.
     func tickPeers() {
+        if let holders {
+            metrics.peersDropped.set(holders.dropped)
+            return metrics.peersLinked.set(holders.peers.count)
+        }
+        if hasGuests || metrics.guests.now > 0 { metrics.guests.set(guests.count) }
         peers.tick(now: Clock.bootNanoseconds())
         peers.members?.adopt(voters: Set(core.votersInForce.slots.map(\.node)))
         peers.members?.tick(held: core.held.fingerprint())
@@ -306,6 +335,7 @@ extension NodeLoop {
         metrics.peerFirsts.set(Int(core.copies.firsts))
         metrics.peerRepeats.set(Int(core.copies.repeated))
         metrics.peersMalformed.set(peers.malformed)
+        metrics.peerStrangers.set(peers.strangersCount)
         metrics.cloned.set(peers.seesClones ? 1 : 0)
     }
 }

@@ -11,6 +11,14 @@ import Suppression
 import Synchronization
 import Token
 
+/// Why a node ends.
+enum Ending: Equatable {
+    /// SIGTERM or SIGINT: exit 0.
+    case signal
+    /// Something broke: exit 70.
+    case failed(String)
+}
+
 final class NodeLoop: Turn {
     let config: Config
     let loop: Loop
@@ -26,12 +34,29 @@ final class NodeLoop: Turn {
     let keeper: MarkKeeper
     var core: Core
     var catalog: Catalog
+    /// What the checks of this node stand on.
     private(set) var lease = Lease.void
+    /// What the voters have confirmed, whether or not it may be shown.
+    private(set) var proof = Lease.void
+    /// The wall clock at the moment that the last proof vouched for.
+    private(set) var provenMillis: UInt64?
     var view: View
     var admin: HTTPServer?
     private(set) var peers: PeerDoor
-    var desk: RepairDesk
-    var deploys: RolloutDesk
+    /// Compares marks with the other nodes.
+    private(set) lazy var desk = RepairDoor(on: self)
+    /// Function versions.
+    let deploys: RolloutDoor
+    /// Links to the nodes that keep marks, where this one keeps none.
+    private(set) var holders: HolderDoor?
+    /// The backup that is made here, if any.
+    private(set) lazy var backups = BackupDoor(on: self)
+    /// Cache nodes that ask this one.
+    private(set) lazy var guests = GuestDoor(on: self)
+    /// There are some: looked at for each effect of the Core.
+    var hasGuests = false
+    /// What functions keep.
+    let state: StateDesk
     /// A cluster was founded by this life.
     var hasFounded = false
     private var ticker: EventLoop.Timer?
@@ -51,14 +76,20 @@ final class NodeLoop: Turn {
     var waiters: [Ticket: Waiter] = [:]
     var nextTicket: UInt64 = 1
     var lastPersisted: UInt64
-    private var checkpointed: UInt64
+    private(set) var checkpointed: UInt64
     private var shownThrough: UInt64
     var backlog = ImportBacklog()
-    /// Reasons of large imports that the state does not show yet, with their last sequence number.
-    var importedReasons: [Reason: UInt64] = [:]
+    /// What large imports were about that the state does not show yet.
+    var recentImports = RecentImports()
+    var unsaidKeys = UnsaidKeys()
+    /// What the log has committed, on its way to whoever follows it.
+    var feed: FeedDesk
     private(set) var digest: MarkDigest?
+    /// Marks in the state at the last checkpoint.
+    private(set) var marksCount: Int
     var catalogOwed: Set<Int> = []
     private(set) var listening: Set<Int> = []
+    private var hasToldReady = false
     /// The log refused a write for want of space, and has taken none since.
     private(set) var isLogFull = false
     /// When the full disk was last tried.
@@ -67,6 +98,10 @@ final class NodeLoop: Turn {
     var owed: HeldSet
     var progress: PeerProgress
     var joining: Joining
+    /// What is noted of this life, and was of the one before.
+    var life: LifeWatch
+    /// Who is missing, and who waits for an operator.
+    var absences = Absences(beganNanos: Clock.bootNanoseconds())
     var upgrade: Upgrade
     private var drained: Set<Int> = []
     private var drainDeadlineNanos: UInt64?
@@ -98,25 +133,20 @@ final class NodeLoop: Turn {
         catalog = parts.catalog
         core = Core(parts.boot)
         owed = parts.identity.ownWrites
+        feed = FeedDesk(parts.identity)
         progress = PeerProgress(own: parts.boot.own)
         joining = Joining(isJoining: parts.boot.isJoining)
+        life = parts.life
+        life.learn(parts.catalog.eras)
         upgrade = Upgrade(format: parts.identity.format)
         peers = PeerDoor(log: parts.log, release: parts.config.release) { _ in }
-        desk = RepairDesk(
-            of: parts.boot,
-            isDamaged: parts.identity.damage.isOfState,
-            intervalNanos: parts.config.repairIntervalNanos
-        )
-        deploys = RolloutDesk(
-            functions,
-            own: parts.identity.nodeID,
-            voters: parts.boot.voters,
-            parts.mailbox
-        )
+        deploys = RolloutDoor(functions, parts)
+        state = StateDesk(parts)
         lastPersisted = parts.identity.nextLocalSequence - 1
         checkpointed = parts.identity.watermark
         shownThrough = parts.identity.watermark
         digest = parts.identity.digest
+        marksCount = parts.identity.marksCount
         self.view = view
     }
 
@@ -124,14 +154,24 @@ final class NodeLoop: Turn {
     func run() throws {
         loop.turn = self
         var options = HTTPOptions()
-        options.connections = Limits.adminConnectionsCount
+        options.bounds.connections = Limits.adminConnectionsCount
         let admin = try HTTPServer(loop: loop, service: self, options: options)
-        peers = PeerDoor(log: log, release: config.release, members: memberDoor()) {
+        let members = config.isCache ? nil : memberDoor()
+        peers = PeerDoor(log: log, release: config.release, members: members) {
             [unowned self] in heard($0)
         }
+        peers.heardAside = { [unowned self] in state.heard($0, from: $1, peers) }
+        let key = clusterKey.derivedKey("links-1")
         do {
-            try admin.listen(host: config.listenHost, port: config.adminPort)
-            try peers.open(on: loop, ownIdentity, clusterKey.derivedKey("links-1"), config)
+            try admin.listen(host: config.adminHost, port: config.adminPort)
+            if config.isCache {
+                holders = try HolderDoor(on: self, ownIdentity, key)
+                peers.tellOther = { [unowned self] in holders?.send($0, to: $1) }
+            } else {
+                peers.guests = guests
+                peers.tellOther = { [unowned self] in guests.send($0, to: $1) }
+                try peers.open(on: loop, ownIdentity, key, config)
+            }
         } catch {
             // A loop closes only once all on it is closed; peers that did not open are.
             admin.close()
@@ -147,6 +187,8 @@ final class NodeLoop: Turn {
         if let key = catalog.sketchKey { store.adopt(key) }
         if catalog.registers.isEmpty { bootstrap() }
         joiningBegins()
+        lifeBegins()
+        deploys.open(peers) { [unowned self] in deployed($0) }
         loop.run()
         loop.close()
     }
@@ -157,13 +199,22 @@ final class NodeLoop: Turn {
         mailbox.drain(into: &messages)
         for message in messages { take(message) }
         peers.serveReady()
-        repairTurn()
-        rolloutTurn()
-        watchSpread()
-        serveAdmin()
+        holders?.serveReady()
+        if hasGuests, guests.turn() { loop.again() }
+        if peers.isEvicted, lease.asOfNanos != nil { show(.void) }
+        desk.turn()
+        let proofNanos = peers.isEvicted ? nil : proof.asOfNanos
+        deploys.turn(core.votersInForce, asOfNanos: holders?.asOfNanos ?? proofNanos)
+        if progress.isWatching {
+            progress.settle(held: core.held, now: Clock.bootNanoseconds(), into: metrics.visible)
+        }
+        admin?.serveReady()
+        deploys.serveAsked()
+        state.turn(peers)
         // Peers first: their commits run beside ours, and any majority may answer.
         peers.flush()
         flushBatch()
+        holders?.flush()
         flushDoors()
         admin?.flush()
         view.endTurn()
@@ -181,11 +232,18 @@ final class NodeLoop: Turn {
         case .checkpoint(let loop, let caller):
             store.requestCheckpoint()
             tell(loop, .checkpointing(caller, through: shownThrough))
+        case .follow(let loop, let hasReaders): follow(loop, hasReaders)
         case .listening(let index): listening.insert(index)
         case .drained(let index): drained.insert(index)
         case .broken(_, let why): end(.failed(why))
-        case .probed(let number, let digest, let isWell): probed(number, digest, isWell)
-        case .function(let result): took(result)
+        case .probed(let number, let digest, let isWell): deploys.probed(number, digest, isWell)
+        case .function(let result): deploys.took(result)
+        case .backup(let run, let news): backups.heard(run, news)
+        case .lookup(let loop, let link, let number, let people):
+            holders?.ask(link, number: number, people, for: loop)
+        case .found(let number, let readings): guests.found(number, readings)
+        case .relayed(let exchange, let answer):
+            _ = admin?.complete(exchange) { answer.write(into: &$0) }
         }
     }
 
@@ -196,11 +254,14 @@ final class NodeLoop: Turn {
             metrics.logRecords.add(UInt64(count))
             isLogFull = false
             step(.committed(through: through))
+            feed.commit(through: through)
         case .refused(let sequences, let error):
             log.warning("the log refused writes", error)
             isLogFull = true
             progress.refused()
+            backups.refused()
             step(.refused(first: sequences.lowerBound, last: sequences.upperBound))
+            feed.refuse(sequences)
         case .checkpointRefused(let error): log.warning("the checkpoint waits", error)
         case .failed(let error):
             log.error("the store failed; nothing is acknowledged any more", error)
@@ -209,20 +270,49 @@ final class NodeLoop: Turn {
         case .checkpointed(let through, let marks, let digest, let nanoseconds):
             metrics.checkpoint.record(nanoseconds: nanoseconds)
             metrics.marks.set(marks)
+            marksCount = marks
             checkpointed = max(checkpointed, through)
             self.digest = digest
             keeper.checkpointed(through: through)
             backlog.checkpointed(through: through)
-            forgetImports(through: through)
+            recentImports.checkpointed(through: through)
             step(.checkpointed(through: through))
         case .filled: keeper.filled()
         case .frozen(let sketch, let marks):
-            repair(.frozen(sketch, marksCount: UInt64(marks)))
-        case .audited(let audit): audited(audit)
+            desk.step(.frozen(sketch, marksCount: UInt64(marks)))
+        case .audited(let audit): desk.audited(audit)
         case .writable: isLogFull = false
         case .raised(let file, let format): raised(file, to: format)
         }
         metrics.checkpointLag.set(Int(lastPersisted - min(lastPersisted, checkpointed)))
+    }
+
+    /// What came over a link: the Core decides upon it, the doors take what is theirs.
+    private func heard(_ event: Event) {
+        // What is held here may lack opt-outs: it must not give others a lease either.
+        if life.isHeld, case .received(_, .ask) = event { return }
+        let event = judged(event)
+        if case .received(let node, .doubted(let life)) = event, life.node == node {
+            absences.waits(node, now: Clock.bootNanoseconds())
+        }
+        progress.heard(event, held: core.held)
+        step(event)
+        switch event {
+        case .received(let node, let message):
+            if !joining.isOver { joining.heard(message, from: node, held: core.held) }
+            desk.heard(message, from: node)
+            if case .rollout(let message) = message { deploys.step(.received(node, message)) }
+            if case .confirm(let answer) = message { confirmed(answer, by: node) }
+        case .linked(let peer):
+            desk.relinked(peer.origin.node)
+            deploys.step(.linked(peer.origin.node))
+            state.linked(peer.origin.node)
+        case .unlinked(let node):
+            desk.relinked(node)
+            deploys.step(.unlinked(node))
+            state.unlinked(node)
+        default: break
+        }
     }
 
     // MARK: effects
@@ -248,15 +338,14 @@ final class NodeLoop: Turn {
         switch effect {
         case .persist(let sequence, let change):
             if batch.isEmpty { batchFirst = sequence }
-            batch.append(change)
+            let kept = catalog.kept(change)
+            batch.append(kept)
+            enterFeed(sequence, kept)
             lastPersisted = sequence
             backlog.persist(sequence, change)
             progress.persisted(change) { Clock.bootNanoseconds() }
         case .show(let sequence, let change): show(sequence, change)
-        case .vouch(let lease):
-            self.lease = lease
-            view.vouch(lease)
-            shown.append(.vouch(lease))
+        case .vouch(let lease): proved(lease)
         case .acknowledge(let ticket, let durability, let dots):
             acknowledge(ticket, durability, dots)
         case .refuse(let ticket, let refusal):
@@ -277,6 +366,16 @@ final class NodeLoop: Turn {
         return through
     }
 
+    /// Has a consent's mark told to readers of the feed; nil when there is no room now.
+    func repeatMark(of consent: LateConsent) -> UInt64? {
+        effects.removeAll(keepingCapacity: true)
+        // A damaged mark suppresses, whatever was lifted.
+        let mark = before(consent.key) ?? Mark()
+        let place = core.repeatMark(consent.key, mark, for: consent.dot, into: &effects)
+        for effect in effects { execute(effect) }
+        return place
+    }
+
     /// The answer comes back as an event, in this turn but not within this step.
     private func readPage(_ request: PageRequest) {
         do {
@@ -287,12 +386,34 @@ final class NodeLoop: Turn {
         }
     }
 
+    /// The Core vouches; what nobody has accepted yet stands between that and the checks.
+    private func proved(_ lease: Lease) {
+        proof = lease
+        if let asOf = lease.asOfNanos {
+            let now = now()
+            let age = (now.bootNanos - min(now.bootNanos, asOf)) / 1_000_000
+            provenMillis = now.wallMillis - min(now.wallMillis, age)
+        }
+        show(peers.isEvicted || isClosed ? .void : lease)
+    }
+
+    /// Gives a lease to every check of this node.
+    func show(_ lease: Lease) {
+        self.lease = lease
+        view.vouch(lease)
+        shown.append(.vouch(lease))
+        if hasGuests { guests.step(.did(.vouch(lease))) }
+    }
+
     /// Memory first: then whoever hears of the change from a loop finds it on every loop.
     private func show(_ sequence: UInt64, _ change: Change) {
+        defer { if hasGuests { guests.step(.did(.show(sequence: sequence, change))) } }
         keeper.insert(change)
         shownThrough = max(shownThrough, sequence)
+        // What people are called no check asks for; the feed hears of it by itself.
+        if change.refs != nil, change.request == nil { return }
         if change.isImport, !view.isForImports {
-            noteImport(sequence, change)
+            recentImports.show(sequence, change)
             do {
                 return try keeper.insertRecent(sequence, change)
             } catch { log.warning("no memory for an import; its marks go the slow way", error) }
@@ -325,11 +446,22 @@ final class NodeLoop: Turn {
             _ = doors[loop].mailbox.post(contentsOf: answers[loop])
             answers[loop].removeAll(keepingCapacity: true)
         }
+        tellFollowed()
     }
 
     // MARK: time and end
 
+    /// Tells who started this node that it answers. A cluster of one is founded first, as commands
+    /// follow at once.
+    private func tellReady() {
+        guard !hasToldReady, listening.count == doors.count else { return }
+        if config.bootstrap, config.voters.count == 1, catalog.registers.isEmpty { return }
+        hasToldReady = true
+        StartNotice.send()
+    }
+
     private func tick() {
+        tellReady()
         let now = Clock.bootNanoseconds()
         if lastTickNanos > 0 {
             let due = lastTickNanos + Limits.tickMillis * 1_000_000
@@ -337,10 +469,16 @@ final class NodeLoop: Turn {
         }
         lastTickNanos = now
         step(.ticked)
+        feedTick()
+        if hasGuests { guests.tick() }
+        holders?.tick()
         joiningTick()
+        lifeTick()
         upgradeTick()
-        repairTick()
-        rolloutTick(now: now)
+        desk.tick()
+        backups.tick(now: now)
+        deploys.tick(now: now)
+        state.tick(on: loop, peers, isSettled: !deploys.machine.isWaiting)
         foundIfComplete()
         do { try view.renew() } catch { log.warning("the state cannot be read", error) }
         for index in catalogOwed { postCatalog(to: index) }
@@ -351,12 +489,18 @@ final class NodeLoop: Turn {
         keeper.reclaim()
         metrics.filterBytes.set(keeper.bytes)
         tickPeers()
-        let staleness = lease.stalenessNanos(now: now)
+        let staleness = stalenessNanos(now: now)
         metrics.stalenessMillis.set(staleness.map { Int($0 / 1_000_000) } ?? -1)
         tryDisk(now: now)
         publishReadiness()
         if now >= drainDeadlineNanos ?? .max { finish() }
         if now >= farewellNanos ?? .max { end(.signal) }
+    }
+
+    /// Age of the proof that checks stand on, here or at the holders.
+    func stalenessNanos(now: UInt64) -> UInt64? {
+        if let holders { return holders.reachNanos(now: now) }
+        return lease.stalenessNanos(now: now)
     }
 
     /// Begins to end: no new connections, what is in flight finishes.
@@ -377,9 +521,13 @@ final class NodeLoop: Turn {
 
     private func finish() {
         loop.turn = nil
-        _ = deploys.thread.post(.end)
+        keepFeed()
+        backups.close()
+        deploys.close()
+        state.close()
         admin?.close()
         peers.close()
+        holders?.close()
         ticker?.close()
         signals?.close()
         mailbox.close()

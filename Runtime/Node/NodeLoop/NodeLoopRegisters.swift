@@ -19,7 +19,7 @@ extension NodeLoop {
         return .received(
             from: node,
             message.replacingRegisters { register in
-                let isSigned = register.hasValidSignature()
+                let isSigned = register.isWhollySigned
                 guard let fault = signatories.refuses(register, isSigned: isSigned) else {
                     return register
                 }
@@ -29,10 +29,9 @@ extension NodeLoop {
         )
     }
 
-    /// Whoever sends one can send many: the log has the first, the second, the fourth and so on.
     private func refuse(_ register: Register, _ fault: RegisterFault, from node: NodeID) {
         metrics.refusedRegisters.add(1)
-        guard metrics.refusedRegisters.total.nonzeroBitCount == 1 else { return }
+        guard Int(metrics.refusedRegisters.total).isTold else { return }
         log.warning(
             "a peer sent a setting that is not believed",
             [
@@ -53,17 +52,47 @@ extension NodeLoop {
         registers[register.name] = register
         if catalog.signatories.founder == nil, signatories.founder != nil {
             // Until now nobody was known who signs, and whoever was joined was believed.
-            let believed = signatories.sort(Array(registers.values)) { $0.hasValidSignature() }
+            let believed = signatories.sort(Array(registers.values)) { $0.isWhollySigned }
                 .believed
             registers = Dictionary(uniqueKeysWithValues: believed.map { ($0.name, $0) })
         }
+        adopt(registers, signatories)
+    }
+
+    /// Registers that a holder shows, on a cache node: judged together, as those of a disk are.
+    func adopt(_ shown: [Register]) {
+        var registers = catalog.registers
+        for register in shown where registers[register.name].map(register.wins) ?? true {
+            registers[register.name] = register
+        }
+        var signatories = Signatories()
+        let known = catalog.registers
+        let sorted = signatories.sort(Array(registers.values)) {
+            known[$0.name] == $0 || $0.isWhollySigned
+        }
+        for (register, fault) in sorted.refused {
+            metrics.refusedRegisters.add(1)
+            log.warning(
+                "a holder's setting is not believed",
+                ["register.name": register.printableName, "cause": fault.words]
+            )
+        }
+        let believed = sorted.believed.map { ($0.name, $0) }
+        adopt(Dictionary(uniqueKeysWithValues: believed), signatories)
+    }
+
+    private func adopt(_ registers: [[UInt8]: Register], _ signatories: Signatories) {
         catalog = Catalog(
             registers: registers,
             signatories: signatories,
             clusterKey: clusterKey
         )
+        deploys.catalog = catalog
+        // Before any loop or caller hears of the era.
+        life.learn(catalog.eras)
+        if isClosed, lease.asOfNanos != nil { show(.void) }
         if let key = catalog.sketchKey { store.adopt(key) }
-        peers.belongs(to: catalog.clusterID)
+        peers.belongs(to: catalog.clusterID, format: catalog.format)
         if let voters = catalog.voters, voters.generation > core.votersInForce.generation {
             nextVoters = voters
         }
@@ -77,7 +106,9 @@ extension NodeLoop {
         let known = catalog.registers[name]
         let found = identity.registers.first { $0.name == name }
         if let found, found.final, known?.final != true { return nil }
-        let next = max(known?.generation ?? 0, found?.generation ?? 0) + 1
+        let isOfVoters = name.starts(with: Array("function/".utf8))  // they may write it as well
+        let base = isOfVoters ? 0 : catalog.eras.base
+        let next = max(known?.generation ?? 0, found?.generation ?? 0, base) + 1
         return next < Suppression.Limits.generationsEnd ? next : nil
     }
 

@@ -1,4 +1,14 @@
 // The node loop towards callers: what is shed, what is handed to the Core, how a refusal gets back.
+//
+// What stands against somebody at the moment of a write, looked up for the few writes that must
+// know: those whose answer may offer an undo, and suppressions that end by themselves (Cluster's
+// Standing).
+//
+// A mailbox provider's one click is neither, and costs no look-up. The node loop sees every change
+// that this node shows, in its own view, and nothing happens between the look-up and the minting.
+//
+// Large imports go into no overlay (MarkMemory). Their tables know people and scopes, not reasons,
+// so the reasons that are among them are kept here, until the state has them.
 
 import Cluster
 import EventLoop
@@ -6,22 +16,44 @@ import Servers
 import Storage
 import Suppression
 
+/// Who waits for a ticket.
+enum Waiter {
+    /// A request on a serving loop, with the drafts that its page may take back.
+    case serving(loop: Int, Caller, undoable: [Int] = [])
+    /// A cache node, by the number of the write.
+    case guest(UInt64, undoable: [Int] = [])
+    /// A request on the admin listener, with the answer it gets on success.
+    case admin(Exchange, AdminAnswer)
+    /// The node itself, at bootstrap.
+    case bootstrap
+    /// Nobody: what was written shows itself, and is written again if it does not.
+    case nobody
+}
+
 extension NodeLoop {
     func requested(_ write: WriteMessage) {
+        if let holders { return holders.hand(write) }
         var waiter = Waiter.serving(loop: write.loop, write.caller)
         // Imports and the API stop at half of the overlay, public opt-outs only when it is full.
         let isShed =
             write.isOptOut ? view.isFull : view.isHalfFull || write.isImport && isFullOfImports
-        // Two nodes under one id mint the same dots for different writes: both must stop.
+        // Two nodes under one id mint the same dots for different writes: both must stop. What an
+        // evicted node takes, nobody hears of.
+        guard !peers.isEvicted else { return answer(waiter, .evicted) }
         guard !isShed, !peers.isCloned else { return answer(waiter, .busy) }
         var remembered: Cluster.RememberedRequest?
         var isUndone = false
         if let stamp = write.stamp {
             do {
                 let fresh = core.request(stamp.id)
-                remembered = try fresh ?? view.request(stamp.id, now: now())
+                remembered = try fresh ?? kept(stamp, of: write.drafts)
                 if let dots = remembered?.dots {
-                    isUndone = try isGone(write.drafts, dots, isCommitted: fresh == nil)
+                    isUndone = try isGone(
+                        write.drafts,
+                        dots,
+                        isCommitted: fresh == nil,
+                        isEvent: write.caller.door == .staged
+                    )
                 }
             } catch {
                 log.error("the state cannot be read", error)
@@ -40,26 +72,33 @@ extension NodeLoop {
             stamp: write.stamp,
             remembered: remembered,
             isUndone: isUndone,
-            standing: standing
+            standing: standing,
+            actor: write.actor
         )
     }
 
     /// Whether lists must wait for the checkpointer, or for a larger filter.
-    private var isFullOfImports: Bool { backlog.isFull || keeper.isNearlyFull }
+    var isFullOfImports: Bool { backlog.isFull || keeper.isNearlyFull }
 
     /// Whether what this request wrote the first time stands no more: a consent has covered it, or
     /// the disk has lost its mark. A caller who says it again must not hear yes for what is gone.
     ///
-    /// - Parameter isCommitted: no longer on its way to the log.
+    /// - Parameters:
+    ///   - isCommitted: no longer on its way to the log.
+    ///   - isEvent: a service reports again what happened once. Nobody has said anything since, so
+    ///     what a consent has covered stays covered.
     private func isGone(
         _ drafts: [Draft],
         _ dots: DotRange,
-        isCommitted: Bool
+        isCommitted: Bool,
+        isEvent: Bool
     ) throws(StorageError) -> Bool {
         for (n, draft) in drafts.enumerated() {
             guard case .suppress(let key, _, _) = draft else { continue }
             let mark = try view.mark(key) ?? Mark()
-            if mark.isUndone(dots.dot(n), isCommitted: isCommitted) { return true }
+            let dot = drafts.dot(n, of: dots)
+            if isEvent, mark.covers(dot) { continue }
+            if mark.isUndone(dot, isCommitted: isCommitted) { return true }
         }
         return false
     }
@@ -72,7 +111,8 @@ extension NodeLoop {
         stamp: RequestStamp? = nil,
         remembered: Cluster.RememberedRequest? = nil,
         isUndone: Bool = false,
-        standing: [Standing] = []
+        standing: [Standing] = [],
+        actor: UInt64 = 0
     ) {
         let ticket = Ticket(raw: nextTicket)
         nextTicket += 1
@@ -86,7 +126,8 @@ extension NodeLoop {
                     stamp: stamp,
                     remembered: remembered,
                     isUndone: isUndone,
-                    standing: standing
+                    standing: standing,
+                    actor: actor
                 )
             )
         )
@@ -98,7 +139,11 @@ extension NodeLoop {
         case .serving(let loop, let caller, let undoable):
             // If the mailbox is full the caller times out and asks again; the write is durable.
             tell(loop, .acknowledged(caller, durability, dots, undoable: undoable))
+        case .guest(let number, let undoable):
+            let safe = HandedOutcome.quorum(dots, undoable: undoable)
+            guests.step(.wrote(number, durability == .quorum ? safe : .local(dots)))
         case .admin(let exchange, let answer):
+            if case .key(_, let name) = answer { unsaidKeys.forget(name) }
             _ = admin?.complete(exchange) { answer.write(into: &$0) }
         case .bootstrap:
             log.notice("a cluster was created", ["node.id": hexText(identity.nodeID.raw)])
@@ -110,7 +155,9 @@ extension NodeLoop {
         switch waiter {
         case .serving(let loop, let caller, _):
             tell(loop, .refused(caller, refusal))
-        case .admin(let exchange, _):
+        case .guest(let number, _): guests.step(.wrote(number, .refused(refusal)))
+        case .admin(let exchange, let answer):
+            if case .key(let bytes, let name) = answer { unsaidKeys.keep(name, bytes) }
             _ = admin?.complete(exchange) { refusal.write(into: &$0) }
         case .bootstrap:
             // Founded with others, it may take longer than a caller waits; it keeps spreading.
@@ -118,5 +165,57 @@ extension NodeLoop {
             end(.failed("the first registers could not be written"))
         case .nobody: log.warning("a register waits for a majority", ["cause": "\(refusal)"])
         }
+    }
+
+    /// Own writes, of this life and earlier ones, that no majority of voters is known to hold and
+    /// that were answered `local` or whose answer nobody knows any more.
+    var owedCount: Int {
+        owed = core.owed(of: owed)
+        return Int(clamping: owed.count)
+    }
+
+    // MARK: what stands
+
+    /// What stands under the key of each draft; empty where nothing depends on it.
+    func standing(_ write: WriteMessage) -> [Standing] {
+        standing(write.drafts, offersUndo: write.offersUndo)
+    }
+
+    func standing(_ drafts: [Draft], offersUndo: Bool) -> [Standing] {
+        guard offersUndo || drafts.contains(where: \.mayEnd) else { return [] }
+        // The memory of imports drops what the state has. A snapshot from before would lack it.
+        view.endTurn()
+        return drafts.map { draft in
+            guard case .suppress(let key, _, _) = draft, offersUndo || draft.mayEnd else {
+                return .nothing
+            }
+            do { return try standing(key) } catch {
+                log.warning("what stands against a person cannot be read", error)
+                return .unknown
+            }
+        }
+    }
+
+    private func standing(_ key: MarkKey) throws(StorageError) -> Standing {
+        let seconds = now().wallMillis / 1_000
+        var standing = Standing.nothing
+        try view.forEachMark(of: key.person) { other, mark in
+            standing.consider(other, mark, before: key, nowSeconds: seconds)
+        }
+        guard view.memory().hasSeenRecently(key) else { return standing }
+        // Under another reason it ends nothing of this key's.
+        let isOfKey = recentImports.mayHave(key.reason)
+        return Standing(mark: isOfKey ? nil : standing.mark, isStopped: true)
+    }
+}
+
+extension Opened {
+    /// What earlier lives of this node minted: owed until a majority of voters says it holds it.
+    var ownWrites: HeldSet {
+        var own = HeldSet()
+        for entry in heldSet.entries where entry.origin.node == nodeID {
+            own.formUnion(heldSet.only(entry.origin))
+        }
+        return own
     }
 }

@@ -102,18 +102,41 @@ final class PeerDoor: PeerService {
     private var links: [NodeID: Linked] = [:]
     private var nodes: [PeerLinkID: NodeID] = [:]
     private var buffer: [UInt8] = []
+    /// Frames of this turn that may be lost; they leave behind all others.
+    private var asides: [(link: PeerLinkID, bytes: [UInt8])] = []
+    /// Bytes of those that links took.
+    private(set) var asideBytes = 0
+    /// Takes such frames of peers.
+    var heardAside: (Span<UInt8>, NodeID) -> Void = { _, _ in }
     /// Messages that found no link or no room.
     private(set) var dropped = 0
     /// Frames that no version of ours sends.
     private(set) var malformed = 0
     /// Bytes of the pages that came.
     private(set) var pageBytes: UInt64 = 0
+    private var strangers = Strangers()
+    /// Addresses whose name the resolver did not know, told once each.
+    private var unknownNames: Set<[UInt8]> = []
     /// Ids under which two nodes answer.
     private var clones = Clones()
     private var own = NodeID(raw: 0)
 
+    /// Cache nodes: no members, and unknown to the Core.
+    var guests: GuestDoor?
+    /// Function versions for who is no member here: a cache node, or its holder.
+    var tellOther: (RolloutMessage, NodeID) -> Void = { _, _ in }
+
     /// Two nodes answer under this one's id: both must refuse writes (DESIGN 14).
     var isCloned: Bool { clones.isCloned(own) }
+
+    /// This node was ruled out of the cluster: it must serve nobody.
+    var isEvicted: Bool { members?.isEvicted ?? false }
+
+    /// Connections and packets on the peer port without the cluster's key.
+    var strangersCount: Int {
+        guard let counters = server?.counters else { return 0 }
+        return counters.strangers + counters.turnedAway + counters.refusedDatagrams
+    }
 
     /// Two nodes answer under some id, this node's or another's.
     var seesClones: Bool { !clones.isEmpty }
@@ -143,6 +166,7 @@ final class PeerDoor: PeerService {
     ) throws(LoopError) {
         var options = PeerOptions()
         options.seed = identity.epoch.raw
+        options.links += Cluster.Limits.guestsCount
         let server = try PeerServer(
             loop: loop,
             identity: identity,
@@ -164,16 +188,18 @@ final class PeerDoor: PeerService {
         }
     }
 
-    /// Says in later hellos which cluster this is.
-    func belongs(to clusterID: UInt64) {
-        guard let server, server.identity.clusterID != clusterID else { return }
-        server.identity.clusterID = clusterID
+    /// Says in later hellos which cluster this is, and speaks no version before the one that the
+    /// cluster has finalized.
+    func belongs(to clusterID: UInt64, format: UInt16?) {
+        guard let server else { return }
+        if server.identity.clusterID != clusterID { server.identity.clusterID = clusterID }
+        server.require(release.speaks(in: format).lowerBound)
     }
 
     /// Who is linked now.
     var peers: [LinkedPeer] {
         guard let server else { return [] }
-        return server.links.map { link in
+        return server.links.filter(\.peer.holdsAll).map { link in
             LinkedPeer(
                 name: String(decoding: link.peer.name, as: UTF8.self),
                 zone: String(decoding: link.peer.zone, as: UTF8.self),
@@ -198,6 +224,12 @@ final class PeerDoor: PeerService {
     /// Writes what was said; before the own log's batch is posted, so that the disks work at once.
     func flush() {
         for node in links.keys { sendPending(to: node) }
+        if !asides.isEmpty {
+            for (link, bytes) in asides where server?.sendAside(link, bytes.span) == true {
+                asideBytes += bytes.count
+            }
+            asides = []
+        }
         server?.flush()
     }
 
@@ -226,6 +258,7 @@ final class PeerDoor: PeerService {
         default: isKept = links[node] == nil ? nil : false
         }
         guard let isKept else {
+            if case .rollout(let message) = message { return tellOther(message, node) }
             dropped += 1
             return
         }
@@ -236,6 +269,11 @@ final class PeerDoor: PeerService {
         case .receipts(let generation, let ranges): links[node]?.begin(ranges, generation)
         default: if let linked = links[node] { write(message, to: linked) }
         }
+    }
+
+    /// Says something that may be lost, if nothing else waits for the node.
+    func sendAside(_ bytes: [UInt8], to node: NodeID) {
+        if let link = links[node]?.id { asides.append((link, bytes)) }
     }
 
     private func sendPending(to node: NodeID) {
@@ -261,11 +299,27 @@ final class PeerDoor: PeerService {
         if !server.send(linked.id, buffer.span) { dropped += 1 }
     }
 
+    // MARK: cache nodes
+
+    /// Sends to a cache node; false without room, where a frame more would end the link.
+    func say(_ frame: [UInt8], over link: PeerLinkID) -> Bool {
+        hasRoom(link) && server?.send(link, frame.span) ?? false
+    }
+
+    /// Whether a cache node's link takes another frame.
+    func hasRoom(_ link: PeerLinkID) -> Bool { server?.hasRoom(link) ?? false }
+
+    /// Ends the link with a cache node.
+    func end(_ link: PeerLinkID) { server?.end(link) }
+
     // MARK: in
 
     func linked(_ link: PeerLinkID, _ peer: PeerIdentity) {
+        if !peer.holdsAll, let guests { return guests.linked(link, peer) }
+        // The places beyond are those of cache nodes.
+        guard links.count < PeerOptions().links else { return server?.end(link) ?? () }
         let name = String(decoding: peer.name, as: UTF8.self)
-        let version = min(release.speaks.upperBound, peer.protocolRange.upperBound)
+        let version = min(release.format, peer.protocolRange.upperBound)
         links[peer.node] = Linked(id: link, identity: peer, version: version)
         refused[String(decoding: peer.address, as: UTF8.self)] = nil
         nodes[link] = peer.node
@@ -276,7 +330,7 @@ final class PeerDoor: PeerService {
     }
 
     func received(_ link: PeerLinkID, _ frame: Span<UInt8>) {
-        guard let node = nodes[link] else { return }
+        guard let node = nodes[link] else { return guests?.received(link, frame) ?? () }
         members?.heard(from: node)
         guard !clones.isCloned(node) else { return }
         do {
@@ -286,13 +340,26 @@ final class PeerDoor: PeerService {
             step(.received(from: node, message))
         } catch {
             malformed += 1
-            log.warning("a peer said what no version says; the link ends", error)
+            if malformed.isTold {
+                log.warning(
+                    "a peer said what no version says; the link ends",
+                    ["peer.id": hexText(node.raw), "cause": "\(error)", "messages": "\(malformed)"]
+                )
+            }
             server?.end(link)
         }
     }
 
+    func receivedAside(_ link: PeerLinkID, _ frame: Span<UInt8>) {
+        if let node = nodes[link], !clones.isCloned(node) { heardAside(frame, node) }
+    }
+
     func unlinked(_ link: PeerLinkID, _ why: PeerEnd) {
-        guard let node = nodes.removeValue(forKey: link) else { return }
+        // Last: whether another link stands decides what a voter believes.
+        defer { if why == .farewell(.evicted) { members?.evicted() } }
+        guard let node = nodes.removeValue(forKey: link) else {
+            return guests?.unlinked(link) ?? ()
+        }
         guard links[node]?.id == link else { return }
         links[node] = nil
         members?.unlinked(node)
@@ -300,7 +367,7 @@ final class PeerDoor: PeerService {
         step(.unlinked(node))
     }
 
-    func drained(_ link: PeerLinkID) {}
+    func drained(_ link: PeerLinkID) { guests?.drained(link) }
 
     func datagram(from node: NodeID, _ bytes: Span<UInt8>) { members?.took(bytes, from: node) }
 
@@ -323,8 +390,14 @@ final class PeerDoor: PeerService {
         if clone.node != own, links[clone.node] != nil { step(.unlinked(clone.node)) }
     }
 
-    /// Once a tick: of two nodes under one id, one may be gone.
+    func stranger(from address: [UInt8], _ why: PeerEnd) { strangers.note(address, why) }
+
+    /// Once a tick: strangers have a line in the log, and of two nodes under one id one may be
+    /// gone.
     func tick(now: UInt64) {
+        if let told = strangers.due(now: now) {
+            log.notice("strangers came to the peer port without the cluster's key", told)
+        }
         guard seesClones else { return }
         for node in clones.ended(now: now) {
             log.notice("one node answers under this id again", ["peer.id": hexText(node.raw)])
@@ -335,9 +408,11 @@ final class PeerDoor: PeerService {
     func failed(address: [UInt8], _ why: PeerEnd) {
         if case .failed(-ECONNREFUSED) = why { members?.refused(address: address) }
         if case .otherProtocol(let theirs) = why { return refuse(address, theirs) }
+        if why == .farewell(.evicted) { members?.evicted() }
         // Dials of nodes that are down come back every second; they are no news.
         switch why {
-        case .wrongKey, .otherCluster, .garbage, .forged, .malformed, .cloned: break
+        case .nameUnknown where !unknownNames.insert(address).inserted: return
+        case .nameUnknown, .wrongKey, .otherCluster, .garbage, .forged, .malformed, .cloned: break
         default: return
         }
         log.notice(
@@ -355,10 +430,50 @@ final class PeerDoor: PeerService {
             "a node speaks none of our versions of the protocol; no link until one is upgraded",
             [
                 "address": place, "peer.speaks": theirs.words,
-                "node.speaks": release.speaks.words,
+                "node.speaks": server?.identity.protocolRange.words ?? "",
             ]
         )
     }
+}
+
+extension NodeLoop {
+    /// All other nodes, and voters that nobody has told of yet.
+    var knownPeers: [KnownPeer] {
+        if let holders { return holders.peers }
+        let rows = memberRows.filter { $0.record.node != identity.nodeID }
+        let held = core.held
+        let lacking = progress.lacking(held: held)
+        let linked = Set(peers.peers.map(\.node))
+        let slots = core.votersInForce.slots
+        func known(_ node: NodeID, _ name: String, _ row: MemberRow?) -> KnownPeer {
+            KnownPeer(
+                name: name,
+                node: node,
+                state: row?.state ?? .unreachable,
+                isLinked: linked.contains(node),
+                isCloned: peers.isCloned(node),
+                roundTripNanos: row?.roundTripNanos,
+                behind: progress.behind(node, held: held),
+                lacking: lacking[node] ?? 0,
+                isClose: linked.contains(node) || slots.contains { $0.node == node }
+            )
+        }
+        var every = rows.map { known($0.record.node, $0.record.facts.name, $0) }
+        for slot in slots where slot.node != identity.nodeID {
+            if rows.contains(where: { $0.record.node == slot.node }) { continue }
+            every.append(known(slot.node, slot.name, nil))
+        }
+        return every.sorted { $0.name < $1.name }
+    }
+
+    /// Every peer that should be equal: not those that left or were ruled out.
+    var repairPeers: [KnownPeer] { knownPeers.filter { !$0.state.isGone } }
+}
+
+extension Int {
+    /// Whether the log hears of a fault with this count: of the first, the second, the fourth and
+    /// so on, as whoever sends one can send many.
+    var isTold: Bool { nonzeroBitCount == 1 }
 }
 
 extension Peer {

@@ -77,6 +77,18 @@ struct PeerProgress {
         }
     }
 
+    /// What came over a link.
+    ///
+    /// - Parameter held: what this node has committed.
+    mutating func heard(_ event: Event, held: HeldSet) {
+        switch event {
+        case .linked(let peer): linked(peer.origin.node, holdsAll: peer.holds == .all)
+        case .unlinked(let node): unlinked(node)
+        case .received(let node, let message): heard(message, from: node, held: held)
+        default: break
+        }
+    }
+
     // MARK: who lacks what
 
     /// Writes committed here that the node is not known to hold.
@@ -96,6 +108,23 @@ struct PeerProgress {
             counts[entry.origin.node, default: 0] += count
         }
         return counts
+    }
+
+    /// Everything that this node or a linked one is known to hold.
+    func union(held: HeldSet) -> HeldSet {
+        var all = held
+        for node in holders { if let theirs = known[node] { all.formUnion(theirs) } }
+        return all
+    }
+
+    /// The same with what nodes have said that are gone now.
+    func everything(held: HeldSet) -> HeldSet {
+        known.values.reduce(into: held) { $0.formUnion($1) }
+    }
+
+    /// How many of these writes a node is not known to hold.
+    func lack(of node: NodeID, in all: HeldSet) -> UInt64 {
+        all.subtracting(known[node] ?? HeldSet()).count
     }
 
     // MARK: how soon
@@ -136,90 +165,5 @@ struct PeerProgress {
     /// Age of the oldest of our writes that a linked holder is not known to hold; 0 when none.
     func unseenNanos(now: UInt64) -> UInt64 {
         watched.map(\.mintedNanos).min().map { now - min(now, $0) } ?? 0
-    }
-}
-
-extension NodeLoop {
-    /// What came over a link, before the Core decides upon it.
-    func note(_ event: Event) {
-        switch event {
-        case .linked(let peer):
-            progress.linked(peer.origin.node, holdsAll: peer.holds == .all)
-        case .unlinked(let node): progress.unlinked(node)
-        case .received(let node, let message):
-            progress.heard(message, from: node, held: core.held)
-        default: break
-        }
-    }
-
-    /// All other nodes, and voters that nobody has told of yet.
-    var knownPeers: [KnownPeer] {
-        let rows = memberRows.filter { $0.record.node != identity.nodeID }
-        let held = core.held
-        let lacking = progress.lacking(held: held)
-        let linked = Set(peers.peers.map(\.node))
-        let slots = core.votersInForce.slots
-        func known(_ node: NodeID, _ name: String, _ row: MemberRow?) -> KnownPeer {
-            KnownPeer(
-                name: name,
-                node: node,
-                state: row?.state ?? .unreachable,
-                isLinked: linked.contains(node),
-                isCloned: peers.isCloned(node),
-                roundTripNanos: row?.roundTripNanos,
-                behind: progress.behind(node, held: held),
-                lacking: lacking[node] ?? 0,
-                isClose: linked.contains(node) || slots.contains { $0.node == node }
-            )
-        }
-        var every = rows.map { known($0.record.node, $0.record.facts.name, $0) }
-        for slot in slots where slot.node != identity.nodeID {
-            if rows.contains(where: { $0.record.node == slot.node }) { continue }
-            every.append(known(slot.node, slot.name, nil))
-        }
-        return every.sorted { $0.name < $1.name }
-    }
-
-    /// Once a turn, after what the peers said.
-    func watchSpread() {
-        guard progress.isWatching else { return }
-        progress.settle(
-            held: core.held,
-            now: Clock.bootNanoseconds(),
-            into: metrics.visible
-        )
-    }
-
-    /// Own writes, of this life and earlier ones, that no majority of voters is known to hold and
-    /// that were answered `local` or whose answer nobody knows any more.
-    var owedCount: Int {
-        owed = core.owed(of: owed)
-        return Int(clamping: owed.count)
-    }
-
-    /// The numbers that are worked out when somebody asks.
-    func metricsPage() -> [UInt8] {
-        metrics.owed.set(owedCount)
-        metrics.unseenNanos.set(Int(clamping: progress.unseenNanos(now: now().bootNanos)))
-        metrics.receiptsSent.set(progress.receiptsSent)
-        metrics.receiptsReceived.set(progress.receiptsReceived)
-        return MetricsPage.write(
-            node: metrics,
-            loops: doors.map(\.metrics),
-            peers: knownPeers.filter(\.isClose),
-            name: config.name,
-            version: Version.number
-        )
-    }
-}
-
-extension Opened {
-    /// What earlier lives of this node minted: owed until a majority of voters says it holds it.
-    var ownWrites: HeldSet {
-        var own = HeldSet()
-        for entry in heldSet.entries where entry.origin.node == nodeID {
-            own.formUnion(heldSet.only(entry.origin))
-        }
-        return own
     }
 }

@@ -1,9 +1,10 @@
-// Function versions on the node loop: what the machine orders is carried out here.
+// The door of function versions: what the machine orders is carried out here.
 //
 //     link, register, lease, time ──► machine ──► send, keep, prepare, activate, record, refuse
 //     keep, prepare               on the functions' thread; what came of it comes back as a message
 //     activate                    every serving loop gets the versions, and takes them between two
 //                                 of its turns
+//     record, revert, answers     to the node loop, which has the registers and the admin listener
 //
 // The machine hears of registers, leases and voters once a turn, by comparing: nothing here runs
 // inside a step of the Core.
@@ -30,150 +31,251 @@ struct FunctionProbe {
     var isWell = true
 }
 
-/// What the node loop keeps for function versions.
-struct RolloutDesk {
-    var machine: Rollout
-    let thread: FunctionThread
-    /// What the node came with, to go back to.
-    let first: FunctionRuntime
-    /// Ready to serve.
-    var versions: [ArtifactDigest: FunctionVersion]
-    /// The files, for peers that want them.
-    var files: [ArtifactDigest: [UInt8]] = [:]
-    /// The one that is carried out, and those that came of it.
-    var events: [RolloutEvent] = []
-    /// Who waits for an artifact to be kept.
-    var publishing: [ArtifactDigest: [Exchange]] = [:]
-    /// Who waits for a register, and as whom.
-    var asking: [UInt64: (exchange: Exchange, admin: AdminKey)] = [:]
-    /// Their questions, in this turn.
-    var asked: [RolloutEvent] = []
-    var probes: [UInt64: FunctionProbe] = [:]
-    var nextNumber: UInt64 = 1
-    /// Loops that have not got the newest versions.
-    var owed: Set<Int> = []
-    /// Artifacts whose files may go with the next list.
-    var dropped: [ArtifactDigest] = []
-    var mustNote = false
-    // What the machine has heard of.
-    var knownGenerations: [String: (generation: UInt64, digest: ArtifactDigest?)] = [:]
-    var knownDeployers: [[UInt8]] = []
-    var knownVoters: UInt64 = 0
-    var knownCatalog: Catalog?
-    var knownLease: UInt64?
-    /// What the counts of a version were when it was put on trial.
-    var baselines: [ArtifactDigest: TrialBaseline] = [:]
-    var unread = UnreadEvents()
+/// What came of a deploy and concerns others than functions: the node loop answers, writes or logs.
+enum RolloutOutcome {
+    /// An artifact is on the disk; these have published it.
+    case published(ArtifactNotice, [Exchange])
+    /// It could not be kept, and why.
+    case unpublished([Exchange], why: String)
+    /// A majority would run it: the register is to say so, in the name of whoever asked.
+    case agreed(Activation, generation: UInt64, by: FunctionAsker, Exchange)
+    /// It is not activated.
+    case refused(Exchange, RolloutRefusal)
+    /// A majority says that it is broken: the register is to say so, in nobody's name.
+    case broken(Activation, generation: UInt64)
+    /// Another version answers from now on.
+    case serves(Activation, RunningVersion)
+    /// Every serving loop has said what it runs, or has had its time.
+    case probed(FunctionProbe)
+}
 
-    init(_ start: FunctionStart, own: NodeID, voters: VoterSet, _ node: Mailbox<NodeMessage>) {
-        machine = Rollout(own: own, voters: voters, running: start.contents.running)
-        first = start.first
-        versions = start.versions
-        thread = FunctionThread(start.shelf, start.settings, start.runtime.workshop, node)
-        for file in start.contents.artifacts { files[file.notice.digest] = file.bytes }
+/// What an artifact says to people.
+struct ArtifactLabel {
+    /// What its author calls the version.
+    let version: String
+    /// What was said of it when it was deployed.
+    let message: String
+    /// Public keys of those who vouch for it.
+    let signers: [[UInt8]]
+
+    /// Reads the bytes of a file that was found whole; nil for what is none after all.
+    init?(_ bytes: [UInt8]) {
+        do throws(LoadError) {
+            let artifact = try Artifact(bytes: bytes)
+            version = artifact.manifest.version
+            message = artifact.manifest.message
+            signers = artifact.signatures.map(\.signer)
+        } catch { return nil }
     }
 }
 
-extension NodeLoop {
-    /// Tells the machine what lies on the disk.
-    func beginRollout(_ artifacts: [ArtifactNotice]) {
-        for notice in artifacts { rollout(.kept(notice)) }
+/// Drives the machine; the node loop's own.
+final class RolloutDoor {
+    private(set) var machine: Rollout
+    private let thread: FunctionThread
+    private let log: NodeLog
+    private let metrics: NodeMetrics
+    private let doors: [LoopDoor]
+    /// What the node came with, to go back to.
+    private var first: FunctionRuntime
+    /// What lay on the disk.
+    private let found: [ArtifactNotice]
+    private var peers: PeerDoor?
+    private var tell: (RolloutOutcome) -> Void = { _ in }
+    /// The registers as they are now; the machine hears of them at the end of the turn.
+    var catalog: Catalog
+    /// Ready to serve.
+    private var versions: [ArtifactDigest: FunctionVersion]
+    /// The files, for peers that want them.
+    private var files: [ArtifactDigest: [UInt8]] = [:]
+    /// What those say to people.
+    private(set) var labels: [ArtifactDigest: ArtifactLabel] = [:]
+    /// The one that is carried out, and those that came of it.
+    private var events: [RolloutEvent] = []
+    /// Who waits for an artifact to be kept.
+    private var publishing: [ArtifactDigest: [Exchange]] = [:]
+    /// Who waits for a register, and as whom.
+    private var asking: [UInt64: (exchange: Exchange, asker: FunctionAsker)] = [:]
+    /// Their questions, in this turn.
+    private var asked: [RolloutEvent] = []
+    private var probes: [UInt64: FunctionProbe] = [:]
+    private var nextNumber: UInt64 = 1
+    /// Loops that have not got the newest versions.
+    private var owed: Set<Int> = []
+    /// Artifacts whose files may go with the next list.
+    private var dropped: [ArtifactDigest] = []
+    private var mustNote = false
+    // What the machine has heard of.
+    private var knownGenerations: [String: (generation: UInt64, digest: ArtifactDigest?)] = [:]
+    private var knownDeployers: [[UInt8]] = []
+    private var knownVoters: UInt64 = 0
+    private var knownCatalog: Catalog?
+    private var knownLease: UInt64?
+    /// What the counts of a version were when it was put on trial.
+    private var baselines: [ArtifactDigest: TrialBaseline] = [:]
+    private var unread = UnreadEvents()
+
+    init(_ start: FunctionStart, _ parts: NodeParts) {
+        machine = Rollout(
+            own: parts.identity.nodeID,
+            voters: parts.boot.voters,
+            running: start.contents.running
+        )
+        thread = FunctionThread(
+            start.shelf,
+            start.settings,
+            start.runtime.workshop,
+            parts.mailbox
+        )
+        log = parts.log
+        metrics = parts.metrics
+        doors = parts.doors
+        catalog = parts.catalog
+        first = start.first
+        found = start.contents.artifacts.map(\.notice)
+        versions = start.versions
+        for file in start.contents.artifacts { hold(file.bytes, file.notice.digest) }
     }
+
+    private func hold(_ bytes: [UInt8], _ digest: ArtifactDigest) {
+        files[digest] = bytes
+        labels[digest] = ArtifactLabel(bytes)
+    }
+
+    /// From now on peers hear of versions; tells the machine what lies on the disk.
+    func open(_ peers: PeerDoor, tell: @escaping (RolloutOutcome) -> Void) {
+        self.peers = peers
+        self.tell = tell
+        for notice in found { step(.kept(notice)) }
+    }
+
+    /// Ends the functions' thread after what it has.
+    func close() {
+        _ = thread.post(.end)
+        peers = nil
+        tell = { _ in }
+    }
+
+    // MARK: in
 
     /// Hands an event to the machine and carries out what follows; an event that comes of that
     /// waits for its end, or peers would hear the newer word first.
-    func rollout(_ event: RolloutEvent) {
-        deploys.events.append(event)
-        guard deploys.events.count == 1 else { return }
+    func step(_ event: RolloutEvent) {
+        events.append(event)
+        guard events.count == 1 else { return }
         var effects: [RolloutEffect] = []
-        while let next = deploys.events.first {
+        while let next = events.first {
             effects.removeAll(keepingCapacity: true)
-            deploys.machine.step(next, now: Clock.bootNanoseconds(), into: &effects)
+            machine.step(next, now: Clock.bootNanoseconds(), into: &effects)
             for effect in effects { execute(effect) }
-            deploys.events.removeFirst()
+            events.removeFirst()
         }
     }
 
     /// Once a turn: what else has changed, and what must be written down.
-    func rolloutTurn() {
-        if deploys.knownVoters != core.votersInForce.generation {
-            deploys.knownVoters = core.votersInForce.generation
-            rollout(.voters(core.votersInForce))
+    ///
+    /// - Parameter asOfNanos: all that was durable before is known here; nil: nothing proves it.
+    func turn(_ voters: VoterSet, asOfNanos: UInt64?) {
+        if knownVoters != voters.generation {
+            knownVoters = voters.generation
+            step(.voters(voters))
         }
-        if deploys.knownCatalog !== catalog {
-            deploys.knownCatalog = catalog
+        if knownCatalog !== catalog {
+            knownCatalog = catalog
             registersChanged()
         }
-        if deploys.machine.isWaiting, deploys.knownLease != lease.asOfNanos { vouch() }
+        if machine.isWaiting, knownLease != asOfNanos {
+            knownLease = asOfNanos
+            step(.vouched(asOfNanos: asOfNanos))
+        }
         note()
-    }
-
-    private func vouch() {
-        deploys.knownLease = lease.asOfNanos
-        rollout(.vouched(asOfNanos: lease.asOfNanos))
     }
 
     /// What failed for want of trust is tried again when somebody is trusted, and when a register
     /// names it: then its signer was trusted once.
     private func registersChanged() {
+        if machine.banned != catalog.banned {
+            step(.banned(catalog.banned))
+            endOwnModules()
+        }
         var mustRetry = false
         for (activation, generation) in catalog.activations {
-            let known = deploys.knownGenerations[activation.name]
+            let known = knownGenerations[activation.name]
             guard known?.generation != generation || known?.digest != activation.digest else {
                 continue
             }
             #if FAULTS
                 FaultPoint.registerSeen.reach()
             #endif
-            deploys.knownGenerations[activation.name] = (generation, activation.digest)
-            rollout(.registered(activation, generation: generation))
+            knownGenerations[activation.name] = (generation, activation.digest)
+            step(.registered(activation, generation: generation))
             mustRetry = true
         }
-        if deploys.knownDeployers != catalog.trustedDeployers {
-            deploys.knownDeployers = catalog.trustedDeployers
+        if knownDeployers != catalog.trustedDeployers {
+            knownDeployers = catalog.trustedDeployers
             mustRetry = true
         }
-        if mustRetry { rollout(.trusted) }
+        if mustRetry { step(.trusted) }
+    }
+
+    /// Ends what the configuration put here and is banned; the machine knows what was deployed.
+    private func endOwnModules() {
+        let banned = catalog.bannedWords
+        first = first.without(modules: banned)
+        let serving = metrics.functions.withLock { $0 }
+        for state in serving.states where machine.runs(state.name)?.digest == nil {
+            guard let digest = state.version?.digest, banned.contains(digest) else { continue }
+            log.warning("a module of the configuration was banned", ["function": state.name])
+            let ended = FunctionState(
+                name: state.name,
+                version: nil,
+                lastGood: nil,
+                generation: state.generation,
+                problem: "its module was banned"
+            )
+            publish(ended)
+        }
     }
 
     /// Once a tick.
-    func rolloutTick(now: UInt64) {
+    func tick(now: UInt64) {
         observeTrials(now: now)
         tellUnreadEvents(now: now)
-        rollout(.ticked)
-        for index in deploys.owed { postFunctions(to: index) }
-        for (number, probe) in deploys.probes
+        step(.ticked)
+        for index in owed { postFunctions(to: index) }
+        for (number, probe) in probes
         where now >= probe.startedNanos + Limits.probeNanos {
-            answer(probe)
-            deploys.probes[number] = nil
+            probes[number] = nil
+            tell(.probed(probe))
         }
     }
 
     private func note() {
-        guard deploys.mustNote else { return }
-        let machine = deploys.machine
-        let names = Set(machine.notices.map(\.name)).union(deploys.knownGenerations.keys)
+        guard mustNote else { return }
+        let machine = machine
+        let names = Set(machine.notices.map(\.name)).union(knownGenerations.keys)
         var running: [String: RunningVersion] = [:]
         for name in names { running[name] = machine.runs(name) }
-        let job = FunctionJob.note(machine.notices, running, dropped: deploys.dropped)
-        guard deploys.thread.post(job) else { return }
-        deploys.mustNote = false
-        deploys.dropped = []
+        let job = FunctionJob.note(machine.notices, running, dropped: dropped)
+        guard thread.post(job) else { return }
+        mustNote = false
+        dropped = []
     }
 
     private func execute(_ effect: RolloutEffect) {
         switch effect {
-        case .send(let node, let message): peers.send(.rollout(message), to: node)
+        case .send(let node, let message): peers?.send(.rollout(message), to: node)
         case .sendPiece(let node, let digest, let offset): sendPiece(digest, offset, to: node)
         case .keep(let digest, let millis, let bytes, let from):
             let job = FunctionJob.take(digest, publishedMillis: millis, bytes, from: from)
-            if !deploys.thread.post(job) { rollout(.spoiled(digest, from: from)) }
+            if !thread.post(job) { step(.spoiled(digest, from: from)) }
         case .prepare(let digest): prepare(digest)
         case .drop(let digest):
-            deploys.files[digest] = nil
-            deploys.versions[digest] = nil
-            deploys.dropped.append(digest)
-            deploys.mustNote = true
+            files[digest] = nil
+            labels[digest] = nil
+            versions[digest] = nil
+            dropped.append(digest)
+            mustNote = true
         case .activate(let activation, let running): activate(activation, running)
         case .lack(let name, let wanted):
             log.warning("an active function is not here yet", ["function": name])
@@ -187,16 +289,18 @@ extension NodeLoop {
             )
             publish(state)
         case .record(let ticket, let activation, let generation):
-            record(ticket, activation, generation)
-        case .revert(let activation, let generation): revert(activation, generation)
+            guard let (exchange, asker) = asking.removeValue(forKey: ticket) else { return }
+            tell(.agreed(activation, generation: generation, by: asker, exchange))
+        case .revert(let activation, let generation):
+            tell(.broken(activation, generation: generation))
         case .refuse(let ticket, let refusal):
-            guard let asking = deploys.asking.removeValue(forKey: ticket) else { return }
-            refuse(asking.exchange, refusal)
+            guard let asking = asking.removeValue(forKey: ticket) else { return }
+            tell(.refused(asking.exchange, refusal))
         }
     }
 
     private func sendPiece(_ digest: ArtifactDigest, _ offset: UInt32, to node: NodeID) {
-        guard let file = deploys.files[digest], Int(offset) < file.count else { return }
+        guard let file = files[digest], Int(offset) < file.count else { return }
         let end = min(Int(offset) + Int(Cluster.Limits.pieceBytes), file.count)
         let piece = RolloutMessage.piece(
             digest,
@@ -204,20 +308,20 @@ extension NodeLoop {
             total: UInt32(file.count),
             Array(file[Int(offset)..<end])
         )
-        peers.send(.rollout(piece), to: node)
+        peers?.send(.rollout(piece), to: node)
     }
 
     private func prepare(_ digest: ArtifactDigest) {
-        if deploys.versions[digest] != nil { return rollout(.prepared(digest, failure: nil)) }
-        guard let file = deploys.files[digest] else { return }
+        if versions[digest] != nil { return step(.prepared(digest, failure: nil)) }
+        guard let file = files[digest] else { return }
         // What a register names was signed by somebody who was trusted then.
         let isNamed = catalog.activations.contains {
             $0.activation.digest == digest || $0.activation.previous == digest
                 || $0.activation.trial?.digest == digest
         }
         let trusted = isNamed ? catalog.deployers.map(\.publicKey) : catalog.trustedDeployers
-        if !deploys.thread.post(.prepare(digest, file, trusted: trusted)) {
-            rollout(.prepared(digest, failure: "too much waits for the functions' thread"))
+        if !thread.post(.prepare(digest, file, trusted: trusted)) {
+            step(.prepared(digest, failure: "too much waits for the functions' thread"))
         }
     }
 
@@ -225,29 +329,28 @@ extension NodeLoop {
     func took(_ result: FunctionResult) {
         switch result {
         case .kept(let notice, let bytes):
-            deploys.files[notice.digest] = bytes
-            deploys.mustNote = true
-            rollout(.kept(notice))
-            published(notice)
+            hold(bytes, notice.digest)
+            mustNote = true
+            step(.kept(notice))
+            let waiting = publishing.removeValue(forKey: notice.digest) ?? []
+            tell(.published(notice, waiting))
         case .spoiled(let digest, let node, let why):
             log.warning(
                 "an artifact was refused",
                 ["function.digest": hexText(digest.bytes), "cause": why]
             )
-            if let node { rollout(.spoiled(digest, from: node)) }
-            for exchange in deploys.publishing.removeValue(forKey: digest) ?? [] {
-                _ = admin?.complete(exchange) { $0.unavailable("It cannot be kept: \(why).") }
-            }
+            if let node { step(.spoiled(digest, from: node)) }
+            tell(.unpublished(publishing.removeValue(forKey: digest) ?? [], why: why))
         case .version(let digest, let version, let workshop):
-            deploys.versions[digest] = version
+            versions[digest] = version
             let runtime = metrics.functions.withLock { $0 }
             if runtime.workshop == nil, let state = runtime.states.first {
                 metrics.functions.withLock { $0 = $0.with(state, workshop) }
             }
-            rollout(.prepared(digest, failure: nil))
+            step(.prepared(digest, failure: nil))
             refresh(version.spec.name)
             #if FAULTS
-                peers.flush()
+                peers?.flush()
                 FaultPoint.readySaid.reach()
             #endif
         case .failed(let digest, let why):
@@ -255,7 +358,7 @@ extension NodeLoop {
                 "a function version cannot serve",
                 ["function.digest": hexText(digest.bytes), "cause": why]
             )
-            rollout(.prepared(digest, failure: why))
+            step(.prepared(digest, failure: why))
         case .unwritten(let why):
             log.warning("what runs could not be written down", ["cause": why])
         }
@@ -265,22 +368,22 @@ extension NodeLoop {
 
     private func activate(_ activation: Activation, _ running: RunningVersion) {
         let name = activation.name
-        deploys.mustNote = true
-        say(activation, running)
+        mustNote = true
+        tell(.serves(activation, running))
         for case let digest? in [running.digest, running.trial] {
-            deploys.baselines[digest] = deploys.versions[digest].map {
+            baselines[digest] = versions[digest].map {
                 TrialBaseline($0.tally, running.generation)
             }
         }
         guard let digest = running.digest else {
-            guard let own = deploys.first.state(name) else {
+            guard let own = first.state(name) else {
                 metrics.functions.withLock { $0 = $0.without(name) }
                 return postFunctions()
             }
             return publish(state(activation, running, own.version, lastGood: nil))
         }
-        let before = activation.previous.flatMap { deploys.versions[$0] }
-        publish(state(activation, running, deploys.versions[digest], lastGood: before))
+        let before = activation.previous.flatMap { versions[$0] }
+        publish(state(activation, running, versions[digest], lastGood: before))
         #if FAULTS
             FaultPoint.flipped.reach()
         #endif
@@ -288,13 +391,13 @@ extension NodeLoop {
 
     /// The version before may have become ready after this one began to serve.
     private func refresh(_ name: String) {
-        guard let running = deploys.machine.runs(name), let digest = running.digest,
+        guard let running = machine.runs(name), let digest = running.digest,
             let activation = catalog.activation(of: name)?.activation,
             let previous = activation.previous,
             let known = metrics.functions.withLock({ $0.state(name) }),
-            known.version != nil, known.lastGood == nil, let before = deploys.versions[previous]
+            known.version != nil, known.lastGood == nil, let before = versions[previous]
         else { return }
-        let version = deploys.versions[digest] ?? known.version
+        let version = versions[digest] ?? known.version
         publish(state(activation, running, version, lastGood: before))
     }
 
@@ -326,20 +429,190 @@ extension NodeLoop {
     private func postFunctions(to index: Int) {
         let runtime = metrics.functions.withLock { $0 }
         if doors[index].mailbox.post(.functions(runtime)) {
-            deploys.owed.remove(index)
+            owed.remove(index)
         } else {
-            deploys.owed.insert(index)
+            owed.insert(index)
         }
     }
 
-    // MARK: probes
+    /// What functions did not understand is told to the log.
+    private func tellUnreadEvents(now: UInt64) {
+        let versions = metrics.functions.withLock { runtime in
+            runtime.states.flatMap { [$0.version, $0.trial?.version].compactMap { $0 } }
+        }
+        let counts = versions.map {
+            (function: $0.spec.name, digest: $0.digest, unread: $0.tally.events(.unread))
+        }
+        for event in unread.due(counts, now: now) {
+            log.warning(
+                "a function did not understand events that it was sent",
+                [
+                    "function": event.function, "function.digest": event.digest,
+                    "events": "\(event.events)",
+                ]
+            )
+        }
+    }
+
+    // MARK: trials
+
+    /// Once a tick: what came of the versions on trial.
+    private func observeTrials(now: UInt64) {
+        var reports = machine.watched(now: now)
+        guard !reports.isEmpty else { return }
+        for at in reports.indices {
+            guard let version = versions[reports[at].digest],
+                let baseline = baselines[reports[at].digest],
+                baseline.generation == reports[at].generation
+            else { continue }
+            baseline.add(version.tally, to: &reports[at])
+        }
+        step(.observed(reports))
+    }
+
+    /// What a serving loop needs of the version on trial; nil where there is none.
+    private func trial(_ activation: Activation, _ running: RunningVersion) -> FunctionTrial? {
+        guard let trial = activation.trial, running.trial == trial.digest,
+            let version = versions[trial.digest]
+        else { return nil }
+        return FunctionTrial(
+            version: version,
+            isCanary: trial.kind == .canary,
+            percent: Int(trial.percent)
+        )
+    }
+
+    // MARK: admins
+
+    /// What a version is told beside its requests, as its manifest says; nil where it is not here.
+    func grants(of digest: ArtifactDigest) -> Grants? {
+        if let version = versions[digest] { return version.grants }
+        guard let file = files[digest] else { return nil }
+        do throws(LoadError) {
+            return try Artifact(bytes: file).manifest.grants
+        } catch { return nil }
+    }
+
+    /// Keeps an artifact; whoever published it hears of that. False when too much waits.
+    func publish(_ artifact: Artifact, _ notice: ArtifactNotice, for exchange: Exchange) -> Bool {
+        guard thread.post(.keep(artifact, notice)) else { return false }
+        publishing[notice.digest, default: []].append(exchange)
+        return true
+    }
+
+    /// Asks the voters, once `serveAsked` is called.
+    func ask(
+        _ name: String,
+        _ proposal: RolloutRequest,
+        by asker: FunctionAsker,
+        for exchange: Exchange
+    ) {
+        asking[nextNumber] = (exchange, asker)
+        asked.append(.asked(ticket: nextNumber, name: name, proposal))
+        nextNumber += 1
+    }
+
+    /// Lets the machine hear what admins asked for: what it refuses at once can only be answered
+    /// when the exchange is known to wait.
+    func serveAsked() { while !asked.isEmpty { step(asked.removeFirst()) } }
+
+    /// Asks every serving loop for what it runs.
+    func probe(_ name: String, _ digest: String?, for exchange: Exchange) {
+        let number = nextNumber
+        nextNumber += 1
+        probes[number] = FunctionProbe(
+            exchange: exchange,
+            name: name,
+            digest: digest,
+            startedNanos: Clock.bootNanoseconds()
+        )
+        for door in doors {
+            // A loop whose mailbox is full does not answer, and is counted so.
+            _ = door.mailbox.post(.probe(number, function: name, digest: digest))
+        }
+    }
 
     /// A serving loop has asked its smoke requests.
     func probed(_ number: UInt64, _ digest: String?, _ isWell: Bool) {
-        deploys.probes[number]?.digests.append(digest)
-        if !isWell { deploys.probes[number]?.isWell = false }
-        guard let probe = deploys.probes[number], probe.digests.count == doors.count else { return }
-        deploys.probes[number] = nil
-        answer(probe)
+        probes[number]?.digests.append(digest)
+        if !isWell { probes[number]?.isWell = false }
+        guard let probe = probes[number], probe.digests.count == doors.count else { return }
+        probes[number] = nil
+        tell(.probed(probe))
+    }
+}
+
+extension NodeLoop {
+    /// Answers, writes or logs what came of a deploy.
+    func deployed(_ outcome: RolloutOutcome) {
+        switch outcome {
+        case .published(let notice, let exchanges):
+            for exchange in exchanges { published(notice, exchange) }
+        case .unpublished(let exchanges, let why):
+            for exchange in exchanges {
+                _ = admin?.complete(exchange) { $0.unavailable("It cannot be kept: \(why).") }
+            }
+        case .agreed(let activation, let generation, let asker, let exchange):
+            record(activation, generation, by: asker, exchange)
+        case .refused(let exchange, let refusal): refuse(exchange, refusal)
+        case .broken(let activation, let generation): revert(activation, generation)
+        case .serves(let activation, let running): say(activation, running)
+        case .probed(let probe): answer(probe)
+        }
+    }
+
+    /// A majority of voters says that a version is broken: the register says so.
+    ///
+    /// Nobody signs it. It may name nothing but versions that a deployer has signed, and the next
+    /// admin's word is of a higher generation (Signatories).
+    private func revert(_ activation: Activation, _ generation: UInt64) {
+        let known = catalog.activation(of: activation.name)?.generation ?? 0
+        guard known + 1 == generation, !peers.isCloned else { return }
+        log.warning(
+            "voters take back a function version",
+            ["function": activation.name, "function.votes": words(activation.revert)]
+        )
+        let setting = Setting.function(activation)
+        let register = Register(
+            name: setting.registerName,
+            generation: generation,
+            final: false,
+            value: setting.value,
+            author: [],
+            signature: []
+        )
+        request([.register(register)], policy: .strict, waiter: .nobody)
+    }
+
+    /// Who voted, and why, in one line.
+    private func words(_ revert: Revert?) -> String {
+        (revert?.votes ?? []).map { vote in
+            let cause = CallFailure(rawValue: vote.cause)?.word ?? "cause \(vote.cause)"
+            return "\(name(of: vote.voter)): \(cause), \(vote.failed) of \(vote.calls) calls"
+        }.joined(separator: "; ")
+    }
+
+    /// What people call a node.
+    func name(of node: NodeID) -> String {
+        if node == identity.nodeID { return config.name }
+        return knownPeers.first { $0.node == node }?.name ?? hexText(node.raw)
+    }
+
+    /// What changes for those who ask, in the log.
+    private func say(_ activation: Activation, _ running: RunningVersion) {
+        var facts = [
+            "function": activation.name, "function.generation": "\(running.generation)",
+            "function.digest": running.digest.map { hexText($0.bytes) } ?? "built-in",
+        ]
+        if let trial = activation.trial, running.trial != nil {
+            facts["function.\(trial.kind.word)"] = hexText(trial.digest.bytes)
+            facts["function.percent"] = "\(trial.percent)"
+        }
+        guard let revert = activation.revert else {
+            return log.notice("a function version serves", facts)
+        }
+        facts["function.broken"] = hexText(revert.digest.bytes)
+        facts["function.votes"] = words(revert)
+        log.warning("a function version was taken back by votes", facts)
     }
 }

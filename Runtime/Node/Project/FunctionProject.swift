@@ -29,14 +29,50 @@ public struct FixtureReport: Sendable {
     /// Bytes of memory that the call took, stack and constants included; nil where the module does
     /// not tell.
     public let peakBytes: Int?
+    /// Where in the module the call ended, the innermost function first; empty where it came to its
+    /// end.
+    public let places: [Int]
 }
 
 /// A signed artifact.
 public struct PackedFunction: Sendable {
+    private var artifact: Artifact
+
+    fileprivate init(_ artifact: Artifact) { self.artifact = artifact }
+
     /// The whole file.
-    public let bytes: [UInt8]
+    public var bytes: [UInt8] { artifact.bytes }
     /// Its identity in hexadecimal digits.
-    public let digest: String
+    public var digest: String { hexText(artifact.digest) }
+    /// Somebody vouches for it.
+    public var isSigned: Bool { !artifact.signatures.isEmpty }
+
+    /// Takes a file that was built before, as it is.
+    public init(prebuilt path: String) throws(NodeFailure) {
+        guard let file = FileManager.default.contents(atPath: path) else {
+            throw .configuration("\(path): cannot be read; `quell fn build DIR` makes one")
+        }
+        do throws(LoadError) {
+            artifact = try Artifact(bytes: Array(file))
+        } catch { throw .configuration("\(path): \(error.description)") }
+    }
+
+    /// Says something of this version to people; it has another digest from then on.
+    public mutating func say(_ message: String) throws(NodeFailure) {
+        do throws(LoadError) { try artifact.say(message) } catch {
+            throw .configuration("the message cannot be taken: \(error.description)")
+        }
+    }
+
+    /// Signs it with the text of deployer.key.
+    public mutating func sign(_ deployerKey: [UInt8]) throws(NodeFailure) {
+        do throws(LoadError) {
+            guard let key = DeployerKey(hex: deployerKey) else {
+                throw .untrusted("the deployer key is not 64 hexadecimal digits")
+            }
+            try artifact.sign(key)
+        } catch { throw .configuration(error.description) }
+    }
 }
 
 /// A folder with a function.yaml that can be read.
@@ -51,10 +87,20 @@ public struct FunctionProject {
     public var version: String { file.manifest.version }
     /// Folder of its Swift sources.
     public var sources: String { folder + "/" + file.sources }
+    /// Path of a module that something else builds; nil where Quell builds the sources.
+    public var module: String? { file.module.map { folder + "/" + $0 } }
     /// Bytes of the guest's stack.
     public var stackBytes: Int { file.stackBytes }
     /// Pages of 64 KiB of its memory.
     public var memoryPages: Int { file.manifest.spec.memoryPages }
+    /// Bytes of a request and of a response for which it has room.
+    public var windows: (request: Int, response: Int) {
+        (file.manifest.spec.requestBytes, file.manifest.spec.responseBytes)
+    }
+    /// The same of a function that asks for none.
+    public static var usualWindows: (request: Int, response: Int) {
+        (FunctionKit.Limits.requestBytes, FunctionKit.Limits.responseBytes)
+    }
     /// Bytes that its module may have.
     public var artifactBytes: Int { file.manifest.spec.artifactBytes }
 
@@ -88,9 +134,10 @@ public struct FunctionProject {
         do throws(ConfigError) {
             return SmokeRequest(
                 name: proof.request,
-                request: isText ? try FixtureText.request(request, function: name) : request,
+                request: isText
+                    ? try FixtureText.request(request, of: file.manifest) : request,
                 expected: try expected.map { bytes throws(ConfigError) in
-                    isText ? try FixtureText.answer(bytes) : bytes
+                    isText ? try FixtureText.answer(bytes, of: file.manifest.kind) : bytes
                 } ?? []
             )
         } catch {
@@ -112,21 +159,18 @@ public struct FunctionProject {
 
     /// Makes the artifact and signs it.
     ///
-    /// - Parameter deployerKey: the text of deployer.key; nil leaves it unsigned.
+    /// - Parameters:
+    ///   - message: what is to be said of this version.
+    ///   - deployerKey: the text of deployer.key; nil leaves it unsigned.
     public func packed(
         _ wasm: [UInt8],
+        message: String? = nil,
         deployerKey: [UInt8]?
     ) throws(NodeFailure) -> PackedFunction {
-        var artifact = try artifact(wasm)
-        do throws(LoadError) {
-            if let deployerKey {
-                guard let key = DeployerKey(hex: deployerKey) else {
-                    throw LoadError.untrusted("the deployer key is not 64 hexadecimal digits")
-                }
-                try artifact.sign(key)
-            }
-        } catch { throw .configuration(error.description) }
-        return PackedFunction(bytes: artifact.bytes, digest: hexText(artifact.digest))
+        var packed = PackedFunction(try artifact(wasm))
+        if let message { try packed.say(message) }
+        if let deployerKey { try packed.sign(deployerKey) }
+        return packed
     }
 
     /// Asks every fixture of the module, in the host that nodes use and under the same limits.
@@ -161,7 +205,8 @@ public struct FunctionProject {
                     problem: $0.problem,
                     micros: Double($0.nanoseconds) / 1_000,
                     responseBytes: $0.responseBytes,
-                    peakBytes: $0.peakBytes
+                    peakBytes: $0.peakBytes,
+                    places: $0.places
                 )
             }
         } catch { throw .configuration("\(folder): \(error.description)") }

@@ -25,6 +25,8 @@ struct ManifestFile {
     let smoke: [Proof]
     /// Folder of the Swift sources.
     let sources: String
+    /// A module that something else builds, in their place.
+    let module: String?
     /// Bytes of the guest's own stack.
     let stackBytes: Int
 
@@ -57,7 +59,7 @@ struct ManifestFile {
 
     private static let topKeys = [
         "name", "version", "abi", "kind", "isolation", "limits", "routes", "capabilities",
-        "failure", "smoke", "build",
+        "failure", "smoke", "build", "callers", "headers", "variables", "secrets", "state",
     ]
 
     private init(_ top: ManifestSection) throws(ConfigError) {
@@ -81,18 +83,31 @@ struct ManifestFile {
         let limits = try ManifestLimits(try top.section("limits", allowed: ManifestLimits.keys))
         let capabilities = try ManifestFile.capabilities(top, kind, limits)
         let failure = try ManifestFile.failure(top, kind)
-        let methods = try ManifestFile.methods(top, kind, name)
+        let routes = try ManifestRoutes(top, kind, name)
+        let methods = routes.methods
         try ManifestFile.checkStaging(top, kind, limits, methods)
         manifest = Manifest(
-            spec: limits.spec(name, kind, isolation, capabilities),
+            spec: limits.spec(
+                name,
+                kind,
+                isolation,
+                capabilities,
+                stateMinutes: try ManifestFile.stateMinutes(top, kind)
+            ),
             kind: kind,
             version: try top.text("version"),
             failure: failure,
-            methods: methods
+            methods: methods,
+            grants: try ManifestGrants.read(top, kind, limits.stagedEffects, routes.own)
         )
         smoke = try ManifestFile.proofs(top)
-        let build = try top.section("build", allowed: ["sources"])
-        sources = try build?.optionalText("sources") ?? "Sources"
+        let build = try top.section("build", allowed: ["sources", "wasm"])
+        module = try build?.optionalText("wasm")
+        let folder = try build?.optionalText("sources")
+        if let build, module != nil, folder != nil {
+            throw build.wrong("wasm", "stands beside `sources`", "keep one of them")
+        }
+        sources = folder ?? "Sources"
         stackBytes = limits.stackBytes
     }
 
@@ -113,6 +128,25 @@ struct ManifestFile {
         return logs ? [.log] : []
     }
 
+    /// How long what a function counts is kept; 0 where it counts nothing.
+    private static func stateMinutes(
+        _ top: ManifestSection,
+        _ kind: FunctionKind
+    ) throws(ConfigError) -> Int {
+        guard let section = try top.section("state", allowed: ["lifetime"]) else { return 0 }
+        guard kind == .check else {
+            throw top.wrong("state", "is set", "only kind check counts; remove it")
+        }
+        let text = try section.text("lifetime")
+        let units: [Character: Int] = ["m": 1, "h": 60, "d": 1_440]
+        guard text.utf8.count <= 6, let unit = text.last.flatMap({ units[$0] }),
+            let count = Int(text.dropLast()), FunctionSpec.stateMinutes.contains(count * unit)
+        else {
+            throw section.wrong("lifetime", "is `\(text)`", "write 24h; from 1m to 35d")
+        }
+        return count * unit
+    }
+
     /// How much a function may stage, and for an answer to which requests.
     private static func checkStaging(
         _ top: ManifestSection,
@@ -120,6 +154,15 @@ struct ManifestFile {
         _ limits: ManifestLimits,
         _ methods: [FunctionMethod]
     ) throws(ConfigError) {
+        let windows = FunctionSpec.windowsMost(kind.abi)
+        guard limits.requestBytes <= windows.request, limits.responseBytes <= windows.response
+        else {
+            throw top.wrong(
+                "limits",
+                "allow more bytes than kind \(kind.rawValue) has",
+                "write \(windows.request) and \(windows.response) at most"
+            )
+        }
         let most = FunctionSpec.stagedEffectsMost(kind.abi)
         guard limits.stagedEffects <= most else {
             throw top.wrong("limits", "allow \(limits.stagedEffects) effects", "write \(most)")
@@ -143,32 +186,6 @@ struct ManifestFile {
             return allowed[0]
         }
         return try section.word("policy", allowed, otherwise: allowed[0])
-    }
-
-    private static func methods(
-        _ top: ManifestSection,
-        _ kind: FunctionKind,
-        _ name: String
-    ) throws(ConfigError) -> [FunctionMethod] {
-        let routes = try top.sections("routes", allowed: ["path", "methods"])
-        let paths: [FunctionKind: String] = [
-            .http: "/f/\(name)/*", .unsubscribe: "/u/{token}",
-            .preferences: "/u/{token}?preferences",
-        ]
-        let path = paths[kind]
-        for route in routes {
-            let written = try route.text("path")
-            guard written == path else {
-                let fix = path.map { "write `\($0)`" } ?? "kind \(kind.rawValue) has no routes"
-                throw route.wrong("path", "is `\(written)`", fix)
-            }
-        }
-        guard kind == .http else { return [] }
-        if routes.count > 1 { throw routes[1].wrong("path", "is a second route", "keep one") }
-        let all = FunctionMethod.allCases.map(\.rawValue)
-        let written = try routes.first?.list("methods", among: all) ?? []
-        let chosen = FunctionMethod.allCases.filter { written.contains($0.rawValue) }
-        return chosen.isEmpty ? FunctionMethod.allCases : chosen
     }
 
     private static func proofs(_ top: ManifestSection) throws(ConfigError) -> [Proof] {
@@ -216,7 +233,8 @@ private struct ManifestLimits {
         case "artifact_bytes": (64, most, 81_920)
         case "memory_pages": (1, most, 1)
         case "deadline_ms": (1, most, 5)
-        case "request_bytes", "response_bytes": (64, most, most)
+        case "request_bytes": (64, most, FunctionKit.Limits.requestBytes)
+        case "response_bytes": (64, most, FunctionKit.Limits.responseBytes)
         // The stack lies below everything else in the first page.
         case "stack_bytes": (1_024, 32_768, 8_192)
         default: (0, most, 0)
@@ -225,14 +243,19 @@ private struct ManifestLimits {
 
     var stackBytes: Int { values["stack_bytes", default: 0] }
     var stagedEffects: Int { values["staged_effects", default: 0] }
+    var requestBytes: Int { values["request_bytes", default: 0] }
+    var responseBytes: Int { values["response_bytes", default: 0] }
 
     func spec(
         _ name: String,
         _ kind: FunctionKind,
         _ isolation: Isolation,
-        _ capabilities: Set<Capability>
+        _ capabilities: Set<Capability>,
+        stateMinutes: Int
     ) -> FunctionSpec {
         func value(_ key: String) -> Int { values[key, default: 0] }
+        // Whoever asks for a log wants lines in it.
+        let (logs, usualLines) = (capabilities.contains(.log), 16)
         return FunctionSpec(
             name: name,
             kind: kind.abi,
@@ -242,10 +265,11 @@ private struct ManifestLimits {
             deadlineMillis: value("deadline_ms"),
             requestBytes: value("request_bytes"),
             responseBytes: value("response_bytes"),
-            hostCalls: value("host_calls"),
+            hostCalls: value("host_calls") == 0 && logs ? usualLines : value("host_calls"),
             stagedEffects: value("staged_effects"),
-            logBytes: value("log_bytes"),
-            capabilities: capabilities
+            logBytes: value("log_bytes") == 0 && logs ? usualLines * 128 : value("log_bytes"),
+            capabilities: capabilities,
+            stateMinutes: stateMinutes
         )
     }
 }

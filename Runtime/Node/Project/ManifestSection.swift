@@ -1,6 +1,6 @@
 // One mapping of a function.yaml with the place it stands at, so that each refusal can name it:
 //
-//     greet/function.yaml:7: limits.memory_pages: is 99; choose 1 to 16
+//     greet/function.yaml:7: limits.memory_pages: is 999; choose 1 to 128
 
 internal import Yams
 
@@ -118,6 +118,33 @@ struct ManifestSection {
             throw wrong(key, "has `\(item)`", "choose among \(words.joined(separator: ", "))")
         }
         return items
+    }
+
+    /// A list of any plain values; empty when it is missing.
+    func texts(_ key: String) throws(ConfigError) -> [String] {
+        guard let value = values[key] else { return [] }
+        let items = value.node.sequence?.map { $0.scalar?.string } ?? [nil]
+        let texts = items.compactMap { $0 }
+        guard texts.count == items.count else {
+            throw wrong(key, "is no list of plain values", "write `\(key): [ONE, TWO]`")
+        }
+        return texts
+    }
+
+    /// Plain values by names of any kind; empty when it is missing.
+    func pairs(_ key: String) throws(ConfigError) -> [(name: String, value: String)] {
+        guard let value = values[key] else { return [] }
+        var pairs: [(name: String, value: String)] = []
+        for (name, value) in value.node.mapping ?? [:] {
+            guard let name = name.string, let text = value.scalar?.string else {
+                throw wrong(key, "holds something that is no plain value", "write `NAME: VALUE`")
+            }
+            pairs.append((name, text))
+        }
+        guard !pairs.isEmpty else {
+            throw wrong(key, "is no mapping", "write `NAME: VALUE` lines below it")
+        }
+        return pairs
     }
 
     /// A section inside; nil when it is missing.

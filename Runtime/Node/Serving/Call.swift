@@ -13,33 +13,24 @@ struct Call {
     let fields: QueryFields?
     /// What follows the `?`, as it came.
     let query: [UInt8]
-    let authorization: [UInt8]
     let contentType: [UInt8]
     let acceptLanguage: [UInt8]
     let idempotencyKey: [UInt8]
     let body: [UInt8]
+    /// The path is one of the function `preferences`.
+    var isAtPreferences = false
+    /// Where an answer that comes later goes.
+    var door = Caller.Door.http
 
     init(_ head: borrowing RequestHead, _ bytes: Span<UInt8>) {
         method = head.method
         path = copy(head.path, bytes)
         query = copy(head.query, bytes)
         fields = QueryFields(query)
-        authorization = copy(head.authorization, bytes)
         contentType = copy(head.contentType, bytes)
         acceptLanguage = copy(head.acceptLanguage, bytes)
         idempotencyKey = copy(head.idempotencyKey, bytes)
         body = copy(head.body, bytes)
-    }
-
-    /// The text after `Bearer `, scheme in any case; nil when the header is missing or another
-    /// scheme.
-    func bearer() -> [UInt8]? {
-        let scheme: StaticString = "bearer "
-        let length = scheme.utf8CodeUnitCount
-        guard authorization.count > length, authorization.holds(ignoringCase: scheme, at: 0) else {
-            return nil
-        }
-        return Array(authorization[length...].drop { $0 == 0x20 })
     }
 
     /// The decoded value of a query parameter, whose name may stand there in any case.
@@ -71,6 +62,18 @@ struct Call {
         } catch {
             throw Refused(.badRequest, "The body is not JSON: \(error).")
         }
+    }
+}
+
+extension RequestHead {
+    /// The text after `Bearer `, scheme in any case; nil when the header is missing or another
+    /// scheme.
+    func bearer(in bytes: Span<UInt8>) -> [UInt8]? {
+        let scheme: StaticString = "bearer "
+        let length = scheme.utf8CodeUnitCount
+        let text = copy(authorization, bytes)
+        guard text.count > length, text.holds(ignoringCase: scheme, at: 0) else { return nil }
+        return Array(text[length...].drop { $0 == 0x20 })
     }
 }
 

@@ -35,6 +35,7 @@ private struct CheckLane {
 /// Whose run it is, and when.
 private struct CheckRun {
     let tenant: TenantID
+    let sender: Sender
     let nowMillis: UInt64
     let isBatch: Bool
 }
@@ -54,18 +55,24 @@ struct CheckLanes {
     ///   - allowsOnly: pass over what is not allowed anyway; else a guest that would allow it is
     ///     counted.
     ///   - decisions: tightened.
+    ///   - counted: receives the allows that a function allows only so often.
+    ///   - postponed: receives when to ask again, where a guest that withholds says so.
     ///   - comparisons: receive what a shadow is to be asked.
     mutating func run(
         _ checking: ServedFunction,
         _ queries: [Query?],
         _ tenant: TenantID,
+        by sender: Sender,
         now: Instant,
         allowsOnly: Bool,
         _ decisions: inout [Decision],
+        _ counted: inout [CountedAllow],
+        _ postponed: inout [Int: UInt64],
         _ comparisons: inout Comparisons
     ) {
         let run = CheckRun(
             tenant: tenant,
+            sender: sender,
             nowMillis: now.wallMillis,
             isBatch: allowsOnly || queries.count > 1
         )
@@ -87,9 +94,9 @@ struct CheckLanes {
                 }
             }
             guard main.call.isFull || side.call.isFull else { continue }
-            settle(checking, run, queries, &decisions, &comparisons)
+            settle(checking, run, queries, &decisions, &counted, &postponed, &comparisons)
         }
-        settle(checking, run, queries, &decisions, &comparisons)
+        settle(checking, run, queries, &decisions, &counted, &postponed, &comparisons)
     }
 
     private mutating func begin() {
@@ -104,10 +111,12 @@ struct CheckLanes {
         _ run: CheckRun,
         _ queries: [Query?],
         _ decisions: inout [Decision],
+        _ counted: inout [CountedAllow],
+        _ postponed: inout [Int: UInt64],
         _ comparisons: inout Comparisons
     ) {
         if let serving = checking.serving, !main.indices.isEmpty,
-            serve(&main, serving, run, &decisions)
+            serve(&main, serving, run, &decisions, &counted, &postponed)
         {
             for place in places { words.append(main.call.decision(place)) }
         }
@@ -115,9 +124,9 @@ struct CheckLanes {
             if !trial.isCanary {
                 compare(trial.version, run, &comparisons)
             } else if isAnswered(&side, trial.version, run) {
-                follow(side, trial.version, &decisions)
+                follow(side, trial.version, &decisions, &counted, &postponed)
             } else if let serving = checking.serving {
-                _ = serve(&side, serving, run, &decisions)
+                _ = serve(&side, serving, run, &decisions, &counted, &postponed)
             } else {
                 for index in side.indices {
                     guard let query = queries[index] else { continue }
@@ -134,13 +143,21 @@ struct CheckLanes {
         _ lane: inout CheckLane,
         _ serving: ServedVersion,
         _ run: CheckRun,
-        _ decisions: inout [Decision]
+        _ decisions: inout [Decision],
+        _ counted: inout [CountedAllow],
+        _ postponed: inout [Int: UInt64]
     ) -> Bool {
         guard isAnswered(&lane, serving, run) else {
-            for index in lane.indices { decisions[index] = tightened(decisions[index], by: .deny) }
+            for index in lane.indices {
+                // Nobody said no to the person: the message can wait until somebody answers.
+                if decisions[index] == .allow {
+                    postponed[index] = run.nowMillis + Limits.checkRetryMillis
+                }
+                decisions[index] = tightened(decisions[index], by: .deny)
+            }
             return false
         }
-        follow(lane, serving, &decisions)
+        follow(lane, serving, &decisions, &counted, &postponed)
         return true
     }
 
@@ -149,30 +166,45 @@ struct CheckLanes {
         _ version: ServedVersion,
         _ run: CheckRun
     ) -> Bool {
-        version.answer { guest throws(CallFailure) in
+        let answer: Void? = version.answer(run.sender) { guest throws(CallFailure) in
             try lane.call.ask(
                 guest,
                 tenant: run.tenant,
                 isBatch: run.isBatch,
                 nowMillis: run.nowMillis
             )
-        } != nil
+        }
+        // Digests and ids: there is nothing bad in a question that its sender could have chosen.
+        if answer == nil { version.blame() }
+        return answer != nil
     }
 
     /// Takes over a version's words, and counts those that the host does not follow.
     private func follow(
         _ lane: borrowing CheckLane,
         _ version: ServedVersion,
-        _ decisions: inout [Decision]
+        _ decisions: inout [Decision],
+        _ counted: inout [CountedAllow],
+        _ postponed: inout [Int: UInt64]
     ) {
         var overruled = 0
         for place in lane.indices.indices {
             let index = lane.indices[place]
             let said = lane.call.decision(place)
             if said == .allow, decisions[index] != .allow { overruled += 1 }
+            if decisions[index] == .allow, let millis = lane.call.notBefore(place) {
+                postponed[index] = millis
+            }
             decisions[index] = tightened(decisions[index], by: said)
         }
         version.guest.version.tally.overruled(overruled)
+        guard lane.call.mayCount else { return }
+        let minutes = version.guest.version.spec.stateMinutes
+        for place in lane.indices.indices where decisions[lane.indices[place]] == .allow {
+            guard let most = lane.call.most(place) else { continue }
+            let allow = CountedAllow(index: lane.indices[place], most: most, minutes: minutes)
+            counted.append(allow)
+        }
     }
 
     /// Leaves the shadow's share for later; without an answer there is nothing to compare it with.
@@ -190,7 +222,7 @@ struct CheckLanes {
             isBatch: run.isBatch
         )
         // Its room has gone with it.
-        if comparisons.append(shadow, question) { side.call = CheckCall() }
+        if comparisons.append(shadow, run.sender, question) { side.call = CheckCall() }
     }
 }
 

@@ -3,6 +3,7 @@
 //     stream    which mail; `*` is any mail of the tenant
 //     topic     which of the stream; missing, empty or `*` is any of it
 //     address   whom to; in JSON a list, `addresses`
+//     message   the sender's name for what it wants to send, where a function counts messages
 //
 // A sender acts on the answer, so a part of the question must not get lost on its way. Names are
 // read in any case. A name that stands twice with two values is refused, since either reading would
@@ -17,6 +18,8 @@ import Wire
 /// The parts of a question, as they are found.
 struct CheckQuestion {
     private(set) var addresses: [[UInt8]] = []
+    /// Not empty.
+    private(set) var message: [UInt8]?
     private var stream: [UInt8]?
     private var topic: [UInt8]?
     private var others: [(name: [UInt8], value: [UInt8])] = []
@@ -26,11 +29,12 @@ struct CheckQuestion {
         guard let fields else {
             throw Refused(.badRequest, "The query is malformed; write a percent sign as %25.")
         }
-        try fields.forEach { name, value in
-            if name.equals("address") {
+        for place in fields.places {
+            let value = fields.value(place)
+            if fields.isNamed(place, "address") {
                 addresses.append(value)
-            } else {
-                try take(name, value)
+            } else if try !take(value, where: { fields.isNamed(place, $0) }) {
+                others.append((fields.name(place), value))
             }
         }
     }
@@ -44,7 +48,10 @@ struct CheckQuestion {
                 guard addresses == nil else { throw ambiguous("addresses") }
                 addresses = member.value
             } else if let text = member.value.string {
-                try take(name, Array(text.utf8))
+                let value = Array(text.utf8)
+                if try !take(value, where: name.equals) { others.append((name, value)) }
+            } else if name.equals("message"), let number = member.value.integer {
+                _ = try take(Array("\(number)".utf8), where: name.equals)
             } else if name.equals("stream") || name.equals("topic") && !member.value.isNull {
                 throw Refused(.badRequest, "`\(member.name)` is no string.")
             } else if !member.value.isNull {
@@ -84,16 +91,24 @@ struct CheckQuestion {
         return " Unknown here: \(names)."
     }
 
-    private mutating func take(_ name: [UInt8], _ value: [UInt8]) throws {
-        if name.equals("stream") {
+    /// Takes a part whose name is one of ours.
+    private mutating func take(
+        _ value: [UInt8],
+        where isNamed: (StaticString) -> Bool
+    ) throws -> Bool {
+        if isNamed("stream") {
             guard stream == nil || stream == value else { throw ambiguous("stream") }
             stream = value
-        } else if name.equals("topic") {
+        } else if isNamed("topic") {
             guard topic == nil || topic == value else { throw ambiguous("topic") }
             topic = value
+        } else if isNamed("message") {
+            guard message == nil || message == value else { throw ambiguous("message") }
+            message = value.isEmpty ? nil : value
         } else {
-            others.append((name, value))
+            return false
         }
+        return true
     }
 
     private func ambiguous(_ name: String) -> Refused {

@@ -14,39 +14,60 @@ import Wire
 extension ServingLoop {
     func check(
         _ call: Call,
+        by asker: RecognisedKey,
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
-        let (tenant, _) = try authorize(call, .check)
         var question = try CheckQuestion(call.fields)
-        switch call.method {
-        case .get, .head:
+        if call.method != .post {
             guard !question.addresses.isEmpty else {
                 throw Refused(
                     .badRequest,
                     "Pass ?stream=NAME&topic=NAME&address=ADDRESS." + question.strangers
                 )
             }
-        case .post where call.mediaType == Array("text/plain".utf8):
+        } else if call.mediaType == Array("text/plain".utf8) {
             question.ask(about: try lines(call.body))
-        case .post: try question.take(try call.json())
-        default:
-            answer.methodNotAllowed("GET, HEAD, POST")
-            return .answered
+        } else {
+            try question.take(try call.json())
         }
+        let (tenant, key) = (asker.tenant, asker.key)
         let (scope, streamClass) = try question.place(in: tenant)
         let addresses = question.addresses
         guard addresses.count <= Limits.checksPerTurnCount else {
-            guard jobs.count < Limits.jobsCount else {
-                answer.unavailable("Too many long answers run on this loop; try again later.")
-                return .answered
-            }
-            jobs[exchange] = CheckJob(exchange, addresses, tenant.id, scope, streamClass)
+            guard hasRoomForJob(of: tenant.id, into: &answer) else { return .answered }
+            jobs[exchange] = CheckJob(exchange, question, key, scope, streamClass)
             return .later
         }
         var verdicts: [(Verdict, isValid: Bool)] = []
         verdicts.reserveCapacity(addresses.count)
-        let staleness = judge(addresses[...], scope, streamClass, tenant, into: &verdicts)
+        let caller = Caller(door: .http, exchange: exchange)
+        let sender = Sender(key: key)
+        let judged = judge(
+            addresses[...],
+            scope,
+            streamClass,
+            tenant,
+            sender,
+            caller,
+            into: &verdicts
+        )
+        guard case .all(let staleness, let queries) = judged else {
+            let job = CheckJob(exchange, question, key, scope, streamClass)
+            cache?.wait(WaitingCheck(job, caller))
+            return .later
+        }
+        if !functions.counted.isEmpty {
+            count(
+                functions.takeCounted(),
+                of: queries,
+                tenant,
+                message: question.message,
+                .http(exchange, addresses, verdicts)
+            )
+            return .later
+        }
+        tally(verdicts[...])
         answer.checks(addresses, verdicts, staleness, node: config.name)
         return .answered
     }
@@ -66,21 +87,34 @@ extension ServingLoop {
         return lines
     }
 
+    /// What came of judging some addresses.
+    enum Judged {
+        /// All have their verdicts; how stale the proof was, in nanoseconds, nil without one, and
+        /// what was asked.
+        case all(stalenessNanos: UInt64?, [Query?])
+        /// None has: a cache node asks for some of them, and they must be judged again then.
+        case asks
+    }
+
     /// Judges some addresses against one `now`.
     ///
-    /// - Returns: how stale the proof was, in nanoseconds; nil without one.
+    /// Some of the allows may be counted ones: then nothing is answered before `count`. A cache
+    /// node has nobody to count with, so it does not know.
     func judge(
         _ addresses: ArraySlice<[UInt8]>,
         _ scope: Scope,
         _ streamClass: StreamClass,
         _ tenant: KnownTenant,
+        _ sender: Sender,
+        _ caller: Caller,
         into verdicts: inout [(Verdict, isValid: Bool)]
-    ) -> UInt64? {
+    ) -> Judged {
         // Read after the request's last byte: this is the `now` that the lease is held against.
         let asked = now()
         var queries: [Query?] = []
         queries.reserveCapacity(addresses.count)
         let first = verdicts.count
+        cache?.begin(caller)
         for address in addresses {
             guard let recipient = recipient(address.span, tenant) else {
                 verdicts.append((Verdict(decision: .deny), false))
@@ -93,17 +127,28 @@ extension ServingLoop {
                 topic: scope.topic,
                 streamClass: streamClass
             )
-            verdicts.append((view.verdict(query, now: asked), true))
+            if let cache {
+                verdicts.append((cache.verdict(query, now: asked), true))
+            } else {
+                verdicts.append((view.verdict(query, now: asked), true))
+            }
             queries.append(query)
         }
-        functions.tighten(queries, tenant.id, now: asked, &verdicts[first...])
-        var counts = DecisionCounts()
-        for (verdict, _) in verdicts[first...] { counts.add(verdict.decision) }
-        door.metrics.count(counts)
+        if let cache, cache.asks(for: caller) {
+            verdicts.removeSubrange(first...)
+            return .asks
+        }
+        functions.tighten(queries, tenant.id, by: sender, now: asked, &verdicts[first...])
         let spent = Clock.bootNanoseconds() - asked.bootNanos
         let count = UInt64(max(addresses.count, 1))
         door.metrics.checkAnswer.record(nanoseconds: spent / count, times: count)
-        return view.lease.stalenessNanos(now: asked.bootNanos)
+        if let cache {
+            for allow in functions.takeCounted() {
+                verdicts[first + allow.index].0 = Verdict(decision: .unknown)
+            }
+            return .all(stalenessNanos: cache.stalenessNanos(now: asked), queries)
+        }
+        return .all(stalenessNanos: view.stalenessNanos(now: asked), queries)
     }
 }
 
@@ -131,7 +176,8 @@ extension HTTPAnswer {
 }
 
 extension JSONWriter {
-    /// `{"address","decision","reason","since"}`, the address as it was asked.
+    /// `{"address","decision","reason","since"}`, the address as it was asked; and `not_before`
+    /// where the deployed `check` has said when to ask again.
     mutating func verdict(_ verdict: Verdict, of address: [UInt8], isValid: Bool) {
         beginObject()
         key("address")
@@ -147,6 +193,10 @@ extension JSONWriter {
             time(millis: since.wallMillis)
         } else {
             null()
+        }
+        if let millis = verdict.notBeforeMillis {
+            key("not_before")
+            time(millis: millis)
         }
         endObject()
     }

@@ -1,41 +1,63 @@
-// /f/NAME/...: what deployed functions answer.
+// /f/NAME/... and paths of a function's own (FunctionPlace.swift): what deployed functions answer.
 //
-// Status, content type and body are the function's, headers are ours. To anybody, and at once; but
-// a function that may stage suppressions (`capabilities: {stage: [suppress]}`) is asked only with
-// an API key of scope `suppress`: else anybody who finds the path could opt out anybody. People are
-// those of the key's tenant, and the answer leaves when all that was staged is acknowledged.
+// Status, type, body and most headers are the function's. To anybody, and at once; but
+// a function that may stage suppressions (`capabilities: {stage: [suppress]}`) is asked only by
+// whoever proves who he is (Vouching.swift): else anybody who finds the path could opt out anybody.
+// People are those of that tenant, and the answer leaves when all that was staged is acknowledged
+// (StagedWrites.swift).
+//
+// Any function may be sent a key all the same. Then the request is that tenant's: a `warm` function
+// shares its memory with this tenant's other requests, and its faults count against this key. A
+// request without a key is nobody's, begins with fresh memory, and counts against its address.
 
 import Cluster
 import FunctionHost
 import FunctionKit
-import Lists
 import Servers
 import Suppression
-import Token
 import Wire
 
 extension ServingLoop {
-    func direct(
+    /// - Parameter asker: the key that the request has brought, if any.
+    func function(
         _ call: Call,
+        _ asker: RecognisedKey?,
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>,
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
-        let rest = call.path.dropFirst(3)
-        let name = Array(rest.prefix { $0 != UInt8(ascii: "/") })
-        let path = Array(rest.dropFirst(name.count + 1))
-        guard call.method != .options else {
-            answer.start(.noContent)
-            answer.field("Allow", "GET, HEAD, OPTIONS, POST")
-            answer.sendEmpty()
+        guard let place = place(of: call.path.span) else { throw Refused.noPath }
+        let name = place.name
+        var caller = asker.map { FunctionCaller(tenant: $0.tenant, sender: Sender(key: $0.key)) }
+        if caller == nil, functions.stages(name) {
+            caller = try vouched(name, call, head, bytes)
+        }
+        let asksToConfirm = head.value(of: "x-amz-sns-message-type", in: bytes)
+            .map { $0.equals("SubscriptionConfirmation") }
+        if asksToConfirm == true, functions.proofs(name).contains(where: \.isAmazons) {
+            confirm(name, call, into: &answer)
             return .answered
         }
-        let tenant = functions.stages(name) ? try authorize(call, .suppress).0 : nil
-        let bytes = call.path.count + call.query.count + call.body.count
-        guard bytes <= Limits.directRequestBytes else {
-            answer.problem(
-                .contentTooLarge,
-                detail: "A function takes \(Limits.directRequestBytes) bytes of path and body."
-            )
+        return try direct(call, at: place, by: caller, head, bytes, exchange, into: &answer)
+    }
+
+    private func direct(
+        _ call: Call,
+        at place: FunctionPlace,
+        by asker: FunctionCaller?,
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) throws -> Disposition {
+        let name = place.name
+        let mayStage = functions.stages(name)
+        let caller = DirectCaller(tenant: asker?.tenant.id, mayStage: mayStage)
+        let sender = asker?.sender ?? Sender(peer: peer(of: exchange))
+        let most = functions.requestBytes(name)
+        guard call.path.count + call.query.count + call.body.count <= most else {
+            answer.problem(.contentTooLarge, detail: tooLarge(most))
             return .answered
         }
         let method: Method =
@@ -45,9 +67,9 @@ extension ServingLoop {
             case .post: .post
             default: .other
             }
-        let request = Request(
+        var request = Request(
             method: method,
-            path: path,
+            path: Array(call.path[place.base...]),
             query: call.query,
             body: call.body,
             contentType: call.contentType,
@@ -56,7 +78,9 @@ extension ServingLoop {
             claims: nil,
             outcome: .direct
         )
-        switch functions.direct(name, request, mayStage: tenant != nil) {
+        request.base = Array(call.path[..<place.base])
+        tell(&request, functions.grants(name), asker?.tenant, head, bytes)
+        switch functions.direct(name, request, caller, from: sender) {
         case .unknown:
             answer.problem(.notFound, detail: "No such function; `quell fn list` shows them.")
         case .methods(let methods):
@@ -64,7 +88,11 @@ extension ServingLoop {
         case .failed:
             answer.unavailable("No version of this function could answer; `quell fn status`.")
         case .answer(let reply):
-            guard let tenant, !reply.effects.isEmpty else {
+            if let surplus = reply.surplus {
+                answer.problem(.contentTooLarge, detail: surplus.words)
+                return .answered
+            }
+            guard mayStage, let tenant = asker?.tenant, !reply.effects.isEmpty else {
                 reply.response.write(into: &answer, durability: nil)
                 return .answered
             }
@@ -72,72 +100,26 @@ extension ServingLoop {
         }
         return .answered
     }
+}
 
-    /// Writes what a function staged; its answer waits for that.
-    private func stage(
-        _ reply: DirectReply,
-        of name: [UInt8],
-        _ tenant: KnownTenant,
-        _ exchange: Exchange,
-        into answer: inout HTTPAnswer
-    ) throws -> Disposition {
-        let (keys, strayCount) = try marks(reply.effects, tenant)
-        functions.staged(name, marks: keys.count, strays: strayCount)
-        guard !keys.isEmpty else {
-            answer.problem(
-                .unprocessable,
-                detail: "Nothing here is an e-mail address; nobody was suppressed."
-            )
-            return .answered
+extension Surplus {
+    /// What to do about it.
+    fileprivate var words: String {
+        switch self {
+        case .people(let most):
+            "One request to this function suppresses at most \(most) people, and nobody was "
+                + "suppressed. Send fewer at a time."
+        case .bytes(let most): tooLarge(most)
         }
-        send(
-            keys.map { draft($0, .function) },
-            policy: config.policy,
-            caller: Caller(door: .http, exchange: exchange),
-            pending: .direct(reply.response)
-        )
-        return .later
-    }
-
-    /// The marks that effects on addresses stand for, each once, and how many addresses are none.
-    ///
-    /// What is no address is nobody's, and no check allows it: where others are named as well, a
-    /// service would send all of them again for ever.
-    private func marks(
-        _ effects: [AddressEffect],
-        _ tenant: KnownTenant
-    ) throws -> (keys: [MarkKey], strayCount: Int) {
-        var keys: [MarkKey] = []
-        var strayCount = 0
-        for effect in effects {
-            let scope =
-                effect.stream.isEmpty
-                ? .tenant
-                : try resolve(tenant, stream: effect.stream, topic: effect.topic).scope
-            let people = people(effect.address, tenant)
-            if people.isEmpty { strayCount += 1 }
-            let reason = tenant.heard(effect.reason, in: scope)
-            for recipient in people {
-                let person = Person(tenant: tenant.id, recipient: recipient)
-                let key = MarkKey(person: person, scope: scope, reason: reason)
-                if !keys.contains(key) { keys.append(key) }
-            }
-        }
-        return (keys, strayCount)
-    }
-
-    /// Whom an address means: services write `Ada <ada@example.com>`, as lists do. Nobody where it
-    /// is a whole list: a write has room for some spellings of each person and no more.
-    private func people(_ address: [UInt8], _ tenant: KnownTenant) -> [Recipient] {
-        if let recipient = recipient(address.span, tenant) { return [recipient] }
-        let readings = ListAddress.readings(address.span)
-        guard readings.count <= Limits.spellingsCount else { return [] }
-        return readings.compactMap { recipient($0.span, tenant) }
     }
 }
 
+private func tooLarge(_ most: Int) -> String {
+    "This function takes \(most) bytes of path, query and body. Send less at a time."
+}
+
 /// The value of `Allow`.
-private func allowed(_ methods: [FunctionMethod]) -> StaticString {
+private func allowed(_ methods: [FunctionMethod]) -> String {
     switch (methods.contains(.get), methods.contains(.head), methods.contains(.post)) {
     case (true, true, true): "GET, HEAD, POST"
     case (true, true, false): "GET, HEAD"
@@ -157,8 +139,9 @@ extension Response {
     func write(into answer: inout HTTPAnswer, durability: Durability?) {
         let status = HTTPStatus(code: Int(status)) ?? .internalError
         answer.start(status)
-        answer.field("Cache-Control", "no-store")
+        if headers["Cache-Control"] == nil { answer.field("Cache-Control", "no-store") }
         answer.field("X-Content-Type-Options", "nosniff")
+        for (name, value) in headers.pairs { answer.field(name: name.span, value.span) }
         if let durability { answer.field("Quell-Durability", durability.header) }
         if status.isBodiless { return answer.sendEmpty() }
         answer.send(type: contentType.span, body.span)

@@ -15,10 +15,16 @@ import Wire
 extension ServingLoop {
     /// The write of the API, a page or a function.
     ///
-    /// - Parameter until: seconds since 1970, as `Reason.end` gives them; nil for the default.
+    /// `until` is in seconds since 1970, as `Reason.end` gives them; nil for the default.
     func draft(_ key: MarkKey, _ source: Source, until: UInt64? = nil) -> Draft {
         let end = until ?? key.reason.end(nowSeconds: now().wallMillis / 1_000)
         return .suppress(key, source: source, expiresSeconds: end)
+    }
+
+    /// The mark of a key; of what a cache node has not heard of lately, an empty one.
+    func known(_ key: MarkKey) throws -> Mark? {
+        if let cache { return cache.mark(key) }
+        return try view.mark(key)
     }
 
     /// When a mark that stands here ends by itself, in seconds since 1970; nil for never.
@@ -28,7 +34,7 @@ extension ServingLoop {
     func end(of key: MarkKey) -> UInt64? {
         guard key.reason.mayExpire else { return nil }
         do {
-            return try view.mark(key)?.end(atSeconds: now().wallMillis / 1_000)
+            return try known(key)?.end(atSeconds: now().wallMillis / 1_000)
         } catch { return nil }
     }
 }
@@ -46,7 +52,7 @@ extension KnownTenant {
 
     /// Whether some mail that a caller named goes on in spite of a mark of this reason.
     ///
-    /// - Parameter asked: as the caller had it; a complaint is written wider than that.
+    /// `asked` is as the caller had it; a complaint is written wider than that.
     func isWeak(_ reason: Reason, in asked: Scope) -> Bool {
         guard asked.stream == .any else { return !isStopped(by: reason, in: asked) }
         return !reason.blocks(.transactional)
@@ -66,8 +72,10 @@ extension Reason {
 
     /// Reads the `until` of a mark of this reason.
     ///
-    /// - Parameter text: an RFC 3339 time, or a day alone, which counts to its last second in UTC:
-    ///   who is quiet until Friday is not written to on Friday.
+    /// - Parameters:
+    ///   - text: an RFC 3339 time, or a day alone, which counts to its last second in UTC: who is
+    ///     quiet until Friday is not written to on Friday.
+    ///   - nowMillis: the wall clock, since 1970.
     /// - Returns: seconds since 1970.
     /// - Throws: a refusal that says what would do.
     func end(until text: String, nowMillis: UInt64) throws(Refused) -> UInt64 {

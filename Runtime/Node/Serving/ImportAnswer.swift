@@ -4,6 +4,7 @@
 //      "skipped":{"count":3,"line":7},                rows that are no part of a suppression list
 //      "dates_left_out":{"count":1,"line":9},         suppressed, with the time of the import
 //      "reasons_left_out":{"count":1,"line":9},       suppressed, for the reason of the request
+//      "refs_left_out":{"count":1,"line":9},          suppressed, without what the list calls them
 //      "cluster":"...","tenant":"...","pepper":"..."} only for `identify`
 //
 // Everything behind `rejected` stands there only when it has something to say.
@@ -30,6 +31,10 @@ enum RowRefusal: Error, CustomStringConvertible {
     /// The export does not say whose digests these are; ours have this fingerprint.
     case noPepper(String)
     case otherPepper
+    /// A list is taken back, and this row is none of a list.
+    case exported
+    /// The disk does not say what stands against the person.
+    case unreadable
 
     var description: String {
         switch self {
@@ -43,6 +48,8 @@ enum RowRefusal: Error, CustomStringConvertible {
         case .otherPepper:
             "the digest was made with another tenant's pepper and means nobody here; "
                 + "import the addresses themselves"
+        case .exported: "a row of an export cannot be taken back; lift it with a consent"
+        case .unreadable: "the marks cannot be read here; ask another node"
         }
     }
 }
@@ -105,6 +112,7 @@ extension ImportSession {
         json.field("skipped", skipped)
         json.field("dates_left_out", datesLeftOut)
         json.field("reasons_left_out", reasonsLeftOut)
+        json.field("refs_left_out", refsLeftOut)
         if let identity {
             json.field("cluster", hexText(identity.cluster))
             json.field("tenant", hexText(identity.tenant))

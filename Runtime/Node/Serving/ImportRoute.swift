@@ -5,10 +5,11 @@
 //       └──── resume ◄──── acknowledged ┘
 //
 // A turn reads a bounded number of rows, all imports of a loop together, so that another client's
-// check never waits for a list. When enough parts are on their way the connection is not read any
-// further, and TCP tells the sender. What the node loop is too busy for is offered again; only a
-// disk that fails or stays full ends an import before its list does, and says how far it came.
-// Importing the same list again is harmless: a row that is suppressed already counts as that.
+// check never waits for a list, and the same number for each tenant. When enough parts are on their
+// way the connection is not read any further, and TCP tells the sender. What the node loop is too
+// busy for is offered again; only a disk that fails or stays full ends an import before its list
+// does, and says how far it came. Importing the same list again is harmless: a row that is
+// suppressed already counts as that.
 
 import Address
 import Cluster
@@ -23,14 +24,10 @@ extension ServingLoop {
     /// Begins an import; the body follows.
     func beginImport(
         _ call: Call,
+        by asker: RecognisedKey,
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
-        let (tenant, _) = try authorize(call, .bulkImport)
-        guard call.method == .post else {
-            answer.methodNotAllowed("POST")
-            return .answered
-        }
         guard call.mayBeList else {
             throw Refused(
                 .unsupportedMediaType,
@@ -38,9 +35,14 @@ extension ServingLoop {
                     + "by gzip. curl does so with --data-binary @FILE."
             )
         }
-        let plan = try importPlan(call, tenant)
-        guard imports.count < Limits.importsCount else {
-            answer.unavailable("\(Limits.importsCount) imports run on this loop; try again later.")
+        let plan = try importPlan(call, by: asker)
+        let takers = imports.values.map(\.plan.tenant)
+        guard TenantPlaces(count: Limits.importsCount).hasRoom(for: asker.tenant.id, takers: takers)
+        else {
+            answer.unavailable(
+                "This tenant has its share of the \(Limits.importsCount) places for imports on "
+                    + "this loop. Wait for one to end."
+            )
             return .answered
         }
         let session = ImportSession(exchange, plan, nanos: Clock.bootNanoseconds())
@@ -52,7 +54,8 @@ extension ServingLoop {
         return .later
     }
 
-    private func importPlan(_ call: Call, _ tenant: KnownTenant) throws -> ImportPlan {
+    private func importPlan(_ call: Call, by asker: RecognisedKey) throws -> ImportPlan {
+        let tenant = asker.tenant
         var scope: Scope?
         if let stream = call.parameter("stream") {
             scope = try resolveWide(tenant, stream: stream, topic: call.parameter("topic") ?? [])
@@ -66,15 +69,19 @@ extension ServingLoop {
             }
             reason = named
         }
+        let undoMillis = try undoMoment(call, by: asker, scope)
         let column = call.parameter("column").map { String(decoding: $0, as: UTF8.self) }
+        let ref = call.parameter("ref").map { String(decoding: $0, as: UTF8.self) }
+        if ref != nil { try needRefs() }
         return ImportPlan(
             tenant: tenant.id,
             scope: scope,
             reason: reason,
             isOfTransactional: isOfTransactional,
-            options: ListOptions(column: column, nowMillis: now().wallMillis),
+            options: ListOptions(column: column, ref: ref, nowMillis: now().wallMillis),
             pepper: hexText(tenant.digester.fingerprint),
-            identifies: call.parameter("identify") != nil
+            identifies: call.parameter("identify") != nil,
+            undoMillis: undoMillis
         )
     }
 
@@ -83,13 +90,14 @@ extension ServingLoop {
         // Answered early: the connection drops the rest.
         guard let session = imports[exchange] else { return bytes.count }
         var taken = 0
-        while taken < bytes.count, session.hasRoom, importRows > 0, !session.hasEnded {
+        let tenant = session.plan.tenant
+        while taken < bytes.count, session.hasRoom, importRows.left(tenant) > 0, !session.hasEnded {
             let rest = bytes.extracting(taken..<bytes.count)
             session.form?.look(at: rest)
-            let room = min(Limits.importPartCount - session.staged, importRows)
+            let room = min(Limits.importPartCount - session.staged, importRows.left(tenant))
             taken += session.parser.parse(rest, limit: room, into: &session.batch)
             // Text without rows takes time as well.
-            if session.batch.count < room, taken < bytes.count { importRows = 0 }
+            if session.batch.count < room, taken < bytes.count { importRows.end(tenant) }
             stage(session)
             if session.parser.isEnded { break }
         }
@@ -125,7 +133,7 @@ extension ServingLoop {
 
     /// Turns the rows read so far into drafts.
     private func stage(_ session: ImportSession) {
-        importRows -= session.batch.count
+        importRows.take(session.batch.count, of: session.plan.tenant)
         session.takeNotes()
         guard let tenant = catalog.tenant(session.plan.tenant), !tenant.isDeleted else {
             session.batch.removeAll()
@@ -164,6 +172,10 @@ extension ServingLoop {
         _ session: ImportSession,
         _ tenant: KnownTenant
     ) -> RowOutcome {
+        if let millis = session.plan.undoMillis {
+            guard let recipient else { return .refused(.noAddress) }
+            return takeBack(recipient, since: millis, row, session)
+        }
         var scope = session.plan.scope
         var reason = row.reason ?? session.plan.reason
         if let person = row.person {
@@ -198,22 +210,32 @@ extension ServingLoop {
             // Written for all marketing, which leaves the mail that was complained of.
             _ = session.stage(recipient, scope, .manual, millis: millis, end: 0)
         }
-        guard session.stage(recipient, scope, reason, millis: millis, end: end) else {
-            return .already
+        var ref: [UInt8] = []
+        if let place = row.ref {
+            do throws(RefFault) {
+                ref = try checkedRef(session.batch.text.span.extracting(place))
+            } catch { ref = [] }
+            // An export may bring some before the upgrade is finalized.
+            if !hasRefs { ref = [] }
+            if ref.isEmpty { session.refsLeftOut.add(line: row.line) }
         }
-        return isSuppressed(key) ? .already : .accepted
+        session.name(key, ref)
+        let standing = standing(key)
+        let isFirst = session.stage(
+            recipient,
+            scope,
+            reason,
+            millis: millis,
+            end: end,
+            standing: standing
+        )
+        return isFirst && standing == nil ? .accepted : .already
     }
 
-    /// Whether this very key was suppressed before; the marks are read only for people that the
-    /// filter has seen.
-    func isSuppressed(_ key: MarkKey) -> Bool {
-        let memory = view.memory()
-        guard memory.filter.hasSeen(key.person, key.scope) else { return false }
-        do {
-            let seconds = now().wallMillis / 1_000
-            if try view.mark(key)?.isSuppressed(atSeconds: seconds) ?? true { return true }
-        } catch { return true }  // only a count; the write goes on in any case
-        return memory.hasSeenRecently(key)
+    /// What suppresses this very key already; nil for nothing. It is written again all the same:
+    /// this node alone may have it so far.
+    private func standing(_ key: MarkKey) -> StandingMark? {
+        view.standing(key, atSeconds: now().wallMillis / 1_000)
     }
 
     /// When a new mark ends, 0 for never: what stands already must not end sooner for it.
@@ -228,8 +250,11 @@ extension ServingLoop {
 
     private func sendPart(_ session: ImportSession) {
         guard session.staged > 0 else { return }
+        if session.inFlight.isEmpty { session.progressNanos = Clock.bootNanoseconds() }
         session.lastPart += 1
-        session.inFlight[session.lastPart] = session.takePart()
+        let tenant = catalog.tenant(session.plan.tenant)
+        let named = tenant.map { drafts(naming: session.takeNamed(), $0) } ?? []
+        session.inFlight[session.lastPart] = named + session.takePart()
         offer(session.lastPart, session)
     }
 
@@ -248,22 +273,38 @@ extension ServingLoop {
             session.inFlight[caller.part] = nil
             session.progressNanos = Clock.bootNanoseconds()
             finishIfDone(session)
-        case .refused(.busy), .refused(.notDurable): session.refused.insert(caller.part)
+        case .refused(let refusal) where refusal == .busy || refusal == .notDurable:
+            session.refused.insert(caller.part)
+            session.obstacle = refusal
         case .refused(let refusal): stop(session, refusal.detail)
+        }
+    }
+
+    /// Once a turn: each tenant gets the same number of rows, and each of its imports a part of its
+    /// writes.
+    func shareImports() {
+        var counts: [TenantID: Int] = [:]
+        for session in imports.values { counts[session.plan.tenant, default: 0] += 1 }
+        importRows.begin(tenantsCount: counts.count)
+        for session in imports.values {
+            let count = counts[session.plan.tenant] ?? 1
+            session.partsMost = max(Limits.importPartsCount / count, 1)
         }
     }
 
     /// Offers refused parts again, and lets paused imports go on; once a turn and by the timer.
     func goOnImporting(retries: Bool) {
         if retries, imports.isEmpty { return watchImports() }
-        for session in imports.values {
+        // Whoever waits longest is first where there is not room for all.
+        for session in imports.values.sorted(by: { $0.progressNanos < $1.progressNanos }) {
             if retries {
-                for part in session.refused { offer(part, session) }
                 let silent = Clock.bootNanoseconds() - session.progressNanos
-                if !session.refused.isEmpty, silent > Limits.importSilenceNanos {
-                    stop(session, "The node has been too busy for a minute.")
+                if !session.inFlight.isEmpty, silent > Limits.importSilenceNanos {
+                    let why = session.obstacle.detail
+                    stop(session, "Nothing could be stored for a minute. \(why)")
                     continue
                 }
+                for part in session.refused { offer(part, session) }
             }
             if session.isPaused, session.hasRoom {
                 session.isPaused = false
@@ -281,7 +322,8 @@ extension ServingLoop {
             // Not read to its end, which a caller that looks at the status alone must see.
             var rest = ""
             if suppressed > 0 {
-                rest = " Nothing behind it was read; \(suppressed) people before are suppressed."
+                let done = session.plan.undoMillis == nil ? "suppressed" : "done"
+                rest = " Nothing behind it was read; \(suppressed) people before are \(done)."
             }
             return completeHTTP(session.exchange) {
                 $0.problem(.badRequest, detail: "Line \(line): \(why).\(rest)")

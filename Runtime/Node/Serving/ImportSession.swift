@@ -15,14 +15,50 @@ import Suppression
 /// What makes a row say nothing new: the same person in the same place for the same reason.
 private struct ImportKey: Hashable {
     let recipient: Recipient
-    /// Index of the group, which stands for scope and reason.
+    /// Index of the group, which stands for scope, reason and door.
     let group: Int
 }
 
-/// People of the part that is being filled, who share scope and reason.
+/// What is known of a row's mark before it is written.
+struct StandingMark {
+    /// Through which door it came.
+    ///
+    /// A list that names it again must not take the place of a click.
+    var source = Source.imported
+    /// Milliseconds since 1970, 0 for not known.
+    var sinceMillis: UInt64 = 0
+
+    /// The earlier of its date and a row's; 0 for not known.
+    func since(_ millis: UInt64) -> UInt64 {
+        sinceMillis > 0 && (millis == 0 || sinceMillis < millis) ? sinceMillis : millis
+    }
+}
+
+extension View {
+    /// What suppresses this very key already; the marks are read only for people that the filter
+    /// has seen.
+    mutating func standing(_ key: MarkKey, atSeconds seconds: UInt64) -> StandingMark? {
+        let memory = memory()
+        guard memory.filter.hasSeen(key.person, key.scope) else { return nil }
+        do {
+            // What cannot be read may be a click.
+            guard let mark = try mark(key) else { return StandingMark(source: .api) }
+            if mark.isSuppressed(atSeconds: seconds) {
+                return StandingMark(
+                    source: mark.suppressions.first { $0.source != .imported }?.source ?? .imported,
+                    sinceMillis: mark.since(atSeconds: seconds)?.wallMillis ?? 0
+                )
+            }
+        } catch { return StandingMark(source: .api) }
+        return memory.recentSince(key).map { StandingMark(sinceMillis: $0) }
+    }
+}
+
+/// People of the part that is being filled, who share scope, reason and door.
 private struct ImportGroup {
     let scope: Scope
     let reason: Reason
+    let source: Source
     var recipients: [Recipient] = []
     var millis: [UInt64] = []
     /// Seconds since 1970 after which each mark ends; empty where none does.
@@ -39,14 +75,14 @@ private struct ImportGroup {
             return recipients.indices.map { n in
                 let person = Person(tenant: tenant, recipient: recipients[n])
                 let key = MarkKey(person: person, scope: scope, reason: reason)
-                return .suppress(key, source: .imported, expiresSeconds: ends[n])
+                return .suppress(key, source: source, expiresSeconds: ends[n])
             }
         }
         let list = SuppressionList(
             tenant: tenant,
             scope: scope,
             reason: reason,
-            source: .imported,
+            source: source,
             recipients: recipients,
             millis: millis.contains { $0 > 0 } ? millis : []
         )
@@ -68,6 +104,8 @@ struct ImportPlan {
     let pepper: String
     /// The caller wants to know where its rows go.
     let identifies: Bool
+    /// The list is taken back: marks from this moment on; nil for an import.
+    let undoMillis: UInt64?
 }
 
 /// The body of a client that may have taken its line ends out, as curl's `-d @FILE` does: the whole
@@ -98,12 +136,18 @@ final class ImportSession {
     var people: [Recipient?] = []
     private var groups: [ImportGroup] = []
     private var keys: Set<ImportKey> = []
+    /// What the list calls people of the part: one name for each mark that is staged, the last.
+    private var named: [MarkKey: [UInt8]] = [:]
+    /// What a list that is taken back lifts.
+    private var consents: [Draft] = []
     /// People in the part that is being filled.
     private(set) var staged = 0
     /// Sent and not acknowledged, by part.
     var inFlight: [UInt32: [Draft]] = [:]
-    /// Refused as busy: offered again.
+    /// Refused for now: offered again.
     var refused: Set<UInt32> = []
+    /// Why, the last time.
+    var obstacle = Refusal.busy
     var lastPart: UInt32 = 0
     var accepted = 0
     var already = 0
@@ -113,6 +157,7 @@ final class ImportSession {
     var skipped = ListTally()
     var datesLeftOut = ListTally()
     var reasonsLeftOut = ListTally()
+    var refsLeftOut = ListTally()
     /// What became of the last row.
     private var last = RowOutcome.skipped
     /// The line behind which nothing was read, and why.
@@ -134,7 +179,9 @@ final class ImportSession {
         progressNanos = nanos
     }
 
-    var hasRoom: Bool { inFlight.count < Limits.importPartsCount }
+    /// Parts that it may have on their way: its share of its tenant's.
+    var partsMost = Limits.importPartsCount
+    var hasRoom: Bool { inFlight.count < partsMost }
 
     /// Adds a person to the part; false when it has this very mark already.
     ///
@@ -144,13 +191,17 @@ final class ImportSession {
         _ scope: Scope,
         _ reason: Reason,
         millis: UInt64,
-        end: UInt64
+        end: UInt64,
+        standing: StandingMark? = nil
     ) -> Bool {
-        var at = 0
-        while at < groups.count, groups[at].reason != reason || groups[at].scope != scope {
-            at += 1
+        let source = standing?.source ?? .imported
+        let millis = standing?.since(millis) ?? millis
+        let at =
+            groups.firstIndex { $0.reason == reason && $0.scope == scope && $0.source == source }
+            ?? groups.count
+        if at == groups.count {
+            groups.append(ImportGroup(scope: scope, reason: reason, source: source))
         }
-        if at == groups.count { groups.append(ImportGroup(scope: scope, reason: reason)) }
         guard keys.insert(ImportKey(recipient: recipient, group: at)).inserted else {
             if reason.mayExpire { groups[at].extend(recipient, to: end) }
             return false
@@ -162,9 +213,28 @@ final class ImportSession {
         return true
     }
 
+    /// Notes what the list calls somebody of the part.
+    func name(_ key: MarkKey, _ ref: [UInt8]) {
+        if !ref.isEmpty { named[key] = ref }
+    }
+
+    /// What it calls people, for the part that is about to be taken.
+    func takeNamed() -> [(key: MarkKey, ref: [UInt8])] {
+        defer { named.removeAll(keepingCapacity: true) }
+        return named.map { (key: $0.key, ref: $0.value) }
+    }
+
+    /// Adds what a list has written about a person, to be lifted.
+    func takeBack(_ key: MarkKey, _ dots: [Dot]) {
+        let evidence = Array("{\"method\":\"import taken back\"}".utf8)
+        consents.append(.consent(key, covers: dots, evidence: evidence))
+        staged += 1
+    }
+
     /// What was staged, ready to be written, and begins the next part.
     func takePart() -> [Draft] {
-        let drafts = groups.flatMap { $0.drafts(plan.tenant) }
+        let drafts = groups.flatMap { $0.drafts(plan.tenant) } + consents
+        consents = []
         groups.removeAll(keepingCapacity: true)
         keys.removeAll(keepingCapacity: true)
         staged = 0
@@ -217,7 +287,7 @@ extension Draft {
         switch self {
         case .list(let list): list.source == .imported
         case .suppress(_, let source, _): source == .imported
-        case .consent, .register: false
+        case .consent, .register, .refs: false
         }
     }
 }

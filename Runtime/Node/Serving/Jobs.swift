@@ -1,8 +1,9 @@
 // Answers that are too long for one turn: a batch of checks, an export.
 //
-// A turn does a bounded piece of each and then serves the others; the loop does not sleep while a
-// piece is left. So a client that asks for 10,000 verdicts delays nobody else's single check by
-// more than one piece.
+// A turn does a bounded piece for each tenant, its jobs one after the other, and then serves the
+// others; the loop does not sleep while a piece is left. So a client that asks for 10,000 verdicts
+// delays nobody else's single check by more than one piece, and thirty of them no other tenant's
+// batch by more than one.
 
 import Address
 import Cluster
@@ -13,28 +14,38 @@ import Suppression
 import Wire
 
 /// Work for one exchange, done piece by piece.
-protocol Job: AnyObject {
+protocol Job: TakesTurns {
     var exchange: Exchange { get }
-    /// True while it waits for its reader, or for the state.
     var isWaiting: Bool { get set }
     /// Does a piece; true when the answer is complete.
     func step(on loop: ServingLoop) -> Bool
 }
 
 extension ServingLoop {
-    /// Does a piece of every job.
+    /// Does a piece for every tenant, of the job that has waited longest.
     ///
     /// - Returns: true while some job can go on at once.
     func stepJobs() -> Bool {
-        var isBusy = false
-        for job in jobs.values where !job.isWaiting {
-            if job.step(on: self) {
-                jobs[job.exchange] = nil
-            } else if !job.isWaiting {
-                isBusy = true
-            }
+        guard !jobs.isEmpty else { return false }
+        jobTurn += 1
+        for case let job as any Job in chosen(from: jobs.values.lazy.map { $0 }) {
+            job.lastTurn = jobTurn
+            if job.step(on: self) { jobs[job.exchange] = nil }
         }
-        return isBusy
+        return jobs.values.contains { !$0.isWaiting }
+    }
+
+    /// Whether a tenant may begin another long answer; says so where it may not.
+    func hasRoomForJob(of tenant: TenantID, into answer: inout HTTPAnswer) -> Bool {
+        let takers = jobs.values.map(\.tenant)
+        if TenantPlaces(count: Limits.jobsCount).hasRoom(for: tenant, takers: takers) {
+            return true
+        }
+        answer.unavailable(
+            "This tenant has its share of the \(Limits.jobsCount) places for long answers on this "
+                + "loop. Wait for one to end."
+        )
+        return false
     }
 }
 
@@ -42,23 +53,29 @@ extension ServingLoop {
 final class CheckJob: Job {
     let exchange: Exchange
     var isWaiting = false
+    var lastTurn: UInt64 = 0
+    var tenant: TenantID { key.tenant }
     private let addresses: [[UInt8]]
-    private let tenant: TenantID
+    private let message: [UInt8]?
+    private let key: KnownKey
     private let scope: Scope
     private let streamClass: StreamClass
     private var verdicts: [(Verdict, isValid: Bool)] = []
     private var stalenessNanos: UInt64?
+    /// Some of the verdicts are not yet counted.
+    private var waitsForCounts = false
 
     init(
         _ exchange: Exchange,
-        _ addresses: [[UInt8]],
-        _ tenant: TenantID,
+        _ question: CheckQuestion,
+        _ key: KnownKey,
         _ scope: Scope,
         _ streamClass: StreamClass
     ) {
         self.exchange = exchange
-        self.addresses = addresses
-        self.tenant = tenant
+        addresses = question.addresses
+        message = question.message
+        self.key = key
         self.scope = scope
         self.streamClass = streamClass
         verdicts.reserveCapacity(addresses.count)
@@ -71,9 +88,11 @@ final class CheckJob: Job {
             }
             return true
         }
-        let piece = addresses[verdicts.count...].prefix(Limits.checksPerTurnCount)
-        // Each piece holds the lease against its own `now`; the answer names the oldest.
-        stalenessNanos = loop.judge(piece, scope, streamClass, tenant, into: &verdicts)
+        // A connection that has drained wakes every job of it.
+        if waitsForCounts || verdicts.count < addresses.count && judges(a: tenant, on: loop) {
+            isWaiting = true
+            return false
+        }
         guard verdicts.count == addresses.count else { return false }
         loop.completeHTTP(exchange) {
             $0.checks(self.addresses, self.verdicts, self.stalenessNanos, node: loop.config.name)
@@ -82,16 +101,62 @@ final class CheckJob: Job {
     }
 }
 
+extension CheckJob {
+    /// Judges a piece; true when it waits for what functions count, or for a holder.
+    private func judges(a tenant: KnownTenant, on loop: ServingLoop) -> Bool {
+        let first = verdicts.count
+        let piece = addresses[first...].prefix(Limits.checksPerTurnCount)
+        // Each piece holds the lease against its own `now`; the answer names the oldest.
+        let caller = Caller(door: .http, exchange: exchange)
+        let judged = loop.judge(
+            piece,
+            scope,
+            streamClass,
+            tenant,
+            Sender(key: key),
+            caller,
+            into: &verdicts
+        )
+        guard case .all(let staleness, let queries) = judged else { return true }
+        stalenessNanos = first == 0 ? staleness : stalenessNanos.flatMap { older in
+            staleness.map { max(older, $0) }
+        }
+        guard !loop.functions.counted.isEmpty else {
+            loop.tally(verdicts[first...])
+            return false
+        }
+        waitsForCounts = true
+        loop.count(
+            loop.functions.takeCounted(),
+            of: queries,
+            tenant,
+            message: message,
+            .job(self, first: first)
+        )
+        return true
+    }
+
+    /// Refuses some, lets the others be looked at once more, and goes on.
+    func settle(_ refused: [Int], _ confirm: (inout [(Verdict, isValid: Bool)]) -> Void) {
+        for place in refused { verdicts[place].0 = Verdict(decision: .deny) }
+        confirm(&verdicts)
+        waitsForCounts = false
+        isWaiting = false
+    }
+}
+
 /// GET /v1/export: every mark of a tenant, a line each, as the state has it.
 final class ExportJob: Job {
     let exchange: Exchange
     var isWaiting = true
-    private let tenant: TenantID
+    var lastTurn: UInt64 = 0
+    let tenant: TenantID
     /// Nothing is read before the state shows this; nil until the node loop has said.
     var through: UInt64? { didSet { isWaiting = false } }
     private var waitsForState = true
     private var last: MarkKey?
     private var hasBegun = false
+    private let askedNanos = Clock.bootNanoseconds()
 
     init(_ exchange: Exchange, _ tenant: TenantID) {
         self.exchange = exchange
@@ -121,6 +186,11 @@ final class ExportJob: Job {
         }
     }
 
+    /// The node loop had no room for the question, or its answer had none here.
+    func isForgotten(atNanos now: UInt64) -> Bool {
+        through == nil && now - askedNanos > Limits.answerDeadlineNanos
+    }
+
     /// A turn may have brought what it waits for.
     func lookAgain() {
         if waitsForState, through != nil { isWaiting = false }
@@ -139,6 +209,7 @@ final class ExportJob: Job {
         var lines: [UInt8] = []
         var count = 0
         var newest = last
+        var marks: [(key: MarkKey, mark: Mark?)] = []
         try loop.view.forEachMark(
             of: tenant.id,
             after: last,
@@ -146,7 +217,11 @@ final class ExportJob: Job {
         ) { key, mark in
             count += 1
             newest = key
-            let row = ExportRow(key, mark, tenant, pepper: pepper, atSeconds: seconds)
+            marks.append((key, mark))
+        }
+        for (key, mark) in marks {
+            let ref = tenant.text(of: try loop.view.ref(of: key), key)
+            let row = ExportRow(key, mark, tenant, pepper: pepper, ref: ref, atSeconds: seconds)
             lines.appendExportRow(row)
         }
         last = newest
@@ -160,12 +235,15 @@ final class ExportJob: Job {
 extension ExportRow {
     /// A mark with the names of its scope; damage counts as suppressed.
     ///
-    /// - Parameter pepper: the fingerprint of the tenant's.
+    /// - Parameters:
+    ///   - pepper: the fingerprint of the tenant's.
+    ///   - ref: what the sender calls the person.
     init(
         _ key: MarkKey,
         _ mark: Mark?,
         _ tenant: KnownTenant,
         pepper: UInt64,
+        ref: [UInt8]?,
         atSeconds seconds: UInt64
     ) {
         let words = tenant.words(of: key.scope)
@@ -180,7 +258,8 @@ extension ExportRow {
             untilMillis: mark?.end(atSeconds: seconds).map { $0 * 1_000 },
             ids: nil,
             source: live.max { $0.time < $1.time }?.source,
-            pepper: pepper
+            pepper: pepper,
+            ref: ref
         )
     }
 }
@@ -188,19 +267,13 @@ extension ExportRow {
 extension ServingLoop {
     /// Begins an export; the node loop says up to where the state must be.
     func export(
-        _ call: Call,
+        of tenant: KnownTenant,
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
-        let (tenant, _) = try authorize(call, .export)
-        guard call.method == .get else {
-            answer.methodNotAllowed("GET")
-            return .answered
-        }
-        guard jobs.count < Limits.jobsCount,
-            node.post(.checkpoint(loop: index, Caller(door: .http, exchange: exchange)))
-        else {
-            answer.unavailable("Too many long answers run on this loop; try again later.")
+        guard hasRoomForJob(of: tenant.id, into: &answer) else { return .answered }
+        guard node.post(.checkpoint(loop: index, Caller(door: .http, exchange: exchange))) else {
+            answer.unavailable("This node is too busy; try again later.")
             return .answered
         }
         jobs[exchange] = ExportJob(exchange, tenant.id)

@@ -1,52 +1,145 @@
-// POST /v1/links: unsubscribe links and the two headers for each address, in the order asked.
+// POST /v1/links: an unsubscribe link and the fields of the header for each address, in the order
+// asked; each with what the sender calls the person, where it says so.
 
 import Cluster
+import EventLoop
 import Servers
 import Suppression
 import Token
 import Wire
 
 extension ServingLoop {
-    func links(_ call: Call, into answer: inout HTTPAnswer) throws -> Disposition {
-        let (tenant, _) = try authorize(call, .link)
-        guard call.method == .post else {
-            answer.methodNotAllowed("POST")
-            return .answered
-        }
+    func links(
+        _ call: Call,
+        of tenant: KnownTenant,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) throws -> Disposition {
         let body = try call.json()
         let scope = try resolveWide(
             tenant,
             stream: Array(try body.required("stream").utf8),
             topic: Array((try body.optional("topic") ?? "*").utf8)
         )
-        var tokens: [[UInt8]] = []
-        for (n, address) in try body.addresses().enumerated() {
+        let addresses = try body.addresses()
+        let refs = try refs(body, count: addresses.count)
+        guard addresses.count > Limits.linksPerTurnCount else {
+            let made = try messages(for: addresses[...], refs, of: tenant, scope)
+            answer.links(made, config.listUnsubscribe, tenant.listName(scope))
+            return .answered
+        }
+        guard hasRoomForJob(of: tenant.id, into: &answer) else { return .answered }
+        jobs[exchange] = LinksJob(exchange, addresses, refs, of: tenant.id, scope)
+        return .later
+    }
+
+    /// What each address gets; the slice's indices are those of the request.
+    fileprivate func messages(
+        for addresses: ArraySlice<String>,
+        _ refs: [[UInt8]]?,
+        of tenant: KnownTenant,
+        _ scope: Scope
+    ) throws -> [SealedMessage] {
+        let millis = now().wallMillis
+        return try zip(addresses.indices, addresses).map { index, address in
             let bytes = Array(address.utf8)
             guard let recipient = recipient(bytes.span, tenant) else {
-                throw Refused(.badRequest, "`addresses[\(n)]` is no e-mail address.")
+                throw Refused(.badRequest, "`addresses[\(index)]` is no e-mail address.")
             }
             let person = Person(tenant: tenant.id, recipient: recipient)
-            tokens.append(try tenant.ring.mint(LinkClaims(person: person, scope: scope)))
+            return try tenant.ring.seal(
+                LinkClaims(person: person, scope: scope, ref: refs?[index] ?? []),
+                hasMail: config.listUnsubscribe.mailDomain != nil,
+                nowMillis: millis
+            )
         }
-        answer.json { json in
+    }
+}
+
+/// More links than one turn makes.
+private final class LinksJob: Job {
+    let exchange: Exchange
+    let tenant: TenantID
+    var isWaiting = false
+    var lastTurn: UInt64 = 0
+    private let addresses: [String]
+    private let refs: [[UInt8]]?
+    private let scope: Scope
+    private var made: [SealedMessage] = []
+
+    init(
+        _ exchange: Exchange,
+        _ addresses: [String],
+        _ refs: [[UInt8]]?,
+        of tenant: TenantID,
+        _ scope: Scope
+    ) {
+        self.exchange = exchange
+        self.addresses = addresses
+        self.refs = refs
+        self.tenant = tenant
+        self.scope = scope
+        made.reserveCapacity(addresses.count)
+    }
+
+    func step(on loop: ServingLoop) -> Bool {
+        do {
+            guard let tenant = loop.catalog.tenant(tenant), !tenant.isDeleted else {
+                throw Refused(.unauthorized, "The tenant was deleted.")
+            }
+            let piece = addresses[made.count...].prefix(Limits.linksPerTurnCount)
+            made += try loop.messages(for: piece, refs, of: tenant, scope)
+            guard made.count == addresses.count else { return false }
+            let name = tenant.listName(scope)
+            loop.completeHTTP(exchange) {
+                $0.links(self.made, loop.config.listUnsubscribe, name)
+            }
+        } catch let refused as Refused {
+            loop.completeHTTP(exchange) { $0.refuse(refused) }
+        } catch {
+            loop.completeHTTP(exchange) { $0.unavailable("This node could not make the links.") }
+        }
+        return true
+    }
+}
+
+extension HTTPAnswer {
+    fileprivate mutating func links(
+        _ made: [SealedMessage],
+        _ headers: ListUnsubscribe,
+        _ list: [String]
+    ) {
+        json { json in
             json.beginObject()
             json.key("links")
             json.beginArray()
-            for token in tokens {
+            for message in made {
                 json.beginObject()
                 json.key("token")
-                json.string(token.span)
-                json.field("url", listUnsubscribe.url(of: token))
+                json.string(message.token.span)
+                json.field("url", headers.url(of: message.token))
                 json.key("headers")
                 json.beginObject()
-                json.field("List-Unsubscribe", listUnsubscribe.value(of: token))
-                json.field("List-Unsubscribe-Post", ListUnsubscribe.postValue)
+                for field in headers.fields(of: message, list: list) {
+                    json.key(field.name)
+                    json.string(field.value)
+                }
                 json.endObject()
+                if let path = headers.returnPath(of: message) { json.field("return_path", path) }
                 json.endObject()
             }
             json.endArray()
             json.endObject()
         }
-        return .answered
+    }
+}
+
+extension KnownTenant {
+    /// The names that make up List-Id: of the tenant, and of stream and topic unless all are meant.
+    fileprivate func listName(_ scope: Scope) -> [String] {
+        let star = [UInt8(ascii: "*")]
+        let words = words(of: scope) ?? (stream: star, topic: star)
+        return [name, words.stream, words.topic].filter { $0 != star }
+            .map { String(decoding: $0, as: UTF8.self) }
     }
 }

@@ -26,17 +26,55 @@ final class MarkMemory: Sendable {
     let older: RecipientFilter?
     /// What comes after it.
     let newer: RecipientFilter?
+    /// When the first change of each was made, in milliseconds since 1970.
+    let olderMillis: UInt64
+    let newerMillis: UInt64
+    /// Counts what was published.
+    let number: UInt64
 
-    init(filter: RecipientFilter, older: RecipientFilter? = nil, newer: RecipientFilter? = nil) {
+    init(
+        filter: RecipientFilter,
+        older: RecipientFilter? = nil,
+        newer: RecipientFilter? = nil,
+        olderMillis: UInt64 = 0,
+        newerMillis: UInt64 = 0,
+        number: UInt64 = 0
+    ) {
         self.filter = filter
         self.older = older
         self.newer = newer
+        self.olderMillis = olderMillis
+        self.newerMillis = newerMillis
+        self.number = number
     }
+
+    /// Whether there are imports that the state may not show yet.
+    var isBehindImports: Bool { older != nil || newer != nil }
 
     /// Whether an import that the state may not show yet suppressed this person here.
     func hasSeenRecently(_ key: MarkKey) -> Bool {
         (older?.hasSeen(key.person, key.scope) ?? false)
             || (newer?.hasSeen(key.person, key.scope) ?? false)
+    }
+
+    /// The same, and since when at the latest: a list must not take an earlier one's date away.
+    func recentSince(_ key: MarkKey) -> UInt64? {
+        if let older, older.hasSeen(key.person, key.scope) { return olderMillis }
+        if let newer, newer.hasSeen(key.person, key.scope) { return newerMillis }
+        return nil
+    }
+
+    /// Whether one did for this reason, or for one that stops as much.
+    func hasSuppressedRecently(_ key: MarkKey) -> Bool {
+        (older?.hasSeen(key) ?? false) || (newer?.hasSeen(key) ?? false)
+    }
+
+    /// Whether one suppressed this person anywhere: their marks are not all in state and overlay.
+    func hasSeenRecently(_ person: Person) -> Bool {
+        guard older != nil || newer != nil else { return false }
+        return deniesRecently(
+            Query(person: person, stream: .any, topic: .any, streamClass: .marketing)
+        )
     }
 
     /// Whether an import that the state may not show yet stands against the message.
@@ -92,7 +130,9 @@ final class MarkKeeper {
                 MarkMemory(
                     filter: memory.filter,
                     older: memory.older,
-                    newer: try RecipientFilter(lineCount: slots / RecipientFilter.slotsPerLine)
+                    newer: try RecipientFilter(lineCount: slots / RecipientFilter.slotsPerLine),
+                    olderMillis: memory.olderMillis,
+                    newerMillis: change.time.wallMillis
                 )
             )
         }
@@ -107,7 +147,11 @@ final class MarkKeeper {
             let shown = memory.newer != nil && sequence >= newerThrough
             olderThrough = newerThrough
             publish(
-                MarkMemory(filter: memory.filter, older: shown ? nil : memory.newer, newer: nil)
+                MarkMemory(
+                    filter: memory.filter,
+                    older: shown ? nil : memory.newer,
+                    olderMillis: memory.newerMillis
+                )
             )
         }
     }
@@ -133,15 +177,30 @@ final class MarkKeeper {
     func filled() {
         guard let successor else { return }
         self.successor = nil
-        publish(MarkMemory(filter: successor, older: memory.older, newer: memory.newer))
+        publish(
+            MarkMemory(
+                filter: successor,
+                older: memory.older,
+                newer: memory.newer,
+                olderMillis: memory.olderMillis,
+                newerMillis: memory.newerMillis
+            )
+        )
     }
 
     /// Frees what every loop has passed; once a tick.
     func reclaim() { published.reclaim() }
 
     private func publish(_ next: MarkMemory) {
-        memory = next
-        published.publish(next)
+        memory = MarkMemory(
+            filter: next.filter,
+            older: next.older,
+            newer: next.newer,
+            olderMillis: next.olderMillis,
+            newerMillis: next.newerMillis,
+            number: memory.number + 1
+        )
+        published.publish(memory)
     }
 }
 

@@ -11,34 +11,38 @@ import Wire
 extension ServingLoop {
     func suppressions(
         _ call: Call,
-        _ exchange: Exchange,
+        by asker: RecognisedKey,
         into answer: inout HTTPAnswer
-    ) throws -> Disposition {
-        let (tenant, key) = try authorize(call, .suppress)
-        switch call.method {
-        case .get, .head:
-            guard let address = call.parameter("address") else {
-                throw Refused(.badRequest, "Pass ?address=ADDRESS.")
-            }
-            try show(address, tenant, into: &answer)
-            return .answered
-        case .post: break
-        default:
-            answer.methodNotAllowed("GET, HEAD, POST")
-            return .answered
+    ) throws {
+        try call.refuseRepeated("address")
+        guard let address = call.parameter("address") else {
+            throw Refused(.badRequest, "Pass ?address=ADDRESS.")
         }
+        let proves = asker.key.scopes.contains(.consent)
+        try show(address, asker.tenant, proves: proves, into: &answer)
+    }
+
+    func suppress(
+        _ call: Call,
+        by asker: RecognisedKey,
+        _ exchange: Exchange
+    ) throws -> Disposition {
+        try call.refuseRepeated("address")
+        let tenant = asker.tenant
         let body = try call.json()
-        try body.refuseOtherCase(of: ["address", "stream", "topic", "reason", "until"])
+        try body.refuseOtherCase(of: ["address", "stream", "topic", "reason", "until", "ref"])
         let mark = try markKey(body, tenant, reason: .unsubscribe)
         let until = try body.optional("until").map {
             try mark.reason.end(until: $0, nowMillis: now().wallMillis)
         }
-        let stamp = try stamp(call, tenant, key)
+        let stamp = try stamp(call, body, tenant, asker.key)
+        let named = drafts(naming: [(mark, try ref(body))], tenant)
         send(
-            [draft(mark, .api, until: until)],
+            named + [draft(mark, .api, until: until)],
             policy: .strict,
             stamp: stamp,
-            caller: Caller(door: .http, exchange: exchange),
+            caller: Caller(door: call.door, exchange: exchange),
+            by: asker.key,
             pending: .suppression(
                 tenant: tenant.id,
                 mark,
@@ -48,16 +52,13 @@ extension ServingLoop {
         return .later
     }
 
-    func consents(
+    func consent(
         _ call: Call,
+        by asker: RecognisedKey,
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
-        let (tenant, key) = try authorize(call, .consent)
-        guard call.method == .post else {
-            answer.methodNotAllowed("POST")
-            return .answered
-        }
+        let tenant = asker.tenant
         let body = try call.json()
         let mark = try markKey(body, tenant, reason: nil)
         guard let observed = body["observed"], !observed.isNull else {
@@ -65,15 +66,17 @@ extension ServingLoop {
             answer.needsObserved(ids)
             return .answered
         }
-        let evidence = try evidence(body)
+        let evidence = try evidence(body, of: mark, tenant)
         let dots = try observedDots(observed, mark, tenant)
+        let left = try standing(mark).filter { !dots.contains($0) }
+            .map { consentID(tenant: tenant.id, mark, $0) }
         let draft = Draft.consent(mark, covers: dots, evidence: evidence)
         send(
             [draft],
             policy: .strict,
-            stamp: try stamp(call, tenant, key),
-            caller: Caller(door: .http, exchange: exchange),
-            pending: .consent(covered: dots.count)
+            stamp: try stamp(call, body, tenant, asker.key),
+            caller: Caller(door: call.door, exchange: exchange),
+            pending: .consent(covered: dots.count, left: left)
         )
         return .later
     }
@@ -133,53 +136,11 @@ extension ServingLoop {
         }
     }
 
-    /// The evidence object as compact JSON, with a `method`.
-    private func evidence(_ body: JSONValue) throws -> [UInt8] {
-        guard let evidence = body["evidence"], evidence.members != nil,
-            evidence["method"]?.string?.isEmpty == false
-        else {
-            throw Refused(
-                .badRequest,
-                "`evidence` must say how the person agreed, such as {\"method\":\"double-opt-in\"}."
-            )
-        }
-        let text = Array(evidence.text.utf8)
-        // Evidence is stored as it came, and addresses are not stored.
-        let address = try body.required("address").lowercased()
-        guard !evidence.text.lowercased().contains(address) else {
-            throw Refused(
-                .badRequest,
-                "`evidence` holds the address itself; name a record of yours instead."
-            )
-        }
-        guard text.count <= Suppression.Limits.evidenceBytes else {
-            throw Refused(.contentTooLarge, "`evidence` is longer than 4 KiB.")
-        }
-        return text
-    }
-
-    /// The idempotency key as it will be remembered.
-    private func stamp(
-        _ call: Call,
-        _ tenant: KnownTenant,
-        _ key: KnownKey
-    ) throws -> RequestStamp? {
-        guard !call.idempotencyKey.isEmpty else { return nil }
-        guard call.idempotencyKey.count <= Limits.idempotencyKeyBytes else {
-            throw Refused(.badRequest, "`Idempotency-Key` is longer than 256 bytes.")
-        }
-        let id = tenant.digester.requestID(
-            apiKey: key.hash.span,
-            header: call.idempotencyKey.span
-        )
-        var bound = call.path
-        bound.append(contentsOf: call.body)
-        return RequestStamp(id: id, body: SipHash.checksum.hash(bound.span))
-    }
-
+    /// - Parameter proves: with the evidence of consents, which is for whoever may write one.
     private func show(
         _ address: [UInt8],
         _ tenant: KnownTenant,
+        proves: Bool,
         into answer: inout HTTPAnswer
     ) throws {
         guard let recipient = recipient(address.span, tenant) else {
@@ -187,14 +148,22 @@ extension ServingLoop {
         }
         let seconds = now().wallMillis / 1_000
         var shown: [(key: MarkKey, mark: Mark?)] = []
-        try view.forEachMark(of: Person(tenant: tenant.id, recipient: recipient)) {
-            shown.append(($0, $1))
-        }
+        let person = Person(tenant: tenant.id, recipient: recipient)
+        try view.forEachMark(of: person) { shown.append(($0, $1)) }
+        let proofs = proves ? try view.proofs(of: person) : []
+        var refs: [MarkKey: [UInt8]] = [:]
+        for (key, _) in shown { refs[key] = tenant.text(of: try view.ref(of: key), key) }
         answer.json { json in
             json.beginObject()
             json.key("marks")
             json.beginArray()
-            for (key, mark) in shown { self.write(key, mark, tenant, seconds, into: &json) }
+            for (key, mark) in shown {
+                json.beginObject()
+                self.write(key, mark, tenant, seconds, into: &json)
+                if let ref = refs[key] { json.field("ref", String(decoding: ref, as: UTF8.self)) }
+                json.consents(of: key, in: proofs, tenant.ring)
+                json.endObject()
+            }
             json.endArray()
             json.endObject()
         }
@@ -208,7 +177,6 @@ extension ServingLoop {
         into json: inout JSONWriter
     ) {
         let words = tenant.words(of: key.scope)
-        json.beginObject()
         json.field("stream", words.map { String(decoding: $0.stream, as: UTF8.self) })
         json.field("topic", words.map { String(decoding: $0.topic, as: UTF8.self) })
         json.field("reason", key.reason.name ?? "newer")
@@ -230,7 +198,6 @@ extension ServingLoop {
         }
         json.endArray()
         json.field("source", mark?.suppressions.last?.source.name)
-        json.endObject()
     }
 }
 

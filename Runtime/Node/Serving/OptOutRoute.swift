@@ -35,7 +35,7 @@ extension ServingLoop {
                 )
                 return .answered
             }
-            page(call, nil, .badToken, into: &answer)
+            page(call, nil, .badToken, exchange, into: &answer)
             return .answered
         }
         switch call.method {
@@ -46,7 +46,7 @@ extension ServingLoop {
             return .answered
         case .post: return post(call, claims, tenant, exchange, into: &answer)
         case .get, .head:
-            page(call, Described(claims, tenant, call), .page, into: &answer)
+            page(call, Described(claims, tenant, call), .page, exchange, into: &answer)
             return .answered
         default:
             answer.methodNotAllowed("GET, HEAD, OPTIONS, POST")
@@ -55,7 +55,7 @@ extension ServingLoop {
     }
 
     /// Opens a link as it came, or one of the few texts that it may have been.
-    private func opened(_ text: [UInt8]) -> (KnownTenant, LinkClaims)? {
+    func opened(_ text: [UInt8]) -> (KnownTenant, LinkClaims)? {
         if let found = open(text) { return found }
         for candidate in MangledLink.candidates(text.span) {
             if let found = open(candidate) { return found }
@@ -91,7 +91,7 @@ extension ServingLoop {
         switch intent {
         case .page, .choose(.topics([])):
             // With no topic ticked: that is a choice, too, and the page says what it did.
-            page(call, described, .page, into: &answer)
+            page(call, described, .page, exchange, into: &answer)
             return .answered
         case .oneClick: (outcome, source) = (.oneClick, .oneClick)
         case .confirm(let all):
@@ -108,11 +108,16 @@ extension ServingLoop {
         }
         let (response, context) = functions.shaped(
             request(call, described, outcome),
+            from: peer(of: exchange),
             isPreferences: isPreferences
         )
-        let keys = staged(own, context, claims.person, tenant)
+        var keys = staged(own, context, claims.person, tenant)
+        let drafts =
+            drafts(naming: keys.map { ($0, claims.ref) }, tenant) + keys.map { draft($0, source) }
+        // An undo names marks by the places of their drafts.
+        while keys.count < drafts.count { keys.insert(keys[0], at: 0) }
         send(
-            keys.map { draft($0, source) },
+            drafts,
             policy: config.policy,
             isOptOut: true,
             caller: Caller(door: .http, exchange: exchange),
@@ -153,7 +158,7 @@ extension ServingLoop {
         for case .suppress(let scope, let reason) in own + added {
             let heard = tenant.heard(reason, in: scope)
             let key = MarkKey(person: person, scope: scope, reason: heard)
-            if !keys.contains(key), keys.count < Cluster.Limits.changesPerWriteCount {
+            if !keys.contains(key), keys.count < Cluster.Limits.changesPerWriteCount - 1 {
                 keys.append(key)
             }
         }
@@ -177,13 +182,14 @@ extension ServingLoop {
                 nowMillis: now().wallMillis
             )
         } catch {
-            page(call, described, .undoRefused, into: &answer)
+            page(call, described, .undoRefused, exchange, into: &answer)
             return .answered
         }
         let evidence = Array("{\"method\":\"undo\"}".utf8)
         let drafts = items.map { Draft.consent($0.key, covers: [$0.dot], evidence: evidence) }
         let (response, _) = functions.shaped(
             request(call, described, .undone),
+            from: peer(of: exchange),
             isPreferences: call.asksForPreferences
         )
         send(
@@ -201,11 +207,13 @@ extension ServingLoop {
         _ response: Response,
         tenant: TenantID,
         keys: [MarkKey],
-        _ dots: DotRange,
+        _ dots: DotRange?,
         _ undoable: [Int]
     ) -> [UInt8] {
         guard response.hasUndoPlace else { return response.body }
-        let items = undoable.map { UndoItem(key: keys[$0], dot: dots.dot($0)) }
+        let items = dots.map { dots in
+            undoable.map { UndoItem(key: keys[$0], dot: dots.dot($0)) }
+        } ?? []
         var filled = response
         guard let ring = catalog.tenant(tenant)?.ring, let person = items.first?.key.person else {
             filled.fillUndo([])
@@ -224,10 +232,12 @@ extension ServingLoop {
         _ call: Call,
         _ described: Described?,
         _ outcome: Outcome,
+        _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) {
         let (response, _) = functions.shaped(
             request(call, described, outcome),
+            from: peer(of: exchange),
             isPreferences: described != nil && call.asksForPreferences
         )
         response.write(body: response.body, durability: nil, into: &answer)
@@ -303,6 +313,7 @@ extension Call {
     /// Whether the page is that of what a link offers beyond its one click: what was added behind
     /// the word, tracking or a bracket of the mail's text, changes nothing.
     fileprivate var asksForPreferences: Bool {
+        if isAtPreferences { return true }
         let word: StaticString = "preferences"
         guard query.holds(word, at: 0) else { return false }
         var rest = query[word.utf8CodeUnitCount...]

@@ -4,10 +4,10 @@
 //     decide    the lines are near by now: View.decide, one call for the run
 //     answer    replies in the order of the commands
 //
-// Digesting and fetching overlap, which is twice as fast as one check after the other
-// (reference/performance.md 1). One value a loop, its arrays reused, so that a run of 64 commands
-// allocates nothing. A deployed `check` is then asked about what would be allowed; the built-in has
-// nothing to add to what the marks say, so it is not called here (DESIGN 9).
+// Digesting and fetching overlap, which is twice as fast as one check after the other. One value a
+// loop, its arrays reused, so that a run of 64 commands allocates nothing. A deployed `check` is
+// then asked about what would be allowed; the built-in has nothing to add to what the marks say, so
+// it is not called here (DESIGN 9).
 
 import Address
 import Servers
@@ -26,6 +26,8 @@ struct PreparedChecks: ~Copyable {
         let checks: Range<Int>
         /// What is answered instead; nil when all is well.
         let refusal: RESPDenied?
+        /// The replies are times.
+        let asksWhen: Bool
     }
 
     /// One an address; nil for a malformed one, which is denied.
@@ -33,6 +35,8 @@ struct PreparedChecks: ~Copyable {
     /// One a check.
     var decisions: [Decision] = []
     private var commands: [Command] = []
+    /// Replies that are owed.
+    var commandsCount: Int { commands.count }
     private var address = CanonicalAddress()
     private var placeName: [UInt8] = []
     private var lastPlace: Place?
@@ -52,29 +56,41 @@ struct PreparedChecks: ~Copyable {
         for command in batch.commands {
             let first = checks.count
             var refusal: RESPDenied?
+            var asksWhen = false
             do {
-                try prepare(command, batch.words, bytes, tenant, memory.filter)
+                asksWhen = try prepare(command, batch.words, bytes, tenant, memory.filter)
             } catch { refusal = error }
             commands.append(
-                Command(name: command.name, checks: first..<checks.count, refusal: refusal)
+                Command(
+                    name: command.name,
+                    checks: first..<checks.count,
+                    refusal: refusal,
+                    asksWhen: asksWhen
+                )
             )
         }
     }
 
+    /// - Returns: whether the command asks for times.
     private mutating func prepare(
         _ command: RESPCommand,
         _ words: [RESPWord],
         _ bytes: Span<UInt8>,
         _ tenant: KnownTenant,
         _ filter: RecipientFilter
-    ) throws(RESPDenied) {
+    ) throws(RESPDenied) -> Bool {
         switch command.name {
         case .get, .mget, .exists:
+            var asksWhen: Bool?
             for at in command.words {
-                guard let key = RESPAllowKey(words[at], in: bytes) else { throw .keyName }
+                guard let key = RESPAllowKey(words[at], in: bytes),
+                    asksWhen == nil || asksWhen == key.asksWhen
+                else { throw .keyName }
+                asksWhen = key.asksWhen
                 let place = try place(key.stream, key.topic, bytes, tenant)
                 add(bytes.extracting(key.address.range), place, tenant, filter)
             }
+            return asksWhen ?? false
         default:
             guard let first = command.words.first,
                 let name = RESPSetName(words[first], in: bytes)
@@ -83,6 +99,7 @@ struct PreparedChecks: ~Copyable {
             for at in command.words.dropFirst() {
                 add(bytes.extracting(words[at].range), place, tenant, filter)
             }
+            return false
         }
     }
 
@@ -133,10 +150,29 @@ struct PreparedChecks: ~Copyable {
         return true
     }
 
+    /// Tells of each key whose reply a client may keep, and whom it is about; nil where the reply
+    /// depends on more, as that about a set does. Errors are not kept.
+    func eachKey(_ batch: borrowing RESPBatch, _ body: (RESPWord, Person?) -> Void) {
+        for (asked, command) in zip(batch.commands, commands) where command.refusal == nil {
+            switch command.name {
+            case .get, .mget, .exists:
+                for (word, at) in zip(asked.words, command.checks) {
+                    body(batch.words[word], checks[at]?.person)
+                }
+            default: body(batch.words[asked.words.lowerBound], nil)
+            }
+        }
+    }
+
     // MARK: answer
 
     /// Replies to each command from its decisions.
-    func answer(into replies: inout RESPReplies) -> DecisionCounts {
+    ///
+    /// - Parameter postponed: when to ask again, in milliseconds since 1970, by place.
+    func answer(
+        _ postponed: [Int: UInt64],
+        into replies: inout RESPReplies
+    ) -> DecisionCounts {
         var counts = DecisionCounts()
         for command in commands {
             if let refusal = command.refusal {
@@ -150,7 +186,13 @@ struct PreparedChecks: ~Copyable {
             case .get, .mget:
                 if command.name == .mget { replies.array(command.checks.count) }
                 for at in command.checks {
-                    if decisions[at] == .allow { replies.bulk("1") } else { replies.null() }
+                    if decisions[at] == .allow {
+                        replies.bulk(command.asksWhen ? "0" : "1")
+                    } else if command.asksWhen, let millis = postponed[at] {
+                        replies.bulk("\(millis / 1_000)")
+                    } else {
+                        replies.null()
+                    }
                 }
             default: answerMembers(command, into: &replies)
             }

@@ -1,45 +1,77 @@
-// The public listener: which path goes where, and who may.
+// The public listener: what is asked goes to its route, once Routes.swift lets the asker in.
 //
-//     /u/{token}          anybody with the link        OptOutRoute.swift
-//     /v1/check           scope check                  CheckRoute.swift
-//     /v1/suppressions    scope suppress               MarkRoutes.swift
-//     /v1/consents        scope consent                MarkRoutes.swift
-//     /v1/links           scope link                   LinkRoute.swift
-//     /v1/import          scope import, streamed       ImportRoute.swift
-//     /v1/export          scope export, streamed       Jobs.swift
-//     /f/NAME/...         anybody; staging: suppress   DirectRoute.swift
-//     /livez /readyz      anybody                      here
-//
-// A handler either answers at once or sends a write to the node loop and answers later.
+// A route either answers at once or sends a write to the node loop and answers later.
 
 import Address
 import Cluster
 import EventLoop
+import FunctionHost
 import FunctionKit
 import Servers
 import Suppression
 import Token
 import Wire
 
-/// Why a request cannot be served, as the caller will read it.
-struct Refused: Error {
-    let status: HTTPStatus
-    let detail: String
-
-    init(_ status: HTTPStatus, _ detail: String) {
-        self.status = status
-        self.detail = detail
-    }
-}
-
 extension ServingLoop: HTTPService {
     func plan(head: borrowing RequestHead, bytes: Span<UInt8>) -> BodyPlan {
-        switch Route(bytes.extracting(head.path.range)) {
-        case .optOut: .whole(limit: Limits.optOutBodyBytes)
-        case .check, .links: .whole(limit: Limits.batchBodyBytes)
-        case .imports: .streamed
-        default: .whole(limit: Limits.apiBodyBytes)
+        var route: PublicRoute?
+        // What is no path is refused by `serve`.
+        do { route = try self.route(head, bytes) } catch { route = nil }
+        // The route itself refuses a small body, and a one-click has its link opened once.
+        var payer: UInt64?
+        var most = Int.max
+        if !head.isBodySmall {
+            switch reader(head, bytes) {
+            case .nobody: return .unread
+            case .anybody: break
+            case .signer(let bytes): most = bytes
+            case .tenant(let tenant): payer = tenant.raw
+            }
         }
+        return switch route {
+        case .optOut: .whole(limit: Limits.optOutBodyBytes, payer: payer)
+        case .check, .links, .people: .whole(limit: Limits.batchBodyBytes, payer: payer)
+        case .imports: .streamed
+        // Anybody may ask most functions, so no more is kept than one takes.
+        case .function:
+            .whole(
+                limit: min(functions.requestBytes(functionName(head, bytes)), most),
+                payer: payer
+            )
+        default: .whole(limit: Limits.apiBodyBytes, payer: payer)
+        }
+    }
+
+    private enum BodyReader {
+        /// What the routes say no to whatever the body holds, they say without it.
+        case nobody
+        case anybody
+        /// Whoever may have signed so many bytes, which only they can tell.
+        case signer(Int)
+        case tenant(TenantID)
+    }
+
+    /// For whom a body is read.
+    private func reader(_ head: borrowing RequestHead, _ bytes: Span<UInt8>) -> BodyReader {
+        do {
+            let (route, asker) = try admitted(head, bytes)
+            switch route {
+            case .optOut:
+                let path = Call(head, bytes).path
+                let link = link(at: path.span).flatMap { opened(Array(path[$0.base...])) }
+                return link.map { .tenant($0.0.id) } ?? .nobody
+            case .function:
+                let name = functionName(head, bytes)
+                guard functions.serves(name) else { return .nobody }
+                if asker == nil, functions.stages(name) {
+                    let most = signedBytes(name, Call(head, bytes), head, bytes)
+                    return most > 0 ? .signer(most) : .nobody
+                }
+            case .functionMethods, .live, .ready, .openAPI: return .nobody
+            default: break
+            }
+            return asker.map { .tenant($0.tenant.id) } ?? .anybody
+        } catch { return .nobody }
     }
 
     func begin(
@@ -49,9 +81,12 @@ extension ServingLoop: HTTPService {
         into answer: inout HTTPAnswer
     ) -> Disposition {
         do {
-            return try beginImport(Call(head, bytes), exchange, into: &answer)
+            guard case (.imports, let asker?) = try admitted(head, bytes) else {
+                throw Refused.noPath
+            }
+            return try beginImport(Call(head, bytes), by: asker, exchange, into: &answer)
         } catch let refused as Refused {
-            answer.problem(refused.status, detail: refused.detail)
+            answer.refuse(refused)
         } catch {
             answer.unavailable("This node cannot read its state. Ask another node.")
         }
@@ -69,9 +104,13 @@ extension ServingLoop: HTTPService {
     func abandoned(_ exchange: Exchange) {
         imports[exchange] = nil
         jobs[exchange] = nil
+        followers.readers[Caller(door: .http, exchange: exchange)] = nil
     }
 
-    func drained(_ exchange: Exchange) { jobs[exchange]?.isWaiting = false }
+    func drained(_ exchange: Exchange) {
+        jobs[exchange]?.isWaiting = false
+        followers.readers[Caller(door: .http, exchange: exchange)]?.isWaiting = false
+    }
 
     func serve(
         head: borrowing RequestHead,
@@ -79,72 +118,184 @@ extension ServingLoop: HTTPService {
         exchange: Exchange,
         into answer: inout HTTPAnswer
     ) -> Disposition {
-        let call = Call(head, bytes)
         do {
-            switch Route(bytes.extracting(head.path.range)) {
-            case .optOut(let token):
-                return optOut(call, token: Array(call.path[token...]), exchange, into: &answer)
-            case .check: return try check(call, exchange, into: &answer)
-            case .suppressions:
-                try call.refuseRepeated("address")
-                return try suppressions(call, exchange, into: &answer)
-            case .consents: return try consents(call, exchange, into: &answer)
-            case .links: return try links(call, into: &answer)
-            case .export: return try export(call, exchange, into: &answer)
-            case .direct: return try direct(call, exchange, into: &answer)
-            // Served whole only when it has no body.
-            case .imports:
-                _ = try authorize(call, .bulkImport)
-                if call.method != .post {
-                    answer.methodNotAllowed("POST")
-                } else {
-                    answer.problem(.badRequest, detail: "Send the list as the request's body.")
-                }
-            case .live:
-                answer.start(.ok)
-                answer.send("text/plain; charset=utf-8", "alive\n")
-            case .ready: ready(call, into: &answer)
-            case .unknown:
-                answer.problem(
-                    .notFound,
-                    detail: "No such path on the public listener; see the README."
-                )
+            let (route, asker) = try admitted(head, bytes)
+            let call = Call(head, bytes)
+            if route == .function {
+                return try function(call, asker, head, bytes, exchange, into: &answer)
             }
+            if route == .changes, let asker {
+                let isEvents = head.wantsEvents(in: bytes)
+                let last = head.value(of: "last-event-id", in: bytes)
+                return try follow(call, by: asker, exchange, isEvents, last, into: &answer)
+            }
+            if let asker { return try serve(route, call, by: asker, exchange, into: &answer) }
+            return try serve(route, call, exchange, into: &answer)
         } catch let refused as Refused {
-            answer.problem(refused.status, detail: refused.detail)
+            answer.refuse(refused)
         } catch {
             answer.unavailable("This node cannot read its state. Ask another node.")
         }
         return .answered
     }
 
+    /// What anybody may ask, or whoever has the link.
+    private func serve(
+        _ route: PublicRoute,
+        _ call: Call,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) throws -> Disposition {
+        switch route {
+        case .optOut:
+            guard let link = link(at: call.path.span) else { throw Refused.noPath }
+            var call = call
+            call.isAtPreferences = link.isPreferences
+            return optOut(call, token: Array(call.path[link.base...]), exchange, into: &answer)
+        case .functionMethods:
+            answer.start(.noContent)
+            answer.field("Allow", "GET, HEAD, OPTIONS, POST")
+            answer.sendEmpty()
+        case .live:
+            answer.start(.ok)
+            answer.send("text/plain; charset=utf-8", "alive\n")
+        case .ready: ready(call, into: &answer)
+        case .openAPI:
+            let text = OpenAPI.publicText
+            answer.start(.ok)
+            answer.send("application/json", text.span)
+        default: throw Refused.noPath
+        }
+        return .answered
+    }
+
+    /// What an API key may ask.
+    private func serve(
+        _ route: PublicRoute,
+        _ call: Call,
+        by asker: RecognisedKey,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) throws -> Disposition {
+        switch route {
+        case .check: return try check(call, by: asker, exchange, into: &answer)
+        case .suppressions:
+            try needMarks()
+            try suppressions(call, by: asker, into: &answer)
+        case .suppress: return try suppress(call, by: asker, exchange)
+        case .history:
+            try needMarks()
+            try history(call, by: asker, into: &answer)
+        case .consent:
+            try needMarks()
+            return try consent(call, by: asker, exchange, into: &answer)
+        case .links: return try links(call, of: asker.tenant, exchange, into: &answer)
+        case .people: return try people(call, of: asker.tenant, exchange, into: &answer)
+        case .export:
+            try needMarks()
+            return try export(of: asker.tenant, exchange, into: &answer)
+        // Served whole only when it has no body.
+        case .imports: throw Refused(.badRequest, "Send the list as the request's body.")
+        case .optOut, .changes, .function, .functionMethods, .live, .ready, .openAPI:
+            throw Refused.noPath
+        }
+        return .answered
+    }
+
+    /// A cache node has no marks to show, count or export.
+    func needMarks() throws(Refused) {
+        guard cache != nil else { return }
+        throw Refused(
+            .unavailable,
+            "This node holds a cache and keeps no marks: ask one that holds all."
+        )
+    }
+
+    // MARK: who asks
+
+    /// The route that a head means, and the key that it needs.
+    private func admitted(
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>
+    ) throws(Refused) -> (PublicRoute, RecognisedKey?) {
+        let path = bytes.extracting(head.path.range)
+        let route = try route(head, bytes)
+        var asker: RecognisedKey?
+        switch route.row.access {
+        case .anybody, .link: break
+        case .key(let scope): asker = try authorize(head.bearer(in: bytes), scope)
+        case .staging(let scope):
+            asker = try staging(head, bytes, scope)
+        case .admin, .viewing, .deploying, .deployer: throw .noPath
+        }
+        try route.refuseOthers(head.method, path)
+        return (route, asker)
+    }
+
+    /// The key of a request to a function; nil where it needs none, and where a signature is judged
+    /// with the body instead.
+    private func staging(
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>,
+        _ scope: KeyScopes
+    ) throws(Refused) -> RecognisedKey? {
+        let name = functionName(head, bytes)
+        let proofs = functions.proofs(name)
+        let text = keyText(proofs, head, bytes)
+        guard functions.stages(name) else { return presented(text) }
+        if text == nil, proofs.contains(where: { $0.secret != nil }) { return nil }
+        do {
+            return try authorize(text, scope)
+        } catch { throw error.challenging(proofs) }
+    }
+
     /// Checks key and scope, and finds the tenant.
-    func authorize(_ call: Call, _ scope: KeyScopes) throws -> (KnownTenant, KnownKey) {
-        guard let text = call.bearer() else {
+    private func authorize(
+        _ text: [UInt8]?,
+        _ scope: KeyScopes
+    ) throws(Refused) -> RecognisedKey {
+        guard let text else {
             throw Refused(
                 .unauthorized,
                 "Send `Authorization: Bearer KEY` with a key of scope \(scope.words[0])."
             )
         }
-        let (tenant, key) = try recognise(text)
-        guard key.scopes.contains(scope) else {
-            throw Refused(.forbidden, "This API key lacks the scope `\(scope.words[0])`.")
+        let asker = try recognise(text)
+        guard asker.key.scopes.contains(scope) else {
+            let word = scope.words[0]
+            guard !asker.key.asleep.contains(scope) else {
+                throw Refused(
+                    .forbidden,
+                    "This cluster was restored from a backup: until `quell recover accept` this "
+                        + "API key may only check, suppress and make links."
+                )
+            }
+            throw Refused(
+                .forbidden,
+                "This API key lacks the scope `\(word)`; `quell key add NAME --scopes \(word)` "
+                    + "makes one that has it."
+            )
         }
-        return (tenant, key)
+        return asker
+    }
+
+    /// Whose key a request brings that needs none; nil for none, and for one that opens nothing.
+    private func presented(_ text: [UInt8]?) -> RecognisedKey? {
+        guard let text else { return nil }
+        do { return try recognise(text) } catch { return nil }
     }
 
     /// Whose key this is. A worker presents one key for ever, and hashing it costs a third of a
     /// check; so the last few are remembered until the catalog changes.
-    private func recognise(_ text: [UInt8]) throws -> (KnownTenant, KnownKey) {
-        for known in recognised where constantTimeEqual(known.text, text) {
-            return (known.tenant, known.key)
-        }
+    private func recognise(_ text: [UInt8]) throws(Refused) -> RecognisedKey {
+        for known in recognised where constantTimeEqual(known.text, text) { return known }
         guard let presented = ApiKey(text: text.span), let key = catalog.key(hash: presented.hash),
             let tenant = catalog.tenant(key.tenant), !tenant.isDeleted
         else { throw Refused(.unauthorized, "This API key is unknown or revoked.") }
         if recognised.count >= Limits.recognisedKeysCount { recognised.removeFirst() }
-        recognised.append(RecognisedKey(text: text, tenant: tenant, key: key))
-        return (tenant, key)
+        let asker = RecognisedKey(text: text, tenant: tenant, key: key)
+        recognised.append(asker)
+        return asker
     }
 
     /// Finds stream and topic by name; `*` and a missing topic mean all.
@@ -185,41 +336,18 @@ extension ServingLoop: HTTPService {
         var cause = (forOptOuts ? nodeMetrics.writability : nodeMetrics.readiness)
             .unready(now: now.bootNanos)
         // The node loop may have renewed the lease and this loop missed what it vouches for.
-        if cause == nil, !forOptOuts, !view.mayAllow(now) { cause = .noLease }
+        if cause == nil, !forOptOuts, !(cache?.mayAllow(now) ?? view.mayAllow(now)) {
+            cause = cache == nil ? .noLease : .noHolder
+        }
         answer.readiness(cause)
     }
 }
 
-/// The paths of the public listener.
-enum Route {
-    case optOut(tokenAt: Int)
-    case check, suppressions, consents, links, imports, export, direct, live, ready, unknown
-
-    init(_ path: Span<UInt8>) {
-        if path.starts(with: "/u/") {
-            self = .optOut(tokenAt: 3)
-        } else if path.starts(with: "/f/") {
-            self = .direct
-        } else if path.equals("/v1/check") {
-            self = .check
-        } else if path.equals("/v1/suppressions") {
-            self = .suppressions
-        } else if path.equals("/v1/consents") {
-            self = .consents
-        } else if path.equals("/v1/links") {
-            self = .links
-        } else if path.equals("/v1/import") {
-            self = .imports
-        } else if path.equals("/v1/export") {
-            self = .export
-        } else if path.equals("/livez") {
-            self = .live
-        } else if path.equals("/readyz") {
-            self = .ready
-        } else {
-            self = .unknown
-        }
-    }
+extension Refused {
+    static let noPath = Refused(
+        .notFound,
+        "No such path on the public listener; Docs/reference/http.md lists them."
+    )
 }
 
 extension Span<UInt8> {

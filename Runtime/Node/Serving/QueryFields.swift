@@ -12,15 +12,23 @@
 // letter that begins the address it is the blank that a program did not trim.
 
 import FunctionKit
+import Suppression
 
 /// Names and values of a query string; values are decoded when asked for.
 struct QueryFields {
     private let text: [UInt8]
-    private var places: [(name: Range<Int>, value: Range<Int>)] = []
+    /// Where each name and value stands, in order.
+    private(set) var places: [Place] = []
+
+    struct Place {
+        let name: Range<Int>
+        let value: Range<Int>
+    }
 
     /// Reads what follows the `?`; nil if some `%` is not followed by two hexadecimal digits.
     init?(_ text: [UInt8]) {
         self.text = text
+        places.reserveCapacity(text.isEmpty ? 0 : 4)
         var start = 0
         while start < text.count {
             var at = start
@@ -32,7 +40,7 @@ struct QueryFields {
             }
             if at > start {
                 let end = equals ?? at
-                places.append((start..<end, min(end + 1, at)..<at))
+                places.append(Place(name: start..<end, value: min(end + 1, at)..<at))
             }
             start = at + 1
         }
@@ -40,32 +48,31 @@ struct QueryFields {
 
     /// The first value of a name, in any case; nil when there is none.
     func value(of name: StaticString) -> [UInt8]? {
-        for place in places where isNamed(place.name, name) { return value(place) }
+        for place in places where isNamed(place, name) { return value(place) }
         return nil
     }
 
     /// How often a name stands here, in any case.
-    func count(of name: StaticString) -> Int { places.count { isNamed($0.name, name) } }
+    func count(of name: StaticString) -> Int { places.count { isNamed($0, name) } }
 
-    /// Calls `body` with each name in lower case and its value, in order.
-    func forEach(_ body: ([UInt8], [UInt8]) throws -> Void) rethrows {
-        for place in places { try body(name(place.name), value(place)) }
-    }
-
-    private func isNamed(_ place: Range<Int>, _ name: StaticString) -> Bool {
-        guard place.count >= name.utf8CodeUnitCount else { return false }
-        if place.count == name.utf8CodeUnitCount {
-            return text.holds(ignoringCase: name, at: place.lowerBound)
+    /// Whether a name is this one, in any case; `name` is in lower case.
+    func isNamed(_ place: Place, _ name: StaticString) -> Bool {
+        guard place.name.count >= name.utf8CodeUnitCount else { return false }
+        if place.name.count == name.utf8CodeUnitCount {
+            return text.holds(ignoringCase: name, at: place.name.lowerBound)
         }
-        return place.contains { text[$0] == UInt8(ascii: "%") } && self.name(place).equals(name)
+        let isEscaped = place.name.contains { text[$0] == UInt8(ascii: "%") }
+        return isEscaped && self.name(place).equals(name)
     }
 
-    private func name(_ place: Range<Int>) -> [UInt8] {
-        decoded(place, plusIsSpace: true).map { $0.lowercasedASCII }
+    /// The name in lower case.
+    func name(_ place: Place) -> [UInt8] {
+        decoded(place.name, plusIsSpace: true).map(\.lowercasedASCII)
     }
 
-    private func value(_ place: (name: Range<Int>, value: Range<Int>)) -> [UInt8] {
-        guard isNamed(place.name, "address") else { return decoded(place.value, plusIsSpace: true) }
+    /// The decoded value.
+    func value(_ place: Place) -> [UInt8] {
+        guard isNamed(place, "address") else { return decoded(place.value, plusIsSpace: true) }
         let first = place.value.first { text[$0] != UInt8(ascii: "+") } ?? place.value.upperBound
         let isBlank = first < place.value.upperBound && text[first].isLetter
         let start = isBlank ? first : place.value.lowerBound
@@ -79,14 +86,7 @@ struct QueryFields {
 }
 
 private func isEscape(_ text: [UInt8], _ at: Int) -> Bool {
-    at + 2 < text.count && isHexDigit(text[at + 1]) && isHexDigit(text[at + 2])
-}
-
-private func isHexDigit(_ byte: UInt8) -> Bool {
-    switch byte {
-    case 0x30...0x39, 0x41...0x46, 0x61...0x66: true
-    default: false
-    }
+    at + 2 < text.count && text[at + 1].hexValue != nil && text[at + 2].hexValue != nil
 }
 
 extension UInt8 {

@@ -9,22 +9,27 @@
 /// Why a command was not carried out.
 enum RESPDenied: Error, CaseIterable {
     case setName, keyName, stream, topic, member, members, state
-    case revoked, mayNotCheck, mayNotSuppress, mayNotLift
+    case feed, noFeed, followers
+    case revoked, mayNotCheck, mayNotSuppress, mayNotLift, mayNotFollow
     case stale
 
     /// The error, its code first.
     var text: StaticString {
         switch self {
         case .setName: "REFUSED a set is named stream:topic; stream:* is any mail of the stream"
-        case .keyName: "REFUSED a key is named allow:stream:topic:address; the topic * is any"
+        case .keyName: "REFUSED keys are allow:stream:topic:address, or after:...; topic * is any"
         case .stream: "REFUSED unknown stream; `quell stream list` shows them"
         case .topic: "REFUSED unknown topic of this stream; `quell topic list` shows them"
         case .member: "REFUSED a member is no e-mail address; nothing was written"
         case .members: "REFUSED at most 1,024 members at once; send fewer"
         case .state: "REFUSED this node cannot read its state; ask another node"
+        case .feed: "REFUSED use XREAD [COUNT n] [BLOCK ms] STREAMS changes ID"
+        case .noFeed: "REFUSED this node keeps no marks; ask one that holds all"
+        case .followers: "REFUSED too many follow the changes on this loop; ask another node"
         case .revoked: "NOAUTH this key was revoked"
         case .mayNotCheck: "NOPERM this key lacks the scope check"
         case .mayNotSuppress: "NOPERM this key lacks the scope suppress"
+        case .mayNotFollow: "NOPERM this key lacks the scope changes"
         case .mayNotLift: "NOPERM only a consent lifts; see POST /v1/consents"
         case .stale: "STALE freshness cannot be proved; do not send now"
         }

@@ -43,11 +43,11 @@ extension ServingLoop: RESPService {
         return true
     }
 
-    /// Whether the client was given a password and no user: it sends none, or `default`. A tenant
-    /// of that name is meant by it, and nobody else's key opens it.
+    /// Whether the client was given a password and no user: it sends none, or `default`, or `redis`
+    /// where it keeps answers. A tenant of that name is meant by it, and no other key opens it.
     private func isNobody(_ user: Span<UInt8>) -> Bool {
         if user.isEmpty { return true }
-        guard user.equals("default") else { return false }
+        guard user.equals("default") || user.equals("redis") else { return false }
         for tenant in catalog.allTenants where !tenant.isDeleted && isNamed(tenant, user) {
             return false
         }
@@ -68,6 +68,9 @@ extension ServingLoop: RESPService {
             for _ in batch.commands { replies.error(RESPDenied.revoked.text) }
             return .answered
         }
+        if batch.isFeed {
+            return followRESP(batch, bytes, tenant, key, exchange, into: &replies)
+        }
         if batch.isWrite {
             return write(batch, bytes, tenant, key, exchange, into: &replies)
         }
@@ -82,15 +85,55 @@ extension ServingLoop: RESPService {
         var run = PreparedChecks()
         swap(&run, &prepared)
         run.prepare(batch, bytes, tenant, view.memory())
-        view.decide(run.checks, now: asked, into: &run.decisions)
-        functions.tighten(run.checks, tenant.id, now: asked, &run.decisions)
-        let counts = run.answer(into: &replies)
+        if session.isTracking { note(run, batch, bytes, exchange) }
+        if let cache {
+            let caller = Caller(door: .resp, exchange: exchange)
+            cache.begin(caller)
+            cache.decide(run.checks, now: asked, into: &run.decisions)
+            if cache.asks(for: caller) {
+                let waiting = WaitingRun(run, caller, principal: principal)
+                cache.wait(waiting)
+                return .later
+            }
+        } else {
+            view.decide(run.checks, now: asked, into: &run.decisions)
+        }
+        tighten(&run, tenant, key, asked)
+        if !functions.counted.isEmpty {
+            // The protocol has no room for a message's name.
+            let queries = run.checks
+            let answer = CountedChecks.Answer.resp(exchange, KeptChecks(run, functions.postponed))
+            count(functions.takeCounted(), of: queries, tenant, message: nil, answer)
+            return .later
+        }
+        answer(&run, asked, into: &replies)
         swap(&run, &prepared)
+        return .answered
+    }
+
+    /// Asks the functions about a run that is decided. What they count, a cache node does not know.
+    func tighten(
+        _ run: inout PreparedChecks,
+        _ tenant: KnownTenant,
+        _ key: KnownKey,
+        _ asked: Instant
+    ) {
+        functions.tighten(run.checks, tenant.id, by: key, now: asked, &run.decisions)
+        guard cache != nil else { return }
+        for allow in functions.takeCounted() { run.decisions[allow.index] = .unknown }
+    }
+
+    /// Replies to a run that is decided.
+    func answer(
+        _ run: inout PreparedChecks,
+        _ asked: Instant,
+        into replies: inout RESPReplies
+    ) {
+        let counts = run.answer(functions.postponed, into: &replies)
         let spent = Clock.bootNanoseconds() - asked.bootNanos
         let times = UInt64(max(counts.total, 1))
         door.metrics.checkAnswer.record(nanoseconds: spent / times, times: times)
         door.metrics.count(counts)
-        return .answered
     }
 }
 
@@ -185,7 +228,7 @@ extension ServingLoop {
         var count = 0
         for key in keys where !fresh.contains(key) {
             let mark: Mark?
-            do { mark = try view.mark(key) } catch { throw .state }
+            do { mark = try known(key) } catch { throw .state }
             guard mark?.isSuppressed(atSeconds: seconds) == false else { continue }
             fresh.insert(key)
             count += 1

@@ -1,4 +1,4 @@
-// A serving loop: one thread, its own listener on the shared port, its own view of the marks.
+// A serving loop: one thread, its own listeners on the shared ports, its own view of the marks.
 //
 // It answers checks by itself and sends writes to the node loop. A write waits here as a
 // `PendingWrite` with the response already made; the response leaves only when the gate has said
@@ -23,13 +23,16 @@ struct PendingWrite {
         /// POST /v1/suppressions.
         case suppression(tenant: TenantID, MarkKey, isWeak: Bool)
         /// POST /v1/consents.
-        case consent(covered: Int)
+        /// `left` are ids that still stand against the same key.
+        case consent(covered: Int, left: [[UInt8]])
         /// A run of RESP `SADD`: one reply a command.
         case resp([RESPOwed])
         /// One part of an import.
         case imported
-        /// What a function at /f/NAME/ answered.
-        case direct(Response)
+        /// One person whom a function at /f/NAME/ suppresses.
+        case staged
+        /// One recipient of a mail.
+        case mailed
     }
 
     let answer: Answer
@@ -49,28 +52,51 @@ final class ServingLoop: Turn {
     let door: LoopDoor
     let node: Mailbox<NodeMessage>
     let nodeMetrics: NodeMetrics
-    let listUnsubscribe: ListUnsubscribe
-    private let loop: Loop
-    private var server: HTTPServer?
+    let loop: Loop
+    /// One for each door; none before and after the loop serves.
+    private var servers: [Server] = []
+    /// Those of them that answers come back to.
+    var server: HTTPServer?
+    var resp: RESPServer?
+    var mail: [MailSpeech: MailServer] = [:]
+    var lmtp: LMTPServer?
     private var sweeper: EventLoop.Timer?
     private var messages: [LoopMessage] = []
     /// Writes of this turn; they leave together at its end.
     private var writes: [NodeMessage] = []
     private var pending: [Caller: PendingWrite] = [:]
-    private var resp: RESPServer?
     private var isDraining = false
     private var lastTurnNanos: UInt64 = 0
     var view: View
+    /// Answers checks in the view's place where this node keeps no marks.
+    let cache: LoopCache?
+    private var cacheTimer: EventLoop.Timer?
     var catalog: Catalog
     var scratch = CanonicalAddress()
     var prepared = PreparedChecks()
     let functions: LoopFunctions
+    /// To what functions keep.
+    let state: StateDoor
+    /// To the process that reads mails.
+    let desk: MailDesk
+    /// Mails that it reads, or that are written.
+    var letters: [Exchange: HandedMail] = [:]
+    /// Checks that wait for it.
+    var counting = Counting()
     var recognised: [RecognisedKey] = []
     var imports: [Exchange: ImportSession] = [:]
     /// Rows that may still be read in this turn.
-    var importRows = Limits.importRowsPerTurnCount
+    var importRows = RowBudget(rows: Limits.importRowsPerTurnCount)
     private var importTimer: EventLoop.Timer?
+    /// What functions staged and is not written yet.
+    var staged: [Exchange: StagedWrites] = [:]
     var jobs: [Exchange: any Job] = [:]
+    /// Who follows the feed here.
+    var followers = Followers()
+    /// Clients that keep answers.
+    var tracked = Tracked()
+    /// Counts the turns in which jobs did something.
+    var jobTurn: UInt64 = 0
 
     init(
         index: Int,
@@ -82,7 +108,9 @@ final class ServingLoop: Turn {
         reader: consuming ReadTransaction,
         shared: Published<MarkMemory>.Reader,
         catalog: Catalog,
-        functions: LoopFunctions
+        functions: LoopFunctions,
+        state: StateDoor,
+        desk: MailDesk
     ) throws {
         self.index = index
         self.config = config
@@ -92,7 +120,9 @@ final class ServingLoop: Turn {
         self.nodeMetrics = nodeMetrics
         self.catalog = catalog
         self.functions = functions
-        listUnsubscribe = try ListUnsubscribe(publicURL: config.publicURL)
+        cache = config.isCache ? LoopCache(loop: index, node, door.metrics, config) : nil
+        self.state = state
+        self.desk = desk
         view = View(
             reader: reader,
             shared: shared,
@@ -101,39 +131,34 @@ final class ServingLoop: Turn {
         )
     }
 
-    /// Binds the public listener and serves until drained.
+    /// Binds the public listeners and serves until drained.
     func run() throws {
         let share = ConnectionShare.each(
             descriptors: Descriptors.raised(),
-            servers: 2 * config.loops
+            servers: PublicListener.opened(by: config).count * config.loops
         )
-        var httpOptions = HTTPOptions()
-        httpOptions.connections = share
-        let server = try HTTPServer(loop: loop, service: self, options: httpOptions)
         do {
-            try server.listen(host: config.listenHost, port: config.httpPort, sharePort: true)
+            for door in PublicListener.opened(by: config) {
+                let server = try door.listener.open(self, share)
+                servers.append(server)
+                try server.listen(host: door.host, port: door.port, sharePort: true)
+            }
         } catch {
-            server.close()
+            closeServers()
             throw error
         }
-        var options = RESPOptions()
-        options.version = Version.number
-        options.connections = share
-        let resp = try RESPServer(loop: loop, service: self, options: options)
-        do {
-            try resp.listen(host: config.listenHost, port: config.respPort, sharePort: true)
-        } catch {
-            server.close()
-            resp.close()
-            throw error
-        }
-        self.server = server
-        self.resp = resp
         importTimer = try EventLoop.Timer(on: loop, after: 0) { [unowned self] in
             goOnImporting(retries: true)
         }
-        sweeper = try EventLoop.Timer(on: loop, after: 500, every: 500) { [unowned self] in
+        let sweep = Limits.overdueSweepMillis
+        sweeper = try EventLoop.Timer(on: loop, after: sweep, every: sweep) { [unowned self] in
             refuseOverdue()
+        }
+        if let cache {
+            let millis = Limits.cacheTickMillis
+            cacheTimer = try EventLoop.Timer(on: loop, after: millis, every: millis) {
+                cache.tick()
+            }
         }
         loop.turn = self
         _ = node.post(.listening(loop: index))
@@ -144,29 +169,36 @@ final class ServingLoop: Turn {
     /// Drains the mailbox, serves what is parsed, flushes each connection once; then there is time
     /// for shadows.
     func turn(loop: Loop) {
-        guard let server, let resp else { return }
+        guard !servers.isEmpty else { return }
         door.mailbox.drain(into: &messages)
-        for message in messages { take(message, server, resp) }
-        importRows = Limits.importRowsPerTurnCount
-        server.serveReady()
-        resp.serveReady()
+        for message in messages { take(message) }
+        if let cache { goOnChecking(cache) }
+        answerCounted()
+        shareImports()
+        for server in servers { server.serveReady() }
         if stepJobs() { loop.again() }
+        if tellFollowers() { loop.again() }
         goOnImporting(retries: false)
+        if cache?.endTurn() == true { loop.again() }
         flushWrites()
-        server.flush()
-        resp.flush()
+        askCounts()
+        broadcastChanges()
+        for server in servers { server.flush() }
         view.endTurn()
         functions.compare()
-        publish(server)
-        if isDraining, server.isDrained, resp.isDrained { finish(server, resp) }
+        publishCounters()
+        if isDraining, servers.allSatisfy(\.isDrained) { finish() }
     }
 
-    private func take(_ message: LoopMessage, _ server: HTTPServer, _ resp: RESPServer) {
+    private func take(_ message: LoopMessage) {
         switch message {
-        case .show(let sequence, let change): view.show(sequence, change)
+        case .show(let sequence, let change):
+            view.show(sequence, change)
+            invalidate(change)
         case .vouch(let lease):
             view.vouch(lease)
             trim()
+            reviewTracked()
             // The state may have reached what an export waits for.
             for job in jobs.values { (job as? ExportJob)?.lookAgain() }
         case .checkpointing(let caller, let through):
@@ -174,22 +206,34 @@ final class ServingLoop: Turn {
         case .catalog(let newer):
             catalog = newer
             recognised.removeAll()
+            invalidateAll()
         case .acknowledged(let caller, let durability, let dots, let undoable):
             complete(caller) { answer, started in
                 acknowledged(answer, durability, dots, undoable, started)
             }
         case .refused(let caller, let refusal):
             complete(caller) { _, _ in .refused(refusal) }
-        case .functions(let runtime): functions.adopt(runtime)
+        case .functions(let runtime):
+            functions.adopt(runtime)
+            invalidateAll()
         case .probe(let number, let function, let version):
             let found = functions.probe(function, version)
             _ = node.post(
                 .probed(number, digest: found?.digest, isWell: found?.isWell ?? true)
             )
+        case .cache(let event): cache?.take(event)
+        case .resumeCache(let other): cache?.resume(after: other)
+        case .counted(let number, let verdicts): counted(number, verdicts)
+        case .feed(let news): followers.take(news)
+        case .read(let number, let people, let imports):
+            let found = view.readings(of: people, imports, now: now())
+            _ = node.post(.found(number, found))
+        case .mailRead(let exchange, let reading): mailWasRead(exchange, reading)
+        case .relayed(let call): take(call)
         case .drain:
             isDraining = true
-            server.drain()
-            resp.drain()
+            followers.isEnding = true
+            for server in servers { server.drain() }
         }
     }
 
@@ -202,21 +246,31 @@ final class ServingLoop: Turn {
         }
     }
 
-    private func publish(_ server: HTTPServer) {
-        let counters = server.counters
-        door.metrics.requests.set(counters.requests)
-        door.metrics.connections.set(counters.open)
-        door.metrics.refusedRequests.set(counters.refusedInAll)
+    private func publishCounters() {
+        guard let server else { return }
+        door.metrics.requests.set(server.counters.requests)
+        door.metrics.connections.set(server.traffic.open)
+        door.metrics.refusedRequests.set(server.counters.refusedInAll)
+        door.metrics.crowded.set(servers.map(\.traffic.crowded).reduce(0, +))
+        let turnedAway = servers.map(\.traffic.turnedAwayInAll).reduce(0, +)
+        door.metrics.turnedAway.set(turnedAway + server.counters.overBudget)
     }
 
-    private func finish(_ server: HTTPServer, _ resp: RESPServer) {
-        server.close()
-        resp.close()
+    private func closeServers() {
+        for server in servers { server.close() }
+        servers = []
+        server = nil
+        resp = nil
+        mail = [:]
+        lmtp = nil
+    }
+
+    private func finish() {
+        closeServers()
         sweeper?.close()
         importTimer?.close()
+        cacheTimer?.close()
         door.mailbox.close()
-        self.server = nil
-        self.resp = nil
         view.close()
         _ = node.post(.drained(loop: index))
         loop.stop()
@@ -232,6 +286,7 @@ final class ServingLoop: Turn {
         stamp: RequestStamp? = nil,
         isOptOut: Bool = false,
         caller: Caller,
+        by key: KnownKey? = nil,
         pending answer: PendingWrite.Answer
     ) {
         let message = WriteMessage(
@@ -241,7 +296,8 @@ final class ServingLoop: Turn {
             policy: policy,
             stamp: stamp,
             isOptOut: isOptOut,
-            offersUndo: answer.offersUndo
+            offersUndo: answer.offersUndo,
+            actor: key.map { CatalogBuilder.prefix($0.hash) } ?? 0
         )
         writes.append(.write(message))
         pending[caller] = PendingWrite(
@@ -265,7 +321,8 @@ final class ServingLoop: Turn {
     ) {
         guard let waiting = pending.removeValue(forKey: caller) else { return }
         let outcome = decide(waiting.answer, waiting.startedNanos)
-        if case .refused(let refusal) = outcome {
+        // An import offers its part again, and nobody was told no.
+        if case .refused(let refusal) = outcome, caller.door != .imports {
             door.metrics.refusals[Int(refusal.rawValue)].add()
         }
         // False means that the caller has gone; the write is durable all the same.
@@ -274,7 +331,14 @@ final class ServingLoop: Turn {
             _ = server?.complete(caller.exchange) { outcome.write(waiting.answer, into: &$0) }
         case .resp:
             _ = resp?.complete(caller.exchange) { outcome.write(waiting.answer, into: &$0) }
+        case .admin:
+            var answer = HTTPAnswer(after: [], isHead: false, closes: false, keepsOldAlive: false)
+            outcome.write(waiting.answer, into: &answer)
+            answerAdmin(caller.exchange, answer)
         case .imports: importAnswered(caller, outcome)
+        case .staged: stagedAnswered(caller, outcome)
+        case .lmtp: mailAnswered(caller, outcome)
+        case .mail: break  // writes nothing
         }
     }
 
@@ -319,12 +383,15 @@ final class ServingLoop: Turn {
     /// Counts an invalid token against its sender; false when that is over the limit.
     func withinBudget(_ exchange: Exchange) -> Bool { server?.spend(exchange) ?? true }
 
+    /// Whom the connection of a request is counted against.
+    func peer(of exchange: Exchange) -> PeerKey? { server?.peer(of: exchange) }
+
     func resume(_ exchange: Exchange) { server?.resume(exchange) }
 
     private func acknowledged(
         _ answer: PendingWrite.Answer,
         _ durability: Durability,
-        _ dots: DotRange,
+        _ dots: DotRange?,
         _ undoable: [Int],
         _ startedNanos: UInt64
     ) -> WriteOutcome {
@@ -337,14 +404,16 @@ final class ServingLoop: Turn {
         }
         switch answer {
         case .optOut(let response, let tenant, let keys):
+            door.metrics.clicks.add()
             return .durable(
                 durability,
                 text: undo(response, tenant: tenant, keys: keys, dots, undoable)
             )
         case .suppression(let tenant, let key, _):
-            let id = consentID(tenant: tenant, key, dots.dot(0))
+            let id = dots.map { consentID(tenant: tenant, key, $0.dot($0.count - 1)) } ?? []
             return .durable(durability, text: id, until: end(of: key))
-        case .consent, .resp, .imported, .direct: return .durable(durability, text: [])
+        case .consent, .resp, .imported, .staged, .mailed:
+            return .durable(durability, text: [])
         }
     }
 
@@ -356,6 +425,7 @@ final class ServingLoop: Turn {
 
     /// Callers that the node loop never answered are told to come again.
     private func refuseOverdue() {
+        reviewTracked()
         let now = Clock.bootNanoseconds()
         let overdue = pending.filter {
             now - $0.value.startedNanos > Limits.answerDeadlineNanos
@@ -363,13 +433,20 @@ final class ServingLoop: Turn {
         for caller in overdue.keys {
             complete(caller) { _, _ in .refused(.notDurable) }
         }
+        refuseUncounted(now: now)
+        refuseOverdueMails(now: now)
+        for case let export as ExportJob in jobs.values where export.isForgotten(atNanos: now) {
+            jobs[export.exchange] = nil
+            completeHTTP(export.exchange) {
+                $0.unavailable("This node is too busy; try again later.")
+            }
+        }
         if lastTurnNanos > 0 {
-            let lag = now - lastTurnNanos
-            door.metrics.loopLag.record(
-                nanoseconds: lag > 500_000_000 ? lag - 500_000_000 : 0
-            )
+            let due = lastTurnNanos + Limits.overdueSweepMillis * 1_000_000
+            door.metrics.loopLag.record(nanoseconds: now - min(now, due))
         }
         lastTurnNanos = now
+        door.metrics.busyNanos.set(Int(clamping: Clock.threadNanoseconds()))
     }
 
     /// The two clocks, read now.

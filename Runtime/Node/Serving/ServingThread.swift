@@ -17,6 +17,8 @@ struct ServingStart: Sendable {
     let metrics: NodeMetrics
     let catalog: Catalog
     let functions: FunctionRuntime
+    let state: StateDoor
+    let desk: MailDesk
 }
 
 /// A value that one thread leaves for another, once.
@@ -89,7 +91,9 @@ private func serve(
             reader: try facts.store.reader(),
             shared: facts.memory.reader(),
             catalog: facts.catalog,
-            functions: LoopFunctions(facts.functions)
+            functions: LoopFunctions(facts.functions),
+            state: facts.state,
+            desk: facts.desk
         )
         try serving.run()
     } catch {

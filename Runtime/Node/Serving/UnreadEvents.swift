@@ -14,7 +14,7 @@ struct UnreadEvents {
 
     /// What the log should hear now: a function's name, its version and how many events.
     ///
-    /// - Parameter counts: of every version, by name and digest, all events so far.
+    /// `counts` has every version, by name and digest, with all events so far.
     mutating func due(
         _ counts: [(function: String, digest: String, unread: UInt64)],
         now: UInt64
@@ -29,26 +29,5 @@ struct UnreadEvents {
         toldNanos = now
         told = Dictionary(counts.map { ($0.digest, $0.unread) }, uniquingKeysWith: max)
         return due
-    }
-}
-
-extension NodeLoop {
-    /// Once a tick.
-    func tellUnreadEvents(now: UInt64) {
-        let versions = metrics.functions.withLock { runtime in
-            runtime.states.flatMap { [$0.version, $0.trial?.version].compactMap { $0 } }
-        }
-        let counts = versions.map {
-            (function: $0.spec.name, digest: $0.digest, unread: $0.tally.events(.unread))
-        }
-        for event in deploys.unread.due(counts, now: now) {
-            log.warning(
-                "a function did not understand events that it was sent",
-                [
-                    "function": event.function, "function.digest": event.digest,
-                    "events": "\(event.events)",
-                ]
-            )
-        }
     }
 }

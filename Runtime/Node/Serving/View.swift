@@ -1,10 +1,10 @@
 // How a serving loop answers "may I write to this person?".
 //
-// Four things go into a verdict, taken in this order in every turn (DESIGN 3; the order is the
-// result of reference/models/overlay.py): the mailbox is drained, which brings marks and then the
-// lease that vouches for them; lease and overlay are taken, and the memory that all loops share;
-// then the read transaction is renewed. An overlay entry goes only when this loop's own snapshot is
-// at or past it. Any other order lets some loop allow an opt-out that was already acknowledged.
+// Four things go into a verdict, taken in this order in every turn (DESIGN 3): the mailbox is
+// drained, which brings marks and then the lease that vouches for them; lease and overlay are
+// taken, and the memory that all loops share; then the read transaction is renewed. An overlay
+// entry goes only when this loop's own snapshot is at or past it. Any other order lets some loop
+// allow an opt-out that was already acknowledged.
 //
 // Most checks need the memory and the lease alone: the filter has every mark that was ever shown.
 // One about any mail of a stream or of the tenant looks at the person's marks.
@@ -16,10 +16,10 @@ import Suppression
 import Synchronization
 
 /// What one serving loop knows of the marks.
-struct View: ~Copyable {
+struct View: Judge, ~Copyable {
     private var reader: ReadTransaction
     private var overlay = Overlay()
-    private(set) var lease = Lease.void
+    private var lease = Lease.void
     private var isRenewed = false
     private var missed: UInt64 = 0
     private let door: LoopDoor?
@@ -175,19 +175,7 @@ struct View: ~Copyable {
         return reader.watermark >= sequence
     }
 
-    /// The decision alone, from memory where that is enough: what RESP and Postfix ask for.
-    ///
-    /// - Parameter now: read after the request's last byte, never a loop's cached time.
-    mutating func decide(_ query: Query, now: Instant) -> Decision {
-        let memory = memory()
-        switch memory.filter.probe(query) {
-        case .denied: return .deny
-        case .absent: return mayAllow(now) ? .allow : .unknown
-        case .ask: return asked(query, memory, now: now).decision
-        }
-    }
-
-    /// Decides a run; nil, a malformed address, is denied.
+    /// Decides a run, from memory where that is enough.
     mutating func decide(
         _ queries: [Query?],
         now: Instant,
@@ -245,14 +233,50 @@ struct View: ~Copyable {
         isComplete && lease.permitsAllow(now: now.bootNanos, boundNanos: boundNanos)
     }
 
+    /// The age of the lease.
+    func stalenessNanos(now: Instant) -> UInt64? { lease.stalenessNanos(now: now.bootNanos) }
+
+    /// The last change that this loop was not shown; 0 for none.
+    var missedThrough: UInt64 {
+        max(missed, door?.missedThrough.load(ordering: .acquiring) ?? 0)
+    }
+
     /// Whether nothing that the node loop showed is missing here.
-    private var isComplete: Bool {
+    var isComplete: Bool {
         mutating get {
-            let missed = max(missed, door?.missedThrough.load(ordering: .acquiring) ?? 0)
+            let missed = missedThrough
             guard missed > 0 else { return true }
             do { try renew() } catch { return false }
             return reader.watermark >= missed
         }
+    }
+
+    /// The state has everything up to this local sequence.
+    mutating func watermark() throws(StorageError) -> UInt64 {
+        try renew()
+        return reader.watermark
+    }
+
+    /// The feed has all that came after this local sequence.
+    mutating func feedStart() throws(StorageError) -> UInt64 {
+        try renew()
+        return try reader.feedStart()
+    }
+
+    /// Walks a tenant's part of the feed, as far as the state has it.
+    mutating func forEachFeedEntry(
+        of tenant: TenantID,
+        from start: UInt64,
+        _ body: (UInt64, FeedEntry) -> Bool
+    ) throws(StorageError) -> Bool {
+        try renew()
+        return try reader.forEachFeedEntry(of: tenant, from: start, body)
+    }
+
+    /// Where a write went, as the state has it.
+    mutating func target(of dot: Dot) throws(StorageError) -> DotTarget? {
+        try renew()
+        return try reader.target(of: dot)
     }
 
     /// The mark of one key, merged; empty when nobody wrote it, nil when its bytes are damaged.
@@ -263,6 +287,27 @@ struct View: ~Copyable {
         case .present(let mark): mark
         case .damaged: nil
         }
+    }
+
+    /// How a person agreed to get mail again, as the state has it.
+    mutating func proofs(of person: Person) throws(StorageError) -> [Proof] {
+        try renew()
+        return try reader.proofs(of: person)
+    }
+
+    /// What the sender calls the person of a mark, as the state has it.
+    mutating func ref(of key: MarkKey) throws(StorageError) -> KeptRef? {
+        try renew()
+        return try reader.ref(of: key)
+    }
+
+    /// What the marks of a person name no more, and since when this node has seen every change by
+    /// itself; as the state has it.
+    mutating func past(
+        of person: Person
+    ) throws(StorageError) -> (suppressions: [PastSuppression], fromMillis: UInt64?) {
+        try renew()
+        return (try reader.past(of: person), try reader.historyFromMillis())
     }
 
     /// What the state on disk remembers of an idempotency key, within its 24 hours.

@@ -38,12 +38,15 @@ enum WriteOutcome {
                     }
                     json.endObject()
                 }
-            case .direct(let response): response.write(into: &answer, durability: durability)
-            case .resp, .imported: break  // never here: each has its own writer
-            case .consent(let covered):
+            case .resp, .imported, .staged, .mailed: break  // never here: each has its own writer
+            case .consent(let covered, let left):
                 answer.json { json in
                     json.beginObject()
                     json.field("covered", covered)
+                    json.key("left")
+                    json.beginArray()
+                    for id in left { json.string(id.span) }
+                    json.endArray()
                     json.endObject()
                 }
             }
@@ -87,6 +90,7 @@ extension Refusal {
         case .full: "NOTDURABLE this node's disk is full; ask another node"
         case .busy: "NOTDURABLE too many writes wait; send it again in a moment"
         case .failed: "NOTDURABLE this node's disk failed; ask another node"
+        case .evicted: "NOTDURABLE this node was evicted; ask another node"
         case .otherBody, .unobserved, .superseded, .notChosen, .unready:
             "REFUSED the request was refused"
         }
@@ -112,6 +116,7 @@ extension Refusal {
         case .unready:
             "Too few other voters have caught up to stand in for that slot. Wait until "
                 + "`quell voters list` shows them seated."
+        case .evicted: "This node was evicted and takes no writes. Ask another node."
         }
     }
 
@@ -136,7 +141,7 @@ extension Refusal {
         switch self {
         case .otherBody: answer.problem(.unprocessable, detail: detail)
         case .unobserved, .superseded, .unready: answer.problem(.conflict, detail: detail)
-        case .notDurable, .full, .busy, .failed, .notChosen:
+        case .notDurable, .full, .busy, .failed, .notChosen, .evicted:
             answer.unavailable(detail)
         }
     }
@@ -191,8 +196,19 @@ extension HTTPAnswer {
         send("application/json", bytes.span)
     }
 
+    /// Says why a request is not served.
+    mutating func refuse(_ refused: Refused) {
+        if let allowed = refused.allowed {
+            methodNotAllowed(allowed)
+        } else if refused.asksForBasic {
+            problem(refused.status, "WWW-Authenticate", "Basic realm=\"quell\"", refused.detail)
+        } else {
+            problem(refused.status, detail: refused.detail)
+        }
+    }
+
     /// 405 with the methods that would work.
-    mutating func methodNotAllowed(_ allowed: StaticString) {
+    mutating func methodNotAllowed(_ allowed: String) {
         problem(.methodNotAllowed, "Allow", allowed, "Allowed here: \(allowed).")
     }
 
@@ -205,7 +221,7 @@ extension HTTPAnswer {
     private mutating func problem(
         _ status: HTTPStatus,
         _ name: StaticString,
-        _ value: StaticString,
+        _ value: String,
         _ detail: String
     ) {
         var bytes: [UInt8] = []

@@ -9,6 +9,8 @@
 //
 // Source: RFC 9112, 7.1.
 
+import Suppression
+
 /// Where the framing of one chunked body stands; a plain value.
 struct ChunkScanner {
     /// What a scan found.
@@ -75,7 +77,7 @@ struct ChunkScanner {
     }
 
     private mutating func takeSize(_ byte: UInt8, _ limit: Int) -> HTTPRefusal? {
-        if let digit = hexValue(byte) {
+        if let digit = byte.hexValue {
             if digits == 0 { size = 0 }
             digits += 1
             size = size << 4 | Int(digit)
@@ -143,15 +145,6 @@ struct ChunkScanner {
         case 0x30...0x39, 0x41...0x5A, 0x5E...0x7A, 0x7C, 0x7E: true  // 0-9 A-Z ^ _ ` a-z | ~
         case 0x21, 0x23...0x27, 0x2A, 0x2B, 0x2D, 0x2E: true  // ! # $ % & ' * + - .
         default: false
-        }
-    }
-
-    private func hexValue(_ byte: UInt8) -> UInt8? {
-        switch byte {
-        case 0x30...0x39: byte - 0x30
-        case 0x41...0x46: byte - 0x37
-        case 0x61...0x66: byte - 0x57
-        default: nil
         }
     }
 }

@@ -53,7 +53,7 @@ extension HTTPConnection {
     ///
     /// - Returns: false if the service should wait for `drained`.
     func send(_ bytes: Span<UInt8>) -> Bool {
-        if output.capacity == 0 { output = server.roster.takeBuffer() }
+        if output.capacity == 0 { output = server.takeBuffer() }
         switch sending.form {
         case .none: preconditionFailure("send() needs begin()")
         case .headOnly: return true

@@ -89,18 +89,4 @@ extension HTTPConnection {
         body = .coming
         list()
     }
-
-    /// Tells the service that its answer is not wanted any more, if it was told to give one.
-    func abandon() {
-        body = .none
-        sending = .none
-        guard isOwed else { return }
-        isOwed = false
-        server.service.abandoned(exchange)
-    }
-
-    /// What was to come will not come any more; earlier answers still leave.
-    func leaveUnread() {
-        if stream.queuedBytes == 0 { stream.close() } else { leave() }
-    }
 }

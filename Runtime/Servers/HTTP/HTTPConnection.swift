@@ -1,33 +1,18 @@
 // One HTTP connection: one request at a time, in order, however many have come.
 //
-//              bytes                 turn                  answer
-//     reading -------> ready (listed) ----> [service] --+--> reading (next request, or idle)
-//        |                                              +--> waiting -- complete --> reading
-//        | refused, or an answer that closes                 (HTTPBodyStream: its body comes;
-//        v                                                    HTTPAnswerStream: its answer goes)
-//     leaving: the answer leaves, our half closes, what still comes is dropped; then the end
-//
 // A read only parses. Serving happens in the turn, so that a thousand connections are answered
 // against one state and one `now`; bytes behind the request being served wait in the input, and
-// when they are too many, with the kernel. Answers of one turn leave in one write. Buffers belong
-// to the server and are borrowed while there is something in them, so an idle connection costs
-// little.
+// when they are too many, with the kernel. Bodies and answers in pieces have their own files,
+// HTTPBodyStream and HTTPAnswerStream.
 
 internal import EventLoop
 internal import Wire
 
 /// A connection of an `HTTPServer`.
-final class HTTPConnection {
-    enum Phase { case reading, ready, serving, waiting, leaving }
-
-    let stream: Stream
+final class HTTPConnection: Connection {
     let server: HTTPServer
-    let place: Place
 
     var framing = HTTPFraming()
-    var input: [UInt8] = []
-    var output: [UInt8] = []
-    var phase = Phase.reading
     /// The body that the service takes piece by piece.
     var body = BodyStream.none
     /// The answer that the service sends piece by piece.
@@ -35,51 +20,42 @@ final class HTTPConnection {
     /// The service is to hear of it if the request that waits is never answered.
     var isOwed = false
     var clock = BodyClock(now: 0)
-    var hasPeerFinished = false
-    private var request: UInt64 = 0
-    private var isListed = false
-    private var isDirty = false
-    private var hasShutDown = false
-    private var dropped = 0
-    /// When the current phase is over, in the server's milliseconds.
+    /// When a head must be whole, or silence ends, in the server's milliseconds.
     private var deadline: UInt64
-    private var watch = StallWatch()
+    /// Silence on a connection is over sooner while its server fills.
+    private var patience: UInt64
+    /// Whom a proxy has named as the sender of this request.
+    private var forwarded: PeerKey?
+    /// Who sends the body that is collected, as the service has said.
+    private var payer: UInt64?
 
     init(_ server: HTTPServer, _ place: Place, _ stream: Stream) {
         self.server = server
-        self.place = place
-        self.stream = stream
         deadline = server.after(server.options.idleMilliseconds)
-        stream.writeCap = Limits.writeQueueBytes + Limits.answerBytes
+        patience = server.after(server.options.silenceMilliseconds)
+        super.init(server, place, stream, answerBytes: Limits.answerBytes)
     }
 
-    /// The name of the current request.
-    var exchange: Exchange {
-        Exchange(slot: place.slot, generation: place.generation, request: request)
-    }
-
-    /// True if this request is the one that waits for its answer.
-    func awaits(_ exchange: Exchange) -> Bool {
-        phase == .waiting && request == exchange.request
-    }
-
-    /// Serves what is ready, up to the bound of a turn; then there is at most one list entry again.
-    func serveReady() {
-        isListed = false
+    /// There is no bound over all connections: each has its own of requests and of bytes.
+    override func serveReady() -> Int {
         if body != .none { offerBody() }
         if sending != .none { tellDrained() }
         var budget = Limits.requestsPerTurn
         while phase == .ready, !stream.isClosing {
             // A reader that does not read is served no further; `streamDrained` lists it again.
-            if stream.queuedBytes > Limits.writeQueueBytes { return }
-            if budget == 0 || output.count > Limits.writeQueueBytes { return list() }
+            if stream.queuedBytes > Limits.writeQueueBytes { return 0 }
+            if budget == 0 || output.count > Limits.writeQueueBytes {
+                list()
+                return 0
+            }
             budget -= 1
             phase = .serving
             request += 1
             server.counters.requests += 1
-            if framing.isAtBody { beginBody() } else { serveOne() }
+            if framing.isAtBody { serveHead() } else { serveOne() }
         }
         settle()
+        return 0
     }
 
     /// Answers the request that waits.
@@ -97,7 +73,7 @@ final class HTTPConnection {
 
     /// True if no request may follow the current one.
     var closesAfterAnswer: Bool {
-        !framing.head.keepAlive || server.isDraining || body != .none
+        !framing.head.keepAlive || server.isDraining || body != .none || framing.isAtBody
             || request >= server.options.requestsPerConnection
             || hasPeerFinished && framing.cursor == input.count
     }
@@ -119,14 +95,17 @@ final class HTTPConnection {
         isOwed = false
         body = .none
         sending = .none
+        keepNothing()
         markDirty()
         if isLast { return leave() }
         framing.begin()
         phase = .reading
-        let isIdle = framing.isIdle(input.span)
-        deadline = server.after(
-            isIdle ? server.options.idleMilliseconds : server.options.headMilliseconds
-        )
+        forwarded = nil
+        if isIdle {
+            beginIdling()
+        } else {
+            deadline = server.after(server.options.headMilliseconds)
+        }
         parse()
     }
 
@@ -138,6 +117,7 @@ final class HTTPConnection {
         case .later:
             precondition(answer.isEmpty, "a service that answers later writes nothing yet")
             phase = .waiting
+            isOwed = true
         }
         output = answer.finish()
     }
@@ -145,7 +125,7 @@ final class HTTPConnection {
     /// Answers that the framing is broken, and ends; without an answer who does so all the time.
     func refuse(_ refusal: HTTPRefusal) {
         server.counters.refuse(refusal)
-        if refusal.isMalformed, !server.spend(place.peer) {
+        if refusal.isMalformed, !server.spend(client) {
             server.counters.overBudget += 1
             phase = .leaving
             abandon()
@@ -157,24 +137,17 @@ final class HTTPConnection {
             closes: true,
             keepsOldAlive: false
         )
-        answer.problem(refusal.status, detail: refusal.detail)
+        answer.start(refusal.status)
+        if refusal == .unfinished { answer.field("Retry-After", "2") }
+        answer.problem(refusal.status, detail: framing.detail(of: refusal))
         output = answer.finish()
         leave()
     }
 
-    /// What is said leaves, then the end.
-    func leave() {
-        phase = .leaving
-        deadline = server.after(Limits.lingerMilliseconds)
-        markDirty()
-        if !hasPeerFinished { stream.startReading() }
-        abandon()
-    }
-
     /// Makes room in the input, and reads or not.
     func settle() {
-        framing.compact(&input)
-        let waiting = framing.waiting(input.span)
+        if phase != .leaving { framing.compact(&input) }
+        let waiting = framing.waiting(input.count)
         let isFull =
             switch phase {
             case .waiting where body != .none: waiting >= Limits.pipelineBytes
@@ -189,27 +162,6 @@ final class HTTPConnection {
             clock.goOn(now: server.now)
         }
         giveBack()
-    }
-
-    /// Asks for a place in the next turn.
-    func list() {
-        guard !isListed else { return }
-        isListed = true
-        server.list(self)
-    }
-
-    /// Asks to be flushed at the end of this turn.
-    func markDirty() {
-        guard !isDirty else { return }
-        isDirty = true
-        server.roster.dirty(self)
-    }
-
-    /// The answers that have not left yet, or an empty buffer.
-    func takeOutput() -> [UInt8] {
-        var taken: [UInt8] = []
-        swap(&taken, &output)
-        return taken.capacity > 0 ? taken : server.roster.takeBuffer()
     }
 
     /// Tells the peer that its body may come, if it waits to hear so.
@@ -246,142 +198,136 @@ final class HTTPConnection {
         while phase == .reading {
             switch framing.advance(&input) {
             case .more: return
-            case .head: admitBody()
-            case .ready: phase = .ready
+            case .head:
+                learnClient()
+                admitBody()
+            case .ready:
+                if !framing.head.hasBody { learnClient() }
+                phase = .ready
             case .refused(let refusal): refuse(refusal)
             }
         }
     }
 
-    private func admitBody() {
-        clock = BodyClock(now: server.now)
-        switch server.service.plan(head: framing.head, bytes: input.span) {
-        case .streamed: phase = .ready
-        case .whole(let limit):
-            if case .refused(let refusal) = framing.allow(bodyBytes: limit) {
-                return refuse(refusal)
-            }
-            inviteBody()
-        }
+    private func beginIdling() {
+        deadline = server.after(server.options.idleMilliseconds)
+        patience = server.after(server.options.silenceMilliseconds)
     }
 
-    private func leaveIfDone() {
-        if hasPeerFinished, stream.queuedBytes == 0 { stream.close() }
-    }
-
-    /// Returns buffers that are empty.
-    private func giveBack() {
-        server.roster.giveBack(&output)
-        server.roster.giveBack(&input)
-    }
-}
-
-/// What the roster asks.
-extension HTTPConnection: RosterMember {
-    /// Sends all answers since the last flush in one write.
-    func flush() {
-        isDirty = false
-        guard !stream.isClosing else { return giveBack() }
-        server.counters.sentBytes += output.count
-        stream.write(output.span)
-        output.removeAll(keepingCapacity: true)
-        watch.wrote(queued: stream.queuedBytes, limit: server.after(Limits.stallMilliseconds))
-        if sending.waits, stream.queuedBytes < Limits.writeQueueBytes { list() }
-        if phase == .leaving, !hasShutDown {
-            hasShutDown = true
-            stream.shutdown()
-            leaveIfDone()
-        }
-        giveBack()
-    }
-
-    /// Ends what is over time.
-    func sweep() {
-        let queued = stream.queuedBytes
-        let limit = server.after(Limits.stallMilliseconds)
-        if watch.hasStalled(queued: queued, now: server.now, limit: limit) {
-            server.counters.stalled += 1
-            return stream.close()
-        }
-        switch phase {
-        case .reading: sweepReading()
-        case .waiting: if isBodyMissing { sweepBody() }
-        case .leaving:
-            // The time to linger begins when the peer has all; until then it may stall.
-            if queued > 0 { deadline = server.after(Limits.lingerMilliseconds) }
-            if server.now > deadline { stream.close() }
-        case .ready, .serving: break  // the service has deadlines of its own
-        }
-    }
-
-    /// Ends at the next chance: now if nothing is in flight, else with the next answer.
-    func drain() {
-        if phase == .reading, framing.isIdle(input.span), stream.queuedBytes == 0 { stream.close() }
-    }
-
-    private func sweepReading() {
-        if framing.isInBody {
-            sweepBody()
-        } else if server.now > deadline {
-            if framing.isIdle(input.span) { stream.close() } else { refuse(.headTime) }
-        }
-    }
-
-    private func sweepBody() {
-        let isOver = clock.isOver(
-            now: server.now,
-            bytes: framing.bodyBytes,
-            slack: server.options.bodyMilliseconds + server.options.sweepMilliseconds,
-            silence: body == .none ? .max : server.options.idleMilliseconds
-        )
-        if isOver { refuse(.bodyTime) }
-    }
-}
-
-extension HTTPConnection: StreamOwner {
-    func stream(_ stream: Stream, received bytes: Span<UInt8>) {
-        server.counters.receivedBytes += bytes.count
-        if phase == .leaving {
-            dropped += bytes.count
-            if dropped > Limits.lingerBytes { stream.close() }
+    /// Once the head is whole; its bytes may be gone later.
+    private func learnClient() {
+        guard place.isProxy else { return }
+        let field = framing.forwardedFor
+        guard field.isPresent else { return }
+        let bytes = input  // shared, not copied
+        let before = framing.forwardedBefore
+        guard !before.isEmpty else {
+            if field.count > 0 { forwarded = server.client(in: bytes.span.extracting(field.range)) }
             return
         }
-        if input.capacity == 0 { input = server.roster.takeBuffer() }
-        if phase == .reading, framing.isIdle(input.span) {
-            deadline = server.after(server.options.headMilliseconds)
+        let lines = (before + [field]).map { bytes[$0.range] }
+        let whole = Array(lines.joined(separator: [0x2C]))
+        forwarded = server.client(in: whole.span)
+    }
+
+    private func admitBody() {
+        clock = BodyClock(now: server.now)
+        switch plan() {
+        case .unread where framing.head.isBodySmall: collect(limit: Limits.unfinishedFreeBytes)
+        case .unread, .streamed: phase = .ready
+        case .whole(let limit, let payer): collect(limit: limit, payer: payer)
         }
-        unsafe bytes.withUnsafeBufferPointer { unsafe input.append(contentsOf: $0) }
+    }
+
+    /// Serves a request whose body has to wait for the service's word, or is not wanted.
+    private func serveHead() {
+        // Asked again: since the head came, this turn may have brought the key that it names.
+        switch plan() {
+        case .streamed: beginBody()
+        case .unread: serveOne()
+        case .whole(let limit, let payer):
+            phase = .reading
+            collect(limit: limit, payer: payer)
+            parse()
+        }
+    }
+
+    private func plan() -> BodyPlan {
+        let bytes = input  // shared, not copied
+        return server.service.plan(head: framing.head, bytes: bytes.span)
+    }
+
+    private func collect(limit: Int, payer: UInt64? = nil) {
+        self.payer = payer
+        if case .refused(let refusal) = framing.allow(bodyBytes: limit) { return refuse(refusal) }
+        let announced = framing.expectedBytes
+        guard keeps(announced, of: payer) else { return refuse(.unfinished) }
+        // At once, as counted: a buffer that doubles as it fills takes up to twice that.
+        if announced > Limits.unfinishedFreeBytes {
+            input.reserveCapacity(framing.cursor + announced)
+        }
+        inviteBody()
+    }
+
+    // MARK: what its server and its stream ask
+
+    /// A proxy that names nobody is not taken for one of its clients.
+    override var client: PeerKey? {
+        let isOwn = !place.isProxy || server.options.countsLoopbackFaults
+        return forwarded ?? (isOwn ? place.peer : nil)
+    }
+
+    override var isIdle: Bool { framing.isIdle(input.count) }
+
+    override var isOwedBytes: Bool { phase == .reading || phase == .waiting && isBodyMissing }
+
+    override var isSending: Bool { sending.waits }
+
+    override func readOn(isFirst: Bool) {
+        if isFirst { deadline = server.after(server.options.headMilliseconds) }
         parse()
         if body != .none { parseBody() }
-        if phase == .ready { list() }
+        // Chunks do not say how many will follow: they are counted as they come.
+        if phase == .reading, framing.isInBody, !keeps(framing.expectedBytes, of: payer) {
+            refuse(.unfinished)
+        }
+        if phase == .ready {
+            list()
+            // The turn settles, once it has served.
+            if input.count <= Limits.pipelineBytes { return }
+        }
         settle()
     }
 
-    func streamFinished(_ stream: Stream) {
-        hasPeerFinished = true
+    override func endOverdue() {
         switch phase {
-        case .reading: leaveUnread()
-        case .waiting where isBodyMissing: leaveUnread()
-        case .leaving:
-            if hasShutDown { leaveIfDone() }
-        case .ready, .serving, .waiting: break  // a peer that only waits for its answer
+        case .reading where framing.isInBody: endSlowBody()
+        // Whoever still reads the last answer is not idle; one that stalls ends by another clock.
+        case .reading where isIdle && stream.queuedBytes > 0: beginIdling()
+        case .reading where isIdle && server.isFilling && server.now > patience: stream.close()
+        case .reading where server.now > deadline:
+            if isIdle { stream.close() } else { refuse(.headTime) }
+        case .waiting where isBodyMissing: endSlowBody()
+        default: break  // the service has deadlines of its own
         }
     }
 
-    func streamDrained(_ stream: Stream) {
-        watch.drained()
-        if phase == .ready || sending.waits { list() }
-        if phase == .leaving, hasShutDown { leaveIfDone() }
+    private func endSlowBody() {
+        let isOver = clock.isOver(
+            now: server.now,
+            bytes: framing.bodyBytes,
+            slack: server.after(server.options.bodyMilliseconds) - server.now,
+            silence: body == .none ? .max : server.options.silenceMilliseconds
+        )
+        if isOver { refuse(.bodyTime) }
     }
 
-    func streamEnded(_ stream: Stream, reason: EndReason) {
-        if reason == .overflow { server.counters.stalled += 1 }
-        output.removeAll(keepingCapacity: true)
-        input.removeAll(keepingCapacity: true)
-        giveBack()
-        phase = .leaving
-        server.forget(self)
-        abandon()
+    /// Tells the service that its answer is not wanted any more, if it was told to give one.
+    override func abandon() {
+        body = .none
+        sending = .none
+        guard isOwed else { return }
+        isOwed = false
+        server.service.abandoned(exchange)
     }
-
 }

@@ -22,6 +22,10 @@ struct HTTPFields {
     private(set) var contentLength = 0
     /// The body comes in chunks.
     private(set) var isChunked = false
+    /// X-Forwarded-For; of several lines the last one, which the nearest proxy has written.
+    private(set) var forwardedFor = HTTPRange.absent
+    /// The lines before it, the first one first: all of them are one list (RFC 9110, 5.3).
+    private(set) var forwardedBefore: [HTTPRange] = []
 
     /// A Content-Length has been seen.
     var hasLength: Bool { lengths > 0 }
@@ -59,6 +63,9 @@ struct HTTPFields {
             length = value
         case 15 where isNamed("accept-language"):
             if !head.acceptLanguage.isPresent { head.acceptLanguage = value }
+        case 15 where isNamed("x-forwarded-for"):
+            if forwardedFor.isPresent { forwardedBefore.append(forwardedFor) }
+            forwardedFor = value
         case 15 where isNamed("idempotency-key"):
             head.idempotencyKey = once(value, over: head.idempotencyKey)
         case 17 where isNamed("transfer-encoding"):
@@ -131,6 +138,7 @@ struct HTTPFields {
             }
         }
         head.hasBody = isChunked || contentLength > 0
+        head.isBodySmall = !isChunked && contentLength <= Limits.unfinishedFreeBytes
         return nil
     }
 
@@ -139,6 +147,7 @@ struct HTTPFields {
         guard matches(input, expectation, "100-continue") else { return .expectation }
         // HTTP/1.0 knows no 100 (RFC 9110, 10.1.1).
         head.expectsContinue = head.hasBody && head.minorVersion == 1
+        if head.expectsContinue { head.isBodySmall = false }
         return nil
     }
 

@@ -55,8 +55,14 @@ struct HTTPFraming: ~Copyable {
     /// The current request; whole after `.ready`, all but the body after `.head`.
     var head: RequestHead { unsafe cell.pointee.fields.head }
 
+    /// The field X-Forwarded-For of the current request, as `head`.
+    var forwardedFor: HTTPRange { unsafe cell.pointee.fields.forwardedFor }
+
+    /// The lines of it before the last.
+    var forwardedBefore: [HTTPRange] { unsafe cell.pointee.fields.forwardedBefore }
+
     /// True when no byte of a next request has come.
-    func isIdle(_ input: Span<UInt8>) -> Bool { phase == .head && scanner.isEmpty(input) }
+    func isIdle(_ inputBytes: Int) -> Bool { phase == .head && scanner.isEmpty(inputBytes) }
 
     /// True between the end of a head and the end of its body.
     var isInBody: Bool { phase == .counted || phase == .chunked }
@@ -70,12 +76,15 @@ struct HTTPFraming: ~Copyable {
     /// Body bytes that have come, for the slowest rate.
     var bodyBytes: Int { taken + (unsafe cell.pointee.fields.head.body.count) }
 
+    /// Body bytes that will have come at its end, as far as the head says.
+    var expectedBytes: Int { bodyBytes + left }
+
     /// Where the bytes of a streamed body lie that wait to be taken.
     var pending: Range<Int> { isStreamed ? unsafe cell.pointee.fields.head.body.range : 0..<0 }
 
     /// Bytes of the input that are not served yet: of a streamed body, and behind the request.
-    func waiting(_ input: Span<UInt8>) -> Int {
-        input.count - (pending.isEmpty ? cursor : pending.lowerBound)
+    func waiting(_ inputBytes: Int) -> Int {
+        inputBytes - (pending.isEmpty ? cursor : pending.lowerBound)
     }
 
     /// Goes on with the next request behind the one that was served.
@@ -103,6 +112,12 @@ struct HTTPFraming: ~Copyable {
     mutating func allow(bodyBytes: Int) -> Step {
         beginBody(min(bodyBytes, Limits.wholeBodyBytes))
         return phase == .counted && left > limit ? .refused(.body) : .more
+    }
+
+    /// What to do about a refusal; the bound of a body is its route's.
+    func detail(of refusal: HTTPRefusal) -> String {
+        guard refusal == .body else { return refusal.detail }
+        return "The body may have \(limit) bytes at most. " + refusal.detail
     }
 
     /// Lets the body that `.head` announced come without bound; the head's bytes go.

@@ -13,10 +13,10 @@ extension RequestHead {
 }
 
 extension HTTPAnswer {
-    /// Yes, and these methods are known.
+    /// Yes; on the admin port `/` is the console, which is read.
     mutating func pong() -> Disposition {
         start(.noContent)
-        field("Allow", "GET, HEAD, OPTIONS, POST")
+        field("Allow", "GET, HEAD, OPTIONS")
         sendEmpty()
         return .answered
     }

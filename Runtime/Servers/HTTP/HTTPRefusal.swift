@@ -63,6 +63,8 @@ public enum HTTPRefusal: UInt8, CaseIterable, Sendable {
     case headTime
     /// The body did not come in time.
     case bodyTime
+    /// All connections together would keep too much of bodies that are not answered.
+    case unfinished
 
     /// The status to answer with.
     public var status: HTTPStatus {
@@ -71,6 +73,7 @@ public enum HTTPRefusal: UInt8, CaseIterable, Sendable {
         case .requestLine: .uriTooLong
         case .headerBlock, .headerFields: .headTooLarge
         case .headTime, .bodyTime: .requestTimeout
+        case .unfinished: .unavailable
         case .version: .versionNotSupported
         case .codingUnknown, .method: .notImplemented
         case .expectation: .expectationFailed
@@ -81,7 +84,7 @@ public enum HTTPRefusal: UInt8, CaseIterable, Sendable {
     /// The bytes themselves were wrong, not their number or their pace: a fault of the peer.
     public var isMalformed: Bool {
         switch self {
-        case .body, .headTime, .bodyTime: false
+        case .body, .headTime, .bodyTime, .unfinished: false
         default: true
         }
     }
@@ -118,6 +121,8 @@ public enum HTTPRefusal: UInt8, CaseIterable, Sendable {
         case .body: "Send a smaller body, in several requests if need be."
         case .headTime: "Send the whole head within 5 seconds of its first byte."
         case .bodyTime: "Send the body within 10 seconds, or at 16 kB a second and more."
+        case .unfinished:
+            "Too many large bodies are arriving at once; try again, or send smaller ones."
         }
     }
 }

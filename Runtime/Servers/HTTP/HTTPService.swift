@@ -7,20 +7,19 @@
 
 public import Wire
 
-/// Names one request of one connection of one server; a plain value.
-public struct Exchange: Hashable, Sendable {
-    let slot: UInt32
-    /// Tells the slot's tenants apart; it never repeats within 2^32 connections of one slot.
-    let generation: UInt32
-    let request: UInt64
-}
-
 /// How a route takes its body.
 public enum BodyPlan: Sendable {
     /// Collected, then served; more than `limit` bytes is answered 413. 1 GiB is the most.
-    case whole(limit: Int)
+    /// `payer` is whoever the service knows to be behind it, by any number of its own: requests of
+    /// one payer leave room for the others'.
+    case whole(limit: Int, payer: UInt64? = nil)
     /// Handed over piece by piece, without bound. A request without a body is served all the same.
     case streamed
+    /// Not taken, as the head alone decides: who asks may not, or there is no such route. `serve`
+    /// is asked at once, sees an empty body, and its answer ends the connection; a client that
+    /// waits for `100 Continue` gets it instead. A small body (`RequestHead.isBodySmall`) is
+    /// collected all the same, and the connection goes on.
+    case unread
 }
 
 /// What a service did with a request.
@@ -33,8 +32,11 @@ public enum Disposition: Sendable {
 
 /// Answers requests; all calls on the server's loop.
 public protocol HTTPService: AnyObject {
-    /// How this route takes its body, asked once the head is whole and a body follows.
+    /// How this route takes its body, asked once the head is whole and a body follows; without
+    /// effects, as it may be asked twice about one request.
     ///
+    /// Who may ask is decided here: a body that is collected first and refused then costs memory
+    /// that anybody could make us spend.
     /// - Parameter bytes: where `head`'s offsets point; valid during the call only.
     func plan(head: borrowing RequestHead, bytes: Span<UInt8>) -> BodyPlan
 
@@ -118,50 +120,32 @@ extension HTTPService {
 
 /// What a server may be told to do differently. The defaults are the module's limits.
 public struct HTTPOptions: Sendable {
-    /// Connections at once; more are closed as they come.
-    public var connections = Limits.connections
-    /// Connections at once of one IPv4 address or IPv6 /56; more are closed as they come. A server
-    /// counts by itself, so K loops allow K times as many.
-    public var connectionsPerPeer = Limits.connectionsPerPeer
-    /// The same for loopback, where proxies and load generators sit: no bound but `connections`.
-    public var connectionsFromLoopback = Int.max
+    /// How many may be connected, and what they may keep.
+    public var bounds = ServerBounds()
     /// Requests of one connection, which then closes with an answer.
     public var requestsPerConnection = Limits.requestsPerConnection
     /// Faults of peers on loopback are counted too; a proxy there would be one peer.
     public var countsLoopbackFaults = false
-    /// Milliseconds between two looks at all deadlines; 0 leaves them to calls of `sweep`.
-    public var sweepMilliseconds = Limits.sweepMilliseconds
     /// Milliseconds from a request's first byte to the end of its head.
     public var headMilliseconds = Limits.headMilliseconds
     /// Milliseconds from there to the end of its body, on top of the slowest rate.
     public var bodyMilliseconds = Limits.bodyMilliseconds
     /// Milliseconds of silence on a kept connection.
     public var idleMilliseconds = Limits.idleMilliseconds
+    /// Milliseconds of silence within a streamed body, and on a kept connection of a server that
+    /// fills.
+    public var silenceMilliseconds = Limits.silenceMilliseconds
 
     /// The defaults.
     public init() {}
 }
 
-/// What a server has counted since its start; a plain value to read at any time on its loop.
+/// What an HTTP server has counted since its start; a plain value to read at any time on its loop.
 public struct HTTPCounters: Sendable {
-    /// Connections taken.
-    public var accepted = 0
-    /// Connections closed at once because `HTTPOptions.connections` were open.
-    public var turnedAway = 0
-    /// Connections closed at once because their peer had its share.
-    public var turnedAwayPeers = 0
     /// Connections closed without an answer because their peer was over its budget of faults.
     public var overBudget = 0
-    /// Connections open now.
-    public var open = 0
     /// Requests given to the service.
     public var requests = 0
-    /// Bytes read from peers.
-    public var receivedBytes = 0
-    /// Bytes given to the kernel or queued for it.
-    public var sentBytes = 0
-    /// Connections that ended because their reader stalled.
-    public var stalled = 0
     private var refusals = [Int](repeating: 0, count: HTTPRefusal.allCases.count)
 
     init() {}

@@ -35,7 +35,7 @@ struct HeadScanner {
     }
 
     /// True while no byte of the request has come.
-    func isEmpty(_ input: Span<UInt8>) -> Bool { start >= input.count }
+    func isEmpty(_ inputBytes: Int) -> Bool { start >= inputBytes }
 
     /// Moves all offsets when the input is moved towards its beginning.
     mutating func shift(by count: Int) {

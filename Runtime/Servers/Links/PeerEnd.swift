@@ -13,6 +13,8 @@ public enum PeerEnd: Error, Hashable, Sendable {
     case farewell(PeerFarewell)
     /// The system reports this negated errno.
     case failed(code: Int32)
+    /// The resolver has no address for the name that was dialed.
+    case nameUnknown
     /// Nothing was heard for the time allowed.
     case silent
     /// More waited for the peer than allowed.
@@ -41,6 +43,16 @@ public enum PeerEnd: Error, Hashable, Sendable {
     case duplicate
     /// The peer has begun another link in this one's place.
     case replaced
+    /// The peer was ruled out of the cluster.
+    case evicted
+
+    /// What was sent, or not sent in time, shows nobody who has the cluster's key.
+    var isOfStranger: Bool {
+        switch self {
+        case .garbage, .wrongKey, .forged, .malformed, .tooLong, .handshakeTime: true
+        default: false
+        }
+    }
 }
 
 /// What one side says before it closes; a byte on the wire.
@@ -51,6 +63,8 @@ public enum PeerFarewell: UInt8, Hashable, Sendable {
     case duplicate = 2
     /// Another life or place of this node is linked and alive.
     case cloned = 3
+    /// This node was ruled out of the cluster, for good.
+    case evicted = 4
     /// A cause that only a newer version knows.
     case unknown = 255
 }

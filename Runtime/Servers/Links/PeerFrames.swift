@@ -23,6 +23,8 @@ enum PeerFrameKind: UInt8 {
     case farewell = 4
     /// Another life or place of the receiver asks for this link's place; the address that it says.
     case cloned = 5
+    /// The service's bytes that may be lost, and that wait for nobody who waits.
+    case aside = 6
 }
 
 /// The head of a frame.

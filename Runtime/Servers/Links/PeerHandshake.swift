@@ -1,7 +1,7 @@
 // What a link says and hears: the handshake, the choice of one link a pair, pings, farewells.
 //
 //     dialer      hello ----------------> acceptor: key, cluster, protocol
-//                 cluster, protocol, pair <------------- hello
+//                 cluster, protocol, pair <------------- hello; fresh keys of both
 //                 ready ----------------> pair: linked, or a farewell
 //                 linked <------------------------------- ready
 //
@@ -34,7 +34,7 @@ extension PeerLink {
                 answering: secret == nil ? nil : random
             )
             guard let hello else { return nil }
-            greet(hello)
+            try meet(hello, (at..<at + hello.count).map { bytes[$0] })
             return hello.count
         }
         guard let head = try PeerFrameHead(bytes, at: at) else { return nil }
@@ -46,11 +46,43 @@ extension PeerLink {
         return head.frameBytes
     }
 
-    private func greet(_ hello: PeerHello) {
+    /// Says our hello.
+    func greet(under secret: PeerSecret, answering: HandshakeRandom?) {
+        exchange = server.identity.hasFreshKeys ? PeerExchange() : nil
+        greeting = PeerHello.sealed(
+            server.identity,
+            under: secret,
+            random: random,
+            answering: answering,
+            exchange: exchange
+        )
+        output.append(contentsOf: greeting)
+        markDirty()
+    }
+
+    /// What the keys of this connection come from; our fresh ones are forgotten.
+    private func agree(on hello: PeerHello, _ heard: [UInt8]) throws(PeerEnd) -> PeerSecret {
+        defer {
+            exchange = nil
+            greeting = []
+        }
+        guard let exchange, let theirs = hello.publicKey else { return hello.secret }
+        let isDialer = dialed != nil
+        return try exchange.joined(
+            hello.secret,
+            with: theirs,
+            dialer: isDialer ? greeting : heard,
+            acceptor: isDialer ? heard : greeting
+        )
+    }
+
+    /// - Parameter heard: the bytes of the peer's hello.
+    private func meet(_ hello: PeerHello, _ heard: [UInt8]) throws(PeerEnd) {
         peer = hello.identity
         let isDialer = dialed != nil
+        if !isDialer { greet(under: hello.secret, answering: hello.random) }
         let schedule = PeerSchedule(
-            secret: hello.secret,
+            secret: try agree(on: hello, heard),
             dialer: isDialer ? random : hello.random,
             acceptor: isDialer ? hello.random : random
         )
@@ -69,15 +101,6 @@ extension PeerLink {
         )
         phase = .waiting
         if isDialer { return propose(to: hello.identity) }
-        output.append(
-            contentsOf: PeerHello.sealed(
-                server.identity,
-                under: hello.secret,
-                random: random,
-                answering: hello.random
-            )
-        )
-        markDirty()
         // Both sides see the cause in the other's hello, so ours has to arrive. Of a copy of
         // ourselves nothing is believed before its first frame: a hello can be a recorded one.
         let refusal = server.identity.refusal(of: hello.identity)
@@ -91,6 +114,7 @@ extension PeerLink {
             server.reportClone(of: server.identity, peer)
             return leave(.cloned, .cloned)
         }
+        if server.evicted.contains(peer.node) { return leave(.evicted, .evicted) }
         switch server.pairs.verdict(on: peer, number: nil) {
         case .free, .replace: break
         case .duplicate: return leave(.duplicate, .duplicate)
@@ -112,6 +136,7 @@ extension PeerLink {
         case .frame where phase == .linked:
             server.counters.receivedFrames += 1
             server.service.received(id, body)
+        case .aside where phase == .linked: server.service.receivedAside(id, body)
         case .ping where phase == .linked:
             _ = try PeerLink.number(body, bytes: 8)
             say(.pong, body)
@@ -134,6 +159,7 @@ extension PeerLink {
             server.reportClone(of: server.identity, peer)
             return leave(.cloned, .cloned)
         }
+        if server.evicted.contains(peer.node) { return leave(.evicted, .evicted) }
         let decides = server.pairs.decides(over: peer.node)
         let isProposed = dialed != nil && decides
         if !isProposed {
@@ -153,12 +179,21 @@ extension PeerLink {
         phase = .linked
         linkedAt = server.now
         nextPing = server.now
-        do {
-            seals.datagramAddress = try DatagramAddress(peer.address)
-        } catch {
-            seals.datagramAddress = nil  // a peer without an address that is one gets no packets
-        }
+        seals.datagramAddress = packetAddress(of: peer)
         server.begun(self, peer)
+    }
+
+    /// Where packets for a peer go: to the address in its hello, and if that is a name, to where
+    /// the link has found it. A peer without an address gets none.
+    private func packetAddress(of peer: PeerIdentity) -> DatagramAddress? {
+        do { return try DatagramAddress(peer.address) } catch {
+            guard let port = peer.address.lastIndex(of: 0x3A),
+                let end = stream.peer.lastIndex(of: 0x3A)
+            else { return nil }
+            do {
+                return try DatagramAddress(Array(stream.peer[..<end] + peer.address[port...]))
+            } catch { return nil }
+        }
     }
 
     /// The link with another life of this peer stands until it has failed to answer.

@@ -1,7 +1,7 @@
-// The first bytes of either side of a link: a random, and an identity sealed under the cluster's
-// key.
+// The first bytes of either side of a link: a random, and sealed under the cluster's key an
+// identity and a fresh public key.
 //
-//     "QLK1" | key id u32 | random 16 | length u16 | sealed identity (length bytes with the tag)
+//     "QLK1" | key id u32 | random 16 | length u16 | sealed identity, key (length with the tag)
 //     `------------ 26 bytes, authenticated -----'
 //
 //     dialer                                     acceptor
@@ -11,6 +11,9 @@
 //       | <---------------- ready (or farewell) ---- |  linked
 //
 // The acceptor says nothing until the dialer has shown the key, so a scan of ports learns nothing.
+//
+// A release before version 3 of the protocol passes over the public key and sends none. Whether one
+// has to be there is said by the versions beside it, under the same seal.
 
 internal import Suppression
 
@@ -23,19 +26,25 @@ struct PeerHello {
     let identity: PeerIdentity
     let secret: PeerSecret
     let random: HandshakeRandom
+    /// Of this connection alone; nil from a release that has none.
+    let publicKey: [UInt8]?
     /// Bytes that it took.
     let count: Int
 
     /// Our hello.
     ///
-    /// - Parameter answering: the dialer's random if we accepted; nil if we dialed.
+    /// - Parameters:
+    ///   - answering: the dialer's random if we accepted; nil if we dialed.
+    ///   - exchange: our fresh keys; there if and only if the identity names their version.
     static func sealed(
         _ identity: PeerIdentity,
         under secret: PeerSecret,
         random: HandshakeRandom,
-        answering: HandshakeRandom? = nil
+        answering: HandshakeRandom? = nil,
+        exchange: PeerExchange? = nil
     ) -> [UInt8] {
-        let plain = identity.encoded()
+        precondition(identity.hasFreshKeys == (exchange != nil), "a hello says what it has")
+        let plain = identity.encoded() + (exchange?.publicKey ?? [])
         var bytes = magic
         bytes.append(bigEndian: secret.id)
         bytes.append(bigEndian: random.high)
@@ -83,8 +92,16 @@ struct PeerHello {
                 counter: 0
             )
             guard let plain else { throw PeerEnd.forged }
-            let identity = try PeerIdentity.decode(plain.span)
-            return PeerHello(identity: identity, secret: secret, random: random, count: end)
+            var fields = ByteCursor()
+            let identity = try PeerIdentity.decode(plain.span, at: &fields)
+            return PeerHello(
+                identity: identity,
+                secret: secret,
+                random: random,
+                publicKey: identity.hasFreshKeys
+                    ? try fields.take(PeerExchange.keyBytes, of: plain.span) : nil,
+                count: end
+            )
         } catch let end as PeerEnd {
             throw end
         } catch {

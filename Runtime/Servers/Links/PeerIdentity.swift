@@ -2,6 +2,7 @@
 //
 //     version 1 | node u64 | epoch u64 | cluster u64 | lowest u16 | highest u16 | flags u8
 //     | name | zone | region | address            each a u16 length and that many bytes
+//     | a fresh public key, 32 bytes, if `highest` is 3 or above (PeerHello)
 //     | whatever later versions add, which earlier ones pass over
 //
 // A member of the cluster wrote it, as it was sealed under the cluster's key. It is checked all the
@@ -64,6 +65,9 @@ public struct PeerIdentity: Equatable, Sendable {
         return lowest <= highest ? highest : nil
     }
 
+    /// Its hellos carry a fresh public key.
+    var hasFreshKeys: Bool { protocolRange.upperBound >= PeerExchange.version }
+
     /// Why these two can have no link; nil if they can. Both sides come to the same answer.
     func refusal(of other: PeerIdentity) -> PeerEnd? {
         let isSameCluster = clusterID == other.clusterID
@@ -87,9 +91,11 @@ public struct PeerIdentity: Equatable, Sendable {
         return bytes
     }
 
-    /// Reads an opened hello.
-    static func decode(_ bytes: Span<UInt8>) throws(DecodeError) -> PeerIdentity {
-        var cursor = ByteCursor()
+    /// Reads the identity in an opened hello, up to what is no part of it.
+    static func decode(
+        _ bytes: Span<UInt8>,
+        at cursor: inout ByteCursor
+    ) throws(DecodeError) -> PeerIdentity {
         guard try cursor.u8(bytes) == version else { throw .malformed }
         let node = NodeID(raw: try cursor.u64(bytes))
         let epoch = Epoch(raw: try cursor.u64(bytes))

@@ -1,6 +1,7 @@
 // From one key per cluster to one key per use: nothing is ever sealed twice under the same nonce.
 //
-//     key = HKDF-SHA-256(ikm  = cluster's link key,
+//     key = HKDF-SHA-256(ikm  = cluster's link key; behind the hellos joined with fresh keys
+//                               of both sides (PeerExchange), but for peers that have none,
 //                        salt = dialer's random 16 | acceptor's random 16,
 //                        info = "quell-link-1" | key id u32 | node u64 | epoch u64
 //                               | channel u8 | direction u8)
@@ -43,6 +44,24 @@ public struct PeerSecret: Sendable {
         hash.update(data: Array("quell-link-key-id-1".utf8))
         hash.update(data: bytes)
         self.init(id: hash.finalize().prefix(4).reduce(0) { $0 << 8 | UInt32($1) }, bytes: bytes)
+    }
+
+    private init(id: UInt32, key: SymmetricKey) {
+        self.id = id
+        self.key = key
+    }
+
+    /// A key that takes both this one and the agreed secret to know, under the same number.
+    func joined(_ agreed: SharedSecret, use: [UInt8]) -> PeerSecret {
+        let joined = unsafe key.withUnsafeBytes { salt in
+            unsafe agreed.hkdfDerivedSymmetricKey(
+                using: SHA256.self,
+                salt: salt,
+                sharedInfo: use,
+                outputByteCount: 32
+            )
+        }
+        return PeerSecret(id: id, key: joined)
     }
 }
 

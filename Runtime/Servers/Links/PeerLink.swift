@@ -29,6 +29,10 @@ final class PeerLink {
     /// What a dialer seals its hello under.
     let secret: PeerSecret?
     let random = HandshakeRandom.fresh()
+    /// Our fresh keys, until the connection has its own.
+    var exchange: PeerExchange?
+    /// The hello that we have sent, until the peer's has come.
+    var greeting: [UInt8] = []
     var phase = Phase.greeting
     var peer: PeerIdentity?
     var seals = PeerSeals()
@@ -88,8 +92,7 @@ final class PeerLink {
         heard = server.now
         deadline = server.after(server.options.handshakeMilliseconds)
         begin()
-        output = PeerHello.sealed(server.identity, under: secret, random: random)
-        markDirty()
+        greet(under: secret, answering: nil)
     }
 
     var isLinked: Bool { phase == .linked && fate == nil }
@@ -142,6 +145,14 @@ final class PeerLink {
         }
         server.counters.sentFrames += 1
         return say(.frame, frame)
+    }
+
+    /// Seals a frame that may be lost, unless something waits for the peer.
+    func sendAside(_ frame: Span<UInt8>) -> Bool {
+        guard isLinked, stream.queuedBytes == 0,
+            output.count + frame.count < server.options.queueBytes
+        else { return false }
+        return say(.aside, frame)
     }
 
     /// One packet and where to send it; nil if the link or the peer's address is none.

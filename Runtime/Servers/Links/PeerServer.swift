@@ -37,8 +37,10 @@ public final class PeerServer {
     var byID: [PeerLinkID: PeerLink] = [:]
     var lastID: UInt64 = 0
     var strangers = 0
+    /// Who gets no link any more.
+    var evicted: Set<NodeID> = []
     var strangersOf: [PeerKey: Int] = [:]
-    var jitter: Jitter
+    var jitter: SplitMix
     private(set) var isEnding = false
 
     private var timer: Timer?
@@ -66,7 +68,7 @@ public final class PeerServer {
         self.service = service
         self.options = options
         pairs = PeerPairs(own: identity.node)
-        jitter = Jitter(seed: options.seed ^ identity.node.raw)
+        jitter = SplitMix(seed: options.seed ^ identity.node.raw)
         guard options.sweepMilliseconds > 0 else { return }
         timer = try Timer(
             on: loop,
@@ -99,13 +101,13 @@ public final class PeerServer {
     /// Keeps an address linked: dials it now, and again whenever its link has ended.
     ///
     /// Repeats are harmless. An address that turns out to be ours is not dialed again.
-    /// - Parameter host: a literal; names are not looked up.
+    /// - Parameter host: a literal, or a name that is looked up at every dial.
     /// - Returns: false if 256 addresses are dialed already.
     ///
     /// Errors: `addressInvalid`.
     @discardableResult
     public func dial(host: String, port: Int) throws(LoopError) -> Bool {
-        _ = try DatagramAddress(host: host, port: port)
+        if !isHostName(host) { _ = try DatagramAddress(host: host, port: port) }
         let address = PeerTarget.address(host, port)
         guard !isEnding, !targets.contains(where: { $0.address == address }) else { return true }
         guard targets.count < Limits.peerTargets else { return false }
@@ -118,7 +120,31 @@ public final class PeerServer {
     public func forget(host: String, port: Int) {
         let address = PeerTarget.address(host, port)
         guard let index = targets.firstIndex(where: { $0.address == address }) else { return }
-        targets.remove(at: index).dial?.stream?.close()
+        targets.remove(at: index).dial?.close()
+    }
+
+    /// The link of a dialed address; nil while there is none.
+    public func link(host: String, port: Int) -> PeerLinkID? {
+        let address = PeerTarget.address(host, port)
+        guard let link = targets.first(where: { $0.address == address })?.link else { return nil }
+        return byID[link]?.isLinked == true ? link : nil
+    }
+
+    /// Speaks nothing before this version of the protocol any more; links that do are ended.
+    public func require(_ version: UInt16) {
+        let spoken = identity.protocolRange
+        guard version > spoken.lowerBound else { return }
+        identity.protocolRange = min(version, spoken.upperBound)...spoken.upperBound
+        for link in byID.values where link.isLinked {
+            guard let peer = link.peer, let refusal = identity.refusal(of: peer) else { continue }
+            link.leave(refusal, .leaving)
+        }
+    }
+
+    /// Links with a node no more, for good; it is told why, now and whenever it dials.
+    public func evict(_ node: NodeID) {
+        evicted.insert(node)
+        if let link = pairs.link(with: node) { byID[link]?.leave(.evicted, .evicted) }
     }
 
     /// Ends a link with a farewell; `unlinked` follows. A dialed address is dialed again.
@@ -138,6 +164,14 @@ public final class PeerServer {
     public func send(_ link: PeerLinkID, _ frame: Span<UInt8>) -> Bool {
         guard frame.count <= PeerServer.frameBytes else { return false }
         return byID[link]?.send(frame) ?? false
+    }
+
+    /// Sends a frame behind this turn's others, and only if the peer has taken all before them.
+    ///
+    /// - Returns: false if it was not sent; nothing else happens then.
+    public func sendAside(_ link: PeerLinkID, _ frame: Span<UInt8>) -> Bool {
+        guard frame.count <= PeerServer.frameBytes else { return false }
+        return byID[link]?.sendAside(frame) ?? false
     }
 
     /// Bytes that a frame may have: 1 MiB.
@@ -280,7 +314,7 @@ public final class PeerServer {
     private func closeDoors() {
         listener?.close()
         listener = nil
-        for target in targets { target.dial?.stream?.close() }
+        for target in targets { target.dial?.close() }
         targets.removeAll()
     }
 }

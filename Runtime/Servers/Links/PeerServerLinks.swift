@@ -116,7 +116,8 @@ extension PeerServer {
         if let index = targets.firstIndex(where: { $0.link == link.id }) {
             let lived = link.linkedAt.map { now - min(now, $0) } ?? 0
             targets[index].ended(now: now, lived: lived, random: jitter.next())
-            targets[index].isOurs = fate == .ourselves
+            // A name may lead to somebody else the next time.
+            targets[index].isOurs = fate == .ourselves && isNumericHost(targets[index].host)
             if fate == .duplicate || fate == .farewell(.duplicate) {
                 targets[index].peer = link.peer?.origin
             }
@@ -127,7 +128,12 @@ extension PeerServer {
         } else if fate != .duplicate, fate != .farewell(.duplicate) {
             // Whose hello opened says where it is reached; its socket's port helps no operator.
             let named = link.peer.flatMap { $0.address.isEmpty ? nil : $0.address }
-            service.failed(address: link.dialed ?? named ?? link.stream.peer, fate)
+            let address = link.dialed ?? named ?? link.stream.peer
+            guard link.dialed == nil, fate.isOfStranger else {
+                return service.failed(address: address, fate)
+            }
+            counters.strangers += 1
+            service.stranger(from: address, fate)
         }
     }
 

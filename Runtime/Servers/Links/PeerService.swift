@@ -9,6 +9,9 @@ public import Suppression
 public struct PeerLinkID: Hashable, Sendable {
     /// Counts from 1.
     public let raw: UInt64
+
+    /// Wraps a link's number.
+    public init(raw: UInt64) { self.raw = raw }
 }
 
 /// The node behind a `PeerServer`.
@@ -17,6 +20,8 @@ public protocol PeerService: AnyObject {
     func linked(_ link: PeerLinkID, _ peer: PeerIdentity)
     /// One frame, in order; the span is valid during the call.
     func received(_ link: PeerLinkID, _ frame: Span<UInt8>)
+    /// A frame that its sender could do without; the span is valid during the call.
+    func receivedAside(_ link: PeerLinkID, _ frame: Span<UInt8>)
     /// The link is gone: once, and nothing of it after this. What was not yet read is lost.
     func unlinked(_ link: PeerLinkID, _ why: PeerEnd)
     /// All that waited for the peer has left; `hasRoom` is true again.
@@ -26,12 +31,22 @@ public protocol PeerService: AnyObject {
     /// Two lives or two places of one node answer at the same time: a directory was copied. Said
     /// again for as long as both do.
     func cloned(_ clone: PeerClone)
-    /// A dial or an accepted connection came to no link.
+    /// An accepted connection ended before it had shown the cluster's key; thousands may come.
+    ///
+    /// - Parameter address: the `address:port` that it came from, or that a hello claims, which can
+    ///   be a recorded one.
+    func stranger(from address: [UInt8], _ why: PeerEnd)
+    /// A dial, or the connection of somebody with the key, came to no link.
     ///
     /// - Parameters:
-    ///   - address: the dialed address, or the `address:port` that a stranger came from.
+    ///   - address: the dialed address, or the one in the peer's hello.
     ///   - why: `otherCluster` and `otherProtocol` are told on both sides.
     func failed(address: [UInt8], _ why: PeerEnd)
+}
+
+extension PeerService {
+    /// Passes over it.
+    public func receivedAside(_ link: PeerLinkID, _ frame: Span<UInt8>) {}
 }
 
 /// Two lives or two places of one node that answer at the same time.
@@ -95,6 +110,8 @@ public struct PeerCounters: Sendable {
     public var dialed = 0
     /// Connections closed as they came, because too many were open or unproved.
     public var turnedAway = 0
+    /// Accepted connections that ended before they had shown the key.
+    public var strangers = 0
     /// Links that came to stand.
     public var linked = 0
     /// Connections open now, linked or not.

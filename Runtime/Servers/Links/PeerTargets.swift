@@ -26,11 +26,11 @@ struct PeerTarget {
     /// It is our own address: never dialed again.
     var isOurs = false
 
-    /// `127.0.0.1:80` or `[::1]:80`.
+    /// `127.0.0.1:80`, `[::1]:80` or `n1.example.com:80`.
     var address: [UInt8] { PeerTarget.address(host, port) }
 
     static func address(_ host: String, _ port: Int) -> [UInt8] {
-        Array((host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)").utf8)
+        Array(addressText(host, port).utf8)
     }
 
     /// Notes an attempt or a link that ended.
@@ -57,17 +57,31 @@ struct PeerTarget {
     }
 }
 
-/// A dial that is under way: a stream before it is a link.
+/// A dial that is under way: a name that is looked up, then a stream before it is a link.
 final class PeerDial: StreamOwner {
     let address: [UInt8]
-    let deadline: UInt64
-    private let server: PeerServer
+    let port: Int
+    /// When a connection must have come about; a look-up has the resolver's own bounds.
+    var deadline: UInt64
+    var lookup: Lookup?
     var stream: Stream?
+    /// Literals that are still to be tried.
+    var hosts: [String] = []
+    private let server: PeerServer
 
-    init(_ server: PeerServer, _ address: [UInt8], deadline: UInt64) {
+    init(_ server: PeerServer, _ target: PeerTarget, deadline: UInt64) {
         self.server = server
-        self.address = address
+        address = target.address
+        port = target.port
         self.deadline = deadline
+    }
+
+    /// Nobody waits for it any more.
+    func close() {
+        lookup?.cancel()
+        lookup = nil
+        hosts = []
+        stream?.close()
     }
 
     func streamConnected(_ stream: Stream) { server.connected(self, stream) }
@@ -89,20 +103,5 @@ extension PeerEnd {
         case .overflow: self = .overflow
         case .failed(let code): self = .failed(code: code)
         }
-    }
-}
-
-/// Chance from a seed (SplitMix64, Steele et al. 2014): enough to spread dials, no more.
-struct Jitter {
-    private var state: UInt64
-
-    init(seed: UInt64) { state = seed }
-
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var mixed = state
-        mixed = (mixed ^ mixed >> 30) &* 0xBF58_476D_1CE4_E5B9
-        mixed = (mixed ^ mixed >> 27) &* 0x94D0_49BB_1331_11EB
-        return mixed ^ mixed >> 31
     }
 }

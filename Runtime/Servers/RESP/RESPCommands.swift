@@ -34,6 +34,7 @@ extension RESPConnection {
         case .about: replies.bulk(about())
         case .select: select(bytes.extracting(words[1].range), &replies)
         case .reset:
+            endTracking()
             beginAuth()
             session.version = 2
             session.name = []
@@ -46,7 +47,7 @@ extension RESPConnection {
         case .unknown, .crossProtocol:
             replies.error(
                 "ERR unknown command '", quoting: bytes.extracting(words[0].range), "'")
-        case .get, .mget, .exists, .sismember, .smismember, .sadd, .srem:
+        case .get, .mget, .exists, .sismember, .smismember, .sadd, .srem, .xread, .xrange:
             preconditionFailure("a served command with a principal and the right arity")
         }
     }
@@ -78,7 +79,9 @@ extension RESPConnection {
             user: bytes.extracting(user.range), key: bytes.extracting(key.range))
         // A wrong key leaves whoever was recognised before, as in Redis.
         guard let principal else { return false }
+        let isOther = session.principal != principal
         session.principal = principal
+        if isOther { renewTracking() }
         return true
     }
 
@@ -102,12 +105,14 @@ extension RESPConnection {
             version = Int(digits[0] - 0x30)
         }
         var name: RESPWord?
+        var isForRedis = false
         var at = 2
         while at < words.count {
             if words[at].reads("auth", in: bytes), at + 2 < words.count {
                 guard isRecognised(words[at + 1], words[at + 2], bytes) else {
                     return wrongKey(&replies)
                 }
+                isForRedis = words[at + 1].reads("redis", in: bytes)
                 at += 3
             } else if words[at].reads("setname", in: bytes), at + 1 < words.count {
                 name = words[at + 1]
@@ -128,15 +133,22 @@ extension RESPConnection {
         if let name, !setName(bytes.extracting(name.range), &replies) { return }
         session.version = version
         replies.version = version
-        greet(&replies)
+        if version == 2 { endTracking() }
+        greet(isForRedis, &replies)
     }
 
-    private func greet(_ replies: inout RESPReplies) {
-        replies.map(7)
+    /// Libraries that keep answers do so with Redis 7.4 alone: to the user `redis` it names the
+    /// server whose commands it speaks. Everybody else may check that this is Quell.
+    private func greet(_ isForRedis: Bool, _ replies: inout RESPReplies) {
+        replies.map(isForRedis ? 8 : 7)
         replies.bulk("server")
-        replies.bulk("quell")
+        replies.bulk(isForRedis ? "redis" : "quell")
         replies.bulk("version")
-        replies.bulk(server.options.version)
+        replies.bulk(isForRedis ? "7.4.0" : server.options.version)
+        if isForRedis {
+            replies.bulk("quell")
+            replies.bulk(server.options.version)
+        }
         replies.bulk("proto")
         replies.integer(session.version)
         replies.bulk("id")
@@ -167,10 +179,12 @@ extension RESPConnection {
             guard words.count == 2 else { return wrongArity("client|getname", &replies) }
             let name = session.name
             if name.isEmpty { replies.null() } else { replies.bulk(name.span) }
+        } else if verb.reads("tracking", in: bytes) {
+            track(words, bytes, &replies)
         } else {
             replies.error(
                 "ERR unknown subcommand '", quoting: bytes.extracting(verb.range),
-                "'. Quell knows CLIENT SETNAME, SETINFO, ID and GETNAME.")
+                "'. Quell knows CLIENT SETNAME, SETINFO, ID, GETNAME and TRACKING.")
         }
     }
 
@@ -224,10 +238,10 @@ extension RESPConnection {
         redis_mode:standalone\r
         \r
         # Clients\r
-        connected_clients:\(server.counters.open)\r
+        connected_clients:\(server.traffic.open)\r
         \r
         # Stats\r
-        total_connections_received:\(server.counters.accepted)\r
+        total_connections_received:\(server.traffic.accepted)\r
         total_commands_processed:\(server.counters.commands)\r
 
         """

@@ -1,11 +1,8 @@
 // One RESP connection: commands in order, in runs, and replies in the same order.
 //
-//              bytes                 turn                    run
-//     reading -------> ready (listed) ----> parse, [service] --+--> ready again, if cut or
-//        ^                                     |               |    more may be whole
-//        |      nothing whole is left          |               +--> waiting -- complete --> ready
-//        +-------------------------------------+
-//     leaving: what is owed leaves, our half closes, what still comes is dropped; then the end
+//     ready ----> parse, [service] --+--> ready again, if cut or more may be whole
+//                    |               +--> waiting -- complete --> ready
+//                    +--> reading: nothing whole is left
 //
 // A read only appends. The turn parses into the server's one batch, up to a bound, and what is
 // behind it waits; when too much waits, with the kernel. Bytes are never parsed further than they
@@ -15,64 +12,52 @@ internal import EventLoop
 internal import Wire
 
 /// A connection of a `RESPServer`.
-final class RESPConnection {
-    private enum Phase { case reading, ready, waiting, leaving }
-
-    let stream: Stream
+final class RESPConnection: Connection {
     let server: RESPServer
     var session: RESPSession
-    let place: Place
     /// What waits for EXEC.
     var transaction = RESPTransaction()
 
     private var parser = RESPParser()
-    private var input: [UInt8] = []
-    private var output: [UInt8] = []
-    private var phase = Phase.reading
-    private var request: UInt64 = 0
-    /// Bytes of an unfinished command that the server has counted.
-    private var kept = 0
     /// Replies that a `.later` promised.
     private var promised = 0
-    private var isListed = false
-    private var isDirty = false
-    private var hasPeerFinished = false
-    private var hasShutDown = false
-    private var dropped = 0
-    /// The end of idling, or of leaving, in the server's milliseconds.
+    /// What a client that keeps answers wants to hear of.
+    var tracking: RESPTracking?
+    /// The service tells it; not where nobody knows whose client it is.
+    ///
+    /// Apart from the session, which the service may be changing when it asks.
+    var isTold = false
+    /// Messages that nobody asked for, until they may stand between two replies.
+    private var pushes: [UInt8] = []
+    /// Commands that EXEC has released and that are not served yet: their replies are one.
+    var partsLeft = 0
+    private var isInTurn = false
+    /// The end of idling, in the server's milliseconds.
     private var deadline: UInt64
     /// The end of being a stranger.
     private var authDeadline: UInt64
     /// When the first byte of an unfinished command came; nil if there is none.
     private var partialSince: UInt64?
-    private var watch = StallWatch()
 
     init(_ server: RESPServer, _ place: Place, session: RESPSession, _ stream: Stream) {
         self.server = server
-        self.place = place
         self.session = session
-        self.stream = stream
         deadline = server.after(server.options.idleMilliseconds)
         authDeadline = server.after(server.options.authMilliseconds)
-        stream.writeCap = Limits.writeQueueBytes + Limits.repliesBytes
+        super.init(server, place, stream, answerBytes: Limits.repliesBytes)
     }
 
-    /// True if this run is the one that waits for its replies.
-    func awaits(_ exchange: Exchange) -> Bool {
-        phase == .waiting && request == exchange.request
-    }
-
-    /// Parses and serves, up to the bound of a turn.
-    ///
-    /// - Parameter batch: scratch; its words afterwards are the turn's cost.
-    func serveReady(_ batch: inout RESPBatch) {
-        isListed = false
+    /// Parses and serves, up to the bound of a turn, whose cost is its words.
+    override func serveReady() -> Int {
+        // A reader that does not read is served no further; `streamDrained` lists it again.
+        let room = isStranger ? Limits.unfinishedFreeBytes : Limits.writeQueueBytes
+        guard phase == .ready, !stream.isClosing, stream.queuedBytes <= room else { return 0 }
+        isInTurn = true
+        // Moved out and back, not copied: the service's span must not depend on this object.
+        var batch = RESPBatch()
+        swap(&batch, &server.batch)
         batch.words.removeAll(keepingCapacity: true)
         batch.commands.removeAll(keepingCapacity: true)
-        // A reader that does not read is served no further; `streamDrained` lists it again.
-        guard phase == .ready, !stream.isClosing, stream.queuedBytes <= Limits.writeQueueBytes
-        else { return }
-        // Moved out and back, not copied: the service's span must not depend on this object.
         var bytes: [UInt8] = []
         swap(&bytes, &input)
         var replies = RESPReplies(after: takeOutput(), version: session.version)
@@ -81,7 +66,12 @@ final class RESPConnection {
         transaction.release(into: &input, at: parser.cursor)
         output = replies.finish()
         if !output.isEmpty { markDirty() }
+        isInTurn = false
+        sendPushes()
         settle()
+        let words = batch.words.count
+        swap(&batch, &server.batch)
+        return words
     }
 
     /// Answers the run that waits.
@@ -93,54 +83,31 @@ final class RESPConnection {
         output = replies.finish()
         phase = .ready
         markDirty()
+        sendPushes()
         settle()
     }
 
-    /// Sends all replies since the last flush in one write.
-    func flush() {
-        isDirty = false
-        guard !stream.isClosing else { return giveBack() }
-        server.counters.sentBytes += output.count
-        stream.write(output.span)
-        output.removeAll(keepingCapacity: true)
-        watch.wrote(queued: stream.queuedBytes, limit: server.after(Limits.stallMilliseconds))
-        if phase == .leaving, !hasShutDown {
-            hasShutDown = true
-            stream.shutdown()
-            leaveIfDone()
-        }
-        giveBack()
+    /// Whether the client can be told anything.
+    var isOpen: Bool { phase != .leaving && !stream.isClosing }
+
+    /// Says that what the client keeps under these keys may be another answer now; nil: all keys.
+    func push(_ keys: [[UInt8]]?) {
+        let isFull = pushes.count + stream.queuedBytes > Limits.pushesBytes
+        if isFull || keys == nil { pushes.removeAll(keepingCapacity: true) }
+        pushes.append(invalidated: isFull ? nil : keys)
+        if !isInTurn { sendPushes() }
     }
 
-    /// Ends what is over time.
-    func sweep() {
-        let queued = stream.queuedBytes
-        let limit = server.after(Limits.stallMilliseconds)
-        if watch.hasStalled(queued: queued, now: server.now, limit: limit) {
-            server.counters.stalled += 1
-            return stream.close()
-        }
-        switch phase {
-        case .reading, .ready: sweepReading()
-        case .leaving:
-            // The time to linger begins when the peer has all; until then it may stall.
-            if queued > 0 { deadline = server.after(Limits.lingerMilliseconds) }
-            if server.now > deadline { stream.close() }
-        case .waiting: break  // the service has deadlines of its own
-        }
-    }
+    /// Whatever waits is for somebody who is not there any more.
+    func dropPushes() { pushes.removeAll() }
 
-    /// Ends at the next chance: now if nothing is in flight, else with the next replies.
-    func drain() {
-        if phase == .reading, partialSince == nil, stream.queuedBytes == 0 { stream.close() }
-    }
-
-    /// The last reply is written; then the end.
-    func leave() {
-        phase = .leaving
-        deadline = server.after(Limits.lingerMilliseconds)
+    private func sendPushes() {
+        guard !pushes.isEmpty, isOpen, phase != .waiting, partsLeft == 0 else { return }
+        var said = takeOutput()
+        said += pushes
+        pushes.removeAll()
+        output = said
         markDirty()
-        if !hasPeerFinished { stream.startReading() }
     }
 
     /// Ends for a cause, with its error if it has one.
@@ -158,19 +125,23 @@ final class RESPConnection {
     /// Whoever is a stranger again has to say who it is, in time.
     func beginAuth() {
         session.principal = nil
+        pauseTracking()
         transaction.end()
         authDeadline = server.after(server.options.authMilliseconds)
     }
 
-    private func sweepReading() {
+    override func endOverdue() {
+        guard phase != .waiting else { return }  // the service has deadlines of its own
         let now = server.now
         if session.principal == nil, now > authDeadline { return refuseNow(.authTime) }
         if let since = partialSince {
             let came = UInt64(input.count - parser.cursor)
             let allowed =
                 server.options.commandMilliseconds
-                + server.options.sweepMilliseconds + came / Limits.bodyBytesPerMillisecond
+                + server.options.bounds.sweepMilliseconds + came / Limits.bodyBytesPerMillisecond
             if now > since + allowed { refuseNow(.commandTime) }
+        } else if phase == .reading, stream.queuedBytes > 0 {
+            deadline = server.after(server.options.idleMilliseconds)
         } else if phase == .reading, now > deadline {
             stream.close()
         }
@@ -183,7 +154,9 @@ final class RESPConnection {
     }
 
     private func serve(
-        _ batch: inout RESPBatch, _ bytes: Span<UInt8>, _ replies: inout RESPReplies
+        _ batch: inout RESPBatch,
+        _ bytes: Span<UInt8>,
+        _ replies: inout RESPReplies
     ) {
         // Locals, as each look at a stored property of a class costs as much as parsing a word.
         var parser = self.parser
@@ -208,7 +181,8 @@ final class RESPConnection {
             let name = RESPName(batch.words[first], in: bytes)
             let count = batch.words.count - first
             let isSound = name.isServed && name.takes(words: count)
-            if !batch.commands.isEmpty, !isSound || batch.isWrite != name.isWrite {
+            let isOther = batch.isWrite != name.isWrite || batch.isFeed || name.isFeed
+            if !batch.commands.isEmpty, !isSound || isOther {
                 serveRun(&batch, bytes, &replies)
                 if phase != .ready {
                     parser.rewind(to: start)
@@ -218,6 +192,7 @@ final class RESPConnection {
             }
             if left == Limits.commandsPerTurn { partialSince = nil }
             left -= 1
+            if partsLeft > 0 { partsLeft -= 1 }
             if isQueueing, isMember, !name.isImmediate {
                 let words = batch.words.span.extracting(first...)
                 queue(name, words, bytes, start..<parser.cursor, &replies)
@@ -249,7 +224,9 @@ final class RESPConnection {
     }
 
     private func serveRun(
-        _ batch: inout RESPBatch, _ bytes: Span<UInt8>, _ replies: inout RESPReplies
+        _ batch: inout RESPBatch,
+        _ bytes: Span<UInt8>,
+        _ replies: inout RESPReplies
     ) {
         let count = batch.commands.count
         guard count > 0, phase == .ready else { return }
@@ -279,17 +256,19 @@ final class RESPConnection {
 
     /// Makes room in the input, lists itself if there may be more to serve, and reads or not.
     private func settle() {
-        compact()
+        if phase != .leaving { compact() }
         if phase == .ready, input.isEmpty {
             phase = .reading
             deadline = server.after(server.options.idleMilliseconds)
         }
         if phase == .ready || phase == .reading, server.isDraining { leave() }
         if phase == .reading, hasPeerFinished { leave() }
-        countUnfinished()
+        if phase != .leaving, !keeps(unfinishedBytes, of: session.principal) {
+            refuseNow(.unfinished)
+        }
         if phase == .ready { list() }
         let isBusy = phase == .ready || phase == .waiting
-        if isBusy, input.count - parser.cursor > Limits.pipelineBytes {
+        if isBusy, isPipelineFull {
             stream.stopReading()
         } else if !hasPeerFinished {
             stream.startReading()
@@ -297,17 +276,20 @@ final class RESPConnection {
         giveBack()
     }
 
-    /// Notes what an unfinished command keeps, or ends if that is too much.
-    private func countUnfinished() {
+    /// Nobody has said yet whose connection this is: little of it is kept, read or not.
+    private var isStranger: Bool { session.principal == nil }
+
+    private var isPipelineFull: Bool {
+        let room = isStranger ? Limits.unfinishedFreeBytes : Limits.pipelineBytes
+        return input.count - parser.cursor > room
+    }
+
+    /// What an unfinished command keeps, and a transaction.
+    private var unfinishedBytes: Int {
         // No pipeline waits with more than two reads; what does was behind a MULTI.
         let rest = input.count - parser.cursor
         let waiting = phase == .reading || rest > 2 * Limits.pipelineBytes ? rest : 0
-        let bytes = max(0, waiting + transaction.byteCount - Limits.unfinishedFreeBytes)
-        guard !server.keeps(bytes, insteadOf: &kept) else { return }
-        refuseNow(.unfinished)
-        input = []
-        parser = RESPParser()
-        _ = server.keeps(0, insteadOf: &kept)  // less is always possible
+        return waiting + transaction.byteCount
     }
 
     /// Drops what is served; moves the rest once it is the smaller part, so each byte moves once.
@@ -323,78 +305,20 @@ final class RESPConnection {
         parser.shift(by: done)
     }
 
-    private func leaveIfDone() {
-        if hasPeerFinished, stream.queuedBytes == 0 { stream.close() }
-    }
+    // MARK: what its server and its stream ask
 
-    private func list() {
-        guard !isListed else { return }
-        isListed = true
-        server.list(self)
-    }
+    override var isIdle: Bool { partialSince == nil }
 
-    private func markDirty() {
-        guard !isDirty else { return }
-        isDirty = true
-        server.roster.dirty(self)
-    }
-
-    private func takeOutput() -> [UInt8] {
-        var taken: [UInt8] = []
-        swap(&taken, &output)
-        return taken.capacity > 0 ? taken : server.roster.takeBuffer()
-    }
-
-    /// Returns buffers that are empty.
-    private func giveBack() {
-        server.roster.giveBack(&output)
-        server.roster.giveBack(&input)
-    }
-}
-
-extension RESPConnection: RosterMember {}
-
-extension RESPConnection: StreamOwner {
-    func stream(_ stream: Stream, received bytes: Span<UInt8>) {
-        server.counters.receivedBytes += bytes.count
-        if phase == .leaving {
-            dropped += bytes.count
-            if dropped > Limits.lingerBytes { stream.close() }
-            return
-        }
-        if input.capacity == 0 { input = server.roster.takeBuffer() }
-        unsafe bytes.withUnsafeBufferPointer { unsafe input.append(contentsOf: $0) }
+    override func readOn(isFirst: Bool) {
         if phase == .reading { phase = .ready }
         if phase == .ready { list() }
         // libuv reads on and on in one call; parsing is for the turn, so the bound is kept here.
-        if input.count - parser.cursor > Limits.pipelineBytes { stream.stopReading() }
+        if isPipelineFull { stream.stopReading() }
     }
 
-    func streamFinished(_ stream: Stream) {
-        hasPeerFinished = true
-        switch phase {
-        case .reading:
-            if stream.queuedBytes == 0 { stream.close() } else { leave() }
-        case .leaving:
-            if hasShutDown { leaveIfDone() }
-        case .ready, .waiting: break  // a peer that only waits for its replies
-        }
-    }
-
-    func streamDrained(_ stream: Stream) {
-        watch.drained()
-        if phase == .ready { list() }
-        if phase == .leaving, hasShutDown { leaveIfDone() }
-        if server.isDraining { drain() }
-    }
-
-    func streamEnded(_ stream: Stream, reason: EndReason) {
-        if reason == .overflow { server.counters.stalled += 1 }
-        output.removeAll(keepingCapacity: true)
-        input.removeAll(keepingCapacity: true)
-        giveBack()
-        phase = .leaving
-        _ = server.keeps(0, insteadOf: &kept)  // less is always possible
-        server.forget(self)
+    /// What waited for EXEC is needed no more, and nobody keeps answers.
+    override func abandon() {
+        transaction.end()
+        endTracking()
     }
 }

@@ -24,6 +24,9 @@ public struct RESPBatch: ~Copyable {
 
     /// True for SADD and SREM.
     public var isWrite: Bool { !commands.isEmpty && commands[0].name.isWrite }
+
+    /// True for one XREAD or XRANGE.
+    public var isFeed: Bool { !commands.isEmpty && commands[0].name.isFeed }
 }
 
 /// What is known of a connection; the service may change `principal`.
@@ -36,6 +39,8 @@ public struct RESPSession: Sendable {
     public var principal: UInt64?
     /// By `CLIENT SETNAME`; empty without.
     public internal(set) var name: [UInt8] = []
+    /// The client keeps answers, and hears when they may be others.
+    public internal(set) var isTracking = false
 
     init(id: UInt64) { self.id = id }
 }
@@ -49,6 +54,15 @@ public protocol RESPService: AnyObject {
     /// - Returns: a number that means something to the service, such as a slot and its generation;
     ///   nil for `-WRONGPASS`.
     func authenticate(user: Span<UInt8>, key: Span<UInt8>) -> UInt64?
+
+    /// A client begins to keep answers, or ends it: nil.
+    ///
+    /// - Parameters:
+    ///   - tracking: what it wants to hear of, by `RESPServer.invalidate`.
+    ///   - exchange: names its connection.
+    ///   - session: has a principal.
+    /// - Returns: false where it cannot be told.
+    func track(_ tracking: RESPTracking?, _ exchange: Exchange, _ session: RESPSession) -> Bool
 
     /// Answers a run, or promises to. The session has a principal.
     ///
@@ -67,18 +81,8 @@ public protocol RESPService: AnyObject {
 
 /// What a server may be told to do differently. The defaults are the module's limits.
 public struct RESPOptions: Sendable {
-    /// Connections at once; more are closed as they come.
-    public var connections = Limits.connections
-    /// Connections at once of one IPv4 address or IPv6 /56; more are closed as they come. A server
-    /// counts by itself, so K loops allow K times as many.
-    public var connectionsPerPeer = Limits.connectionsPerPeer
-    /// The same for loopback, where proxies and load generators sit: no bound but `connections`.
-    public var connectionsFromLoopback = Int.max
-    /// Bytes of unfinished commands that all connections may keep together, beyond 4 KiB each; who
-    /// would exceed it gets an error and is closed.
-    public var unfinishedBytes = Limits.unfinishedBytes
-    /// Milliseconds between two looks at all deadlines; 0 leaves them to calls of `sweep`.
-    public var sweepMilliseconds = Limits.sweepMilliseconds
+    /// How many may be connected, and what they may keep.
+    public var bounds = ServerBounds()
     /// Milliseconds from the connection to its AUTH.
     public var authMilliseconds = Limits.authMilliseconds
     /// Milliseconds from a command's first byte to its last, on top of the slowest rate.
@@ -92,28 +96,14 @@ public struct RESPOptions: Sendable {
     public init() {}
 }
 
-/// What a server has counted since its start; a plain value to read at any time on its loop.
+/// What a RESP server has counted since its start; a plain value to read at any time on its loop.
 public struct RESPCounters: Sendable {
-    /// Connections taken.
-    public var accepted = 0
-    /// Connections closed at once because `RESPOptions.connections` were open.
-    public var turnedAway = 0
-    /// Connections closed at once because their peer had its share.
-    public var turnedAwayPeers = 0
-    /// Connections open now.
-    public var open = 0
     /// Whole commands, of any kind.
     public var commands = 0
     /// Runs given to the service.
     public var batches = 0
     /// AUTH with a key that nobody has.
     public var wrongKeys = 0
-    /// Bytes read from peers.
-    public var receivedBytes = 0
-    /// Bytes given to the kernel or queued for it.
-    public var sentBytes = 0
-    /// Connections that ended because their reader stalled.
-    public var stalled = 0
     private var refusals = [Int](repeating: 0, count: RESPRefusal.allCases.count)
 
     init() {}

@@ -118,6 +118,7 @@ extension RESPConnection {
         case .exec where transaction.isOpen:
             replies.array(transaction.count)
             replies.postpone()
+            partsLeft = transaction.count
             transaction.execute()
         case .unwatch: replies.simple("OK")
         default: replies.error("REFUSED \(name == .exec ? "EXEC" : "DISCARD") without MULTI")

@@ -45,8 +45,10 @@ public struct Clones: Sendable {
     /// Somebody has seen both.
     ///
     /// - Parameters:
+    ///   - node: the id that both have.
     ///   - teller: who says so, perhaps this node.
     ///   - isDisplaced: the teller turned this node away for the other one.
+    ///   - now: the boot clock, in nanoseconds.
     /// - Returns: whether that is news.
     public mutating func told(
         of node: NodeID,

@@ -126,29 +126,6 @@ public struct MemberRecord: Equatable, Sendable {
     var share: UInt64 {
         guard incarnation > 0 else { return 0 }
         let kind: UInt64 = state == .suspect ? 0 : UInt64(state.rawValue)
-        return mixed(mixed(node.raw) ^ (incarnation &* 8 &+ kind))
+        return SplitMix.mixed(SplitMix.mixed(node.raw) ^ (incarnation &* 8 &+ kind))
     }
-}
-
-/// Chance from a seed (SplitMix64, Steele et al. 2014), so that a run can be replayed.
-struct Chance: Sendable {
-    private var state: UInt64
-
-    init(seed: UInt64) { state = seed }
-
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        return mixed(state)
-    }
-
-    /// A number below `count`, which is above 0.
-    mutating func below(_ count: Int) -> Int { Int(next() % UInt64(count)) }
-}
-
-/// Spreads the bits of a number evenly (the finish of SplitMix64).
-func mixed(_ value: UInt64) -> UInt64 {
-    var mixed = value
-    mixed = (mixed ^ mixed >> 30) &* 0xBF58_476D_1CE4_E5B9
-    mixed = (mixed ^ mixed >> 27) &* 0x94D0_49BB_1331_11EB
-    return mixed ^ mixed >> 31
 }

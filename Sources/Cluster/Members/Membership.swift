@@ -85,7 +85,7 @@ public struct Membership: Sendable {
     var suspects: [NodeID] = []
     var rumors = Rumors()
     var health = LocalHealth()
-    var chance: Chance
+    var chance: SplitMix
     var probe: Probe?
     var relayed: [RelayedProbe] = []
     /// The smoothed round trip to all; stands in for a member that was never measured, as in a
@@ -104,6 +104,9 @@ public struct Membership: Sendable {
     /// Whom to keep linked where not everybody can be; nil while everybody is.
     var wanted: Set<NodeID>?
     var voters: Set<NodeID> = []
+    /// A member said that this node is ruled out, nobody has linked it since, and its own register
+    /// calls it a voter.
+    var isTurnedAway = false
     var owesLinks = false
     var linksDueNanos: UInt64 = 0
     var booked: [MemberRecord]
@@ -117,7 +120,7 @@ public struct Membership: Sendable {
     public init(own: MemberFacts, book: MemberBook?, seed: UInt64) {
         self.own = MemberRecord(own, incarnation: (book?.incarnation ?? 0) + 1)
         booked = book?.records ?? []
-        chance = Chance(seed: seed)
+        chance = SplitMix(seed: seed)
     }
 
     // MARK: what is known
@@ -149,6 +152,9 @@ public struct Membership: Sendable {
 
     /// 0 while this node hears well, at most 8 (Lifeguard, IV.A).
     public var localHealth: Int { health.score }
+
+    /// Whether this node is no member any more, as far as it can know.
+    public var isRuledOut: Bool { own.state == .evicted || isTurnedAway }
 
     /// Over the whole table; equal tables have equal hashes.
     public var hash: UInt64 { sharesOfOthers ^ own.share }
@@ -183,6 +189,10 @@ public struct Membership: Sendable {
         table[facts.node]?.hasRefused = false
         table[facts.node]?.heardNanos = now
         table[facts.node]?.streamNanos = now
+        if isTurnedAway {
+            isTurnedAway = false
+            effects.append(.turned(own.node, from: .evicted, to: own.state))
+        }
         tellTable(to: facts.node, into: &effects)
     }
 
@@ -224,6 +234,18 @@ public struct Membership: Sendable {
         guard !own.state.isGone else { return }
         own.incarnation += 1
         turnOwn(to: .left, into: &effects)
+    }
+
+    /// A member refuses this node a link, as an operator has ruled it out.
+    ///
+    /// A voter is never evicted. But the register that calls this node one may be of before, and
+    /// without a link it hears of no newer one: so it believes the word until somebody links it.
+    public mutating func evicted(into effects: inout [MemberEffect]) {
+        guard !isRuledOut else { return }
+        guard voters.contains(own.node) else { return turnOwn(to: .evicted, into: &effects) }
+        guard !table.values.contains(where: \.isLinked) else { return }
+        isTurnedAway = true
+        effects.append(.turned(own.node, from: own.state, to: .evicted))
     }
 
     /// An operator rules a member out, for ever.

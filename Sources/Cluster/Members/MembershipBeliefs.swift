@@ -21,6 +21,12 @@ extension Membership {
     ) -> [MemberRecord] {
         var answers: [MemberRecord] = []
         for record in records {
+            // No command does that: it would shut out whom acknowledgments rest on. Whoever is a
+            // voter no more is told of again, as the tables differ.
+            if record.state == .evicted, voters.contains(record.node) {
+                counts.refusedRecords += 1
+                continue
+            }
             if record.node == own.node {
                 if let answer = learnOfSelf(record, into: &effects) { answers.append(answer) }
                 continue

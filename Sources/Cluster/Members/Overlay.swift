@@ -61,7 +61,7 @@ public enum Overlay {
 
     /// The circle's order: by a mix of the id, so that no operator's numbering shapes it.
     static func isBefore(_ a: Place, _ b: Place) -> Bool {
-        (mixed(a.node.raw), a.node.raw) < (mixed(b.node.raw), b.node.raw)
+        (SplitMix.mixed(a.node.raw), a.node.raw) < (SplitMix.mixed(b.node.raw), b.node.raw)
     }
 
     private static func around(_ own: Place, _ circle: [Place]) -> [NodeID] {

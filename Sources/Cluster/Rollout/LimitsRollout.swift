@@ -4,8 +4,17 @@ extension Limits {
     /// Functions that a cluster has beside those of every node; a notice of another is not
     /// believed.
     public static let deployedFunctionsCount = 16
+    /// Names that functions of a cluster have ever had: each keeps a small register for ever.
+    public static let functionNamesCount = 256
+    /// Functions that one key may deploy: all that there may be.
+    public static let deployRightFunctionsCount = deployedFunctionsCount + 2
+    /// Bytes of the register of such a key: its names, and 400 for keys, ids and signature.
+    static let grantBytes = 400 + (deployRightFunctionsCount + 2) * (nameBytes + 2)
     /// Artifacts of one function that a node keeps: the newest, what serves, what served before.
     public static let versionsCount = 3
+    /// Versions that a register remembers behind the one that served before: as many rollbacks in a
+    /// row as somebody in trouble tries. Their artifacts are kept only while they are new.
+    public static let olderVersionsCount = 4
     /// Artifacts in all: those of each function, and as many of the two that every node has; twice,
     /// since what registers name is kept whatever its age.
     public static let artifactsCount = 2 * versionsCount * (deployedFunctionsCount + 2)
@@ -19,6 +28,9 @@ extension Limits {
     public static let pieceDeadlineNanos: UInt64 = 2_000_000_000
     /// Nanoseconds after which peers that sent nothing, or something else, are asked again.
     public static let forgiveNanos: UInt64 = 5_000_000_000
+    /// Nanoseconds after which a node tries again to prepare what registers name: a compilation
+    /// takes up to a second of a core, and until one succeeds the function may be missing there.
+    public static let retryNanos: UInt64 = 30_000_000_000
     /// Nanoseconds in which a majority of voters must say that they would run a version: a round
     /// trip; a person waits for it.
     public static let pollNanos: UInt64 = 2_000_000_000

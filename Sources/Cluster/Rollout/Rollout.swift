@@ -41,10 +41,14 @@ public struct Rollout: Sendable {
     var artifacts: [ArtifactDigest: ArtifactNotice] = [:]
     var wanted: [String: Wanted] = [:]
     var running: [String: RunningVersion] = [:]
+    /// Versions that no node may run any more. The set only grows.
+    public internal(set) var banned: Set<ArtifactDigest> = []
     var peers: [NodeID: [ArtifactDigest: ArtifactNotice]] = [:]
     /// Peers that sent something else under this name, or nothing: asked again after a while.
     var spoilers: [ArtifactDigest: Set<NodeID>] = [:]
     private var forgivenNanos: UInt64 = 0
+    /// When this node last tried again what it should serve and cannot.
+    var retriedNanos: UInt64 = 0
     var fetch: Fetch?
     /// Came whole, and is on its way to the disk.
     var landing: Set<ArtifactDigest> = []
@@ -80,7 +84,14 @@ public struct Rollout: Sendable {
 
     /// What a peer has said of an artifact; nil for nothing.
     public func notice(of digest: ArtifactDigest, by node: NodeID) -> ArtifactNotice? {
-        peers[node]?[digest]
+        guard var told = peers[node]?[digest] else { return nil }
+        // It was published again since, and the node is about to try it once more.
+        if case .failed = told.state, let own = artifacts[digest],
+            told.publishedMillis < own.publishedMillis
+        {
+            told.state = .preparing
+        }
+        return told
     }
 
     /// What serves of a function.
@@ -88,6 +99,11 @@ public struct Rollout: Sendable {
 
     /// Whether some function should run another version here than it does: leases matter then.
     public var isWaiting: Bool { wanted.contains { running[$0.key] != target(of: $0.value) } }
+
+    /// Whether a lease has proved all that the registers seen so far ask for.
+    public var isSettled: Bool {
+        !isWaiting || wanted.values.allSatisfy { asOfNanos ?? 0 > $0.seenNanos }
+    }
 
     /// Whether the cluster has a version of this function serving and this node has none.
     public func lacks(_ name: String) -> Bool { lacking.contains(name) }
@@ -136,13 +152,14 @@ public struct Rollout: Sendable {
         case .trusted: retry(into: &effects)
         case .registered(let activation, let generation):
             wanted[activation.name] = Wanted(
-                activation: activation,
+                activation: activation.without(banned),
                 generation: generation,
                 seenNanos: now
             )
             reports.begin(activation.name, generation)
         case .observed(let seen): observed(seen, now: now, into: &effects)
         case .vouched(let asOf): asOfNanos = asOf
+        case .banned(let digests): ban(digests, into: &effects)
         case .voters(let set): voters = set
         case .asked(let ticket, let name, let proposal):
             ask(ticket, name, proposal, now: now, into: &effects)
@@ -161,14 +178,17 @@ public struct Rollout: Sendable {
             forgivenNanos = now
             spoilers = [:]
         }
+        retryNamed(now: now, into: &effects)
     }
 
     /// Flips what may be flipped, fetches, forgets and says what is new.
     private mutating func settle(now: UInt64, into effects: inout [RolloutEffect]) {
         for (name, wish) in wanted.sorted(by: { $0.key < $1.key }) {
             let target = target(of: wish)
-            guard running[name] != target, let asOf = asOfNanos, asOf > wish.seenNanos
-            else { continue }
+            guard running[name] != target else { continue }
+            // What is banned is not served until the next lease, nor until another version is here.
+            let isBanned = stop(name)
+            guard isBanned || asOfNanos.map({ $0 > wish.seenNanos }) ?? false else { continue }
             guard isReady(target.digest) else {
                 // What runs goes on; what never ran here is missing.
                 if running[name]?.digest == nil, lacking.insert(name).inserted {
@@ -190,6 +210,16 @@ public struct Rollout: Sendable {
         for node in peers.keys.sorted(by: { $0.raw < $1.raw }) {
             effects.append(.send(node, .have(notices)))
         }
+    }
+
+    /// Ends a version that is banned, and says whether there was one.
+    private mutating func stop(_ name: String) -> Bool {
+        guard let now = running[name] else { return false }
+        if let digest = now.digest, banned.contains(digest) {
+            running[name] = nil
+            return true
+        }
+        return now.trial.map(banned.contains) ?? false
     }
 
     /// What this node says of its artifacts.
@@ -214,6 +244,7 @@ public struct Rollout: Sendable {
         switch message {
         case .have(let notices):
             peers[node] = Dictionary(notices.map { ($0.digest, $0) }) { first, _ in first }
+            for notice in notices { renew(notice, into: &effects) }
         case .want(let digest, let offset):
             guard let notice = artifacts[digest], offset < notice.bytes else { return }
             effects.append(.sendPiece(node, digest, offset: offset))

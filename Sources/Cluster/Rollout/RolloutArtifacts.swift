@@ -10,7 +10,8 @@ extension Rollout {
     mutating func keep(_ notice: ArtifactNotice, into effects: inout [RolloutEffect]) {
         spoilers[notice.digest] = nil
         landing.remove(notice.digest)
-        guard artifacts[notice.digest] == nil else { return }
+        guard artifacts[notice.digest] == nil else { return renew(notice, into: &effects) }
+        guard !banned.contains(notice.digest) else { return effects.append(.drop(notice.digest)) }
         var notice = notice
         notice.state = .preparing
         notice.generation = 0
@@ -18,9 +19,61 @@ extension Rollout {
         effects.append(.prepare(notice.digest))
     }
 
+    /// What is banned is forgotten, and neither serves nor stands behind anything.
+    mutating func ban(_ digests: Set<ArtifactDigest>, into effects: inout [RolloutEffect]) {
+        banned.formUnion(digests)
+        for digest in digests.sorted() where artifacts[digest] != nil {
+            artifacts[digest] = nil
+            effects.append(.drop(digest))
+        }
+        if let fetch, digests.contains(fetch.notice.digest) { self.fetch = nil }
+        for (name, wish) in wanted {
+            wanted[name] = Wanted(
+                activation: wish.activation.without(banned),
+                generation: wish.generation,
+                seenNanos: wish.seenNanos
+            )
+        }
+    }
+
+    /// What a function's register is to say once a version is banned: in its place serves the
+    /// latest one before it that this node or a linked one still has, or what the nodes came with.
+    ///
+    /// Registers remember more versions than nodes keep, and one that nobody has can only withhold.
+    public func ending(_ digest: ArtifactDigest, in activation: Activation) -> Activation {
+        let lost = activation.before.filter { version in
+            artifacts[version] == nil && !peers.values.contains { $0[version] != nil }
+        }
+        return activation.without(Set(lost + [digest]))
+    }
+
+    /// Somebody has published an artifact again, here or at a peer: it is the newest now, and a
+    /// node where it failed tries it once more.
+    mutating func renew(_ notice: ArtifactNotice, into effects: inout [RolloutEffect]) {
+        guard let known = artifacts[notice.digest], known.publishedMillis < notice.publishedMillis
+        else { return }
+        artifacts[notice.digest]?.publishedMillis = notice.publishedMillis
+        retry([notice.digest], into: &effects)
+    }
+
     /// What failed is tried again: the reason may have been that nobody was trusted yet.
     mutating func retry(into effects: inout [RolloutEffect]) {
-        for notice in notices {
+        retry(Set(artifacts.keys), into: &effects)
+    }
+
+    /// What registers name and this node could not prepare is missing here, and a busy machine or a
+    /// full disk is a reason that ends by itself.
+    mutating func retryNamed(now: UInt64, into effects: inout [RolloutEffect]) {
+        guard now >= retriedNanos + Limits.retryNanos else { return }
+        retriedNanos = now
+        retry(named, into: &effects)
+    }
+
+    private mutating func retry(
+        _ digests: Set<ArtifactDigest>,
+        into effects: inout [RolloutEffect]
+    ) {
+        for notice in notices where digests.contains(notice.digest) {
             guard case .failed = notice.state else { continue }
             artifacts[notice.digest]?.state = .preparing
             effects.append(.prepare(notice.digest))
@@ -44,10 +97,14 @@ extension Rollout {
     /// The artifacts that are worth their room, of those that this node has and those that it
     /// hears of.
     private func worthy(_ known: [ArtifactNotice]) -> Set<ArtifactDigest> {
-        var worthy = named
+        // What an admin activated last bounds what keys may activate, long after it has served.
+        var worthy = named.union(wanted.values.compactMap(\.activation.approved))
         var counts: [String: Int] = [:]
+        // What was removed has room while nobody else needs it.
         let newestFirst = known.sorted {
-            ($0.publishedMillis, $0.digest) > ($1.publishedMillis, $1.digest)
+            let (first, second) = (isRemoved($0.name), isRemoved($1.name))
+            return first != second
+                ? second : ($0.publishedMillis, $0.digest) > ($1.publishedMillis, $1.digest)
         }
         for notice in newestFirst {
             let count = counts[notice.name, default: 0]
@@ -62,7 +119,14 @@ extension Rollout {
     /// Whether there is room for a function of this name.
     public func hasRoom(for name: String) -> Bool {
         let names = Set(artifacts.values.map(\.name)).union(wanted.keys)
-        return names.contains(name) || names.count < Limits.deployedFunctionsCount + 2
+        if names.contains(name) { return true }
+        return names.count { !isRemoved($0) } < Limits.deployedFunctionsCount + 2
+            && names.count < Limits.functionNamesCount
+    }
+
+    /// Whether a register says that no version serves: what has never been active is still to come.
+    private func isRemoved(_ name: String) -> Bool {
+        wanted[name].map { $0.activation.digest == nil && $0.activation.trial == nil } ?? false
     }
 
     mutating func forget(into effects: inout [RolloutEffect]) {
@@ -80,7 +144,7 @@ extension Rollout {
         var known = Array(artifacts.values)
         var holders: [ArtifactDigest: [NodeID]] = [:]
         for (node, notices) in peers.sorted(by: { $0.key.raw < $1.key.raw }) {
-            for notice in notices.values {
+            for notice in notices.values where !banned.contains(notice.digest) {
                 if artifacts[notice.digest] == nil, holders[notice.digest] == nil {
                     known.append(notice)
                 }

@@ -10,24 +10,66 @@ public struct Activation: Equatable, Sendable {
     public let digest: ArtifactDigest?
     /// What served before: the target of a rollback.
     public let previous: ArtifactDigest?
+    /// What served before that, the latest first. A rollback goes down this list and adds nothing
+    /// to it, so what it has left does not come back with the next one.
+    public let older: [ArtifactDigest]
     /// What is tried beside it.
     public let trial: Trial?
     /// Set where voters wrote this generation, because the one before was broken.
     public let revert: Revert?
+    /// The register of the key that writes it, as bytes; empty for an admin's and for voters'.
+    public var grant: [UInt8] = []
+    /// What an admin activated last, where a key writes it; see `admitted`.
+    public var approved: ArtifactDigest?
 
     /// Puts an activation together.
     public init(
         name: String,
         digest: ArtifactDigest?,
         previous: ArtifactDigest?,
+        older: [ArtifactDigest] = [],
         trial: Trial? = nil,
         revert: Revert? = nil
     ) {
         self.name = name
         self.digest = digest
         self.previous = previous
+        self.older = Array(older.prefix(Limits.olderVersionsCount))
         self.trial = trial
         self.revert = revert
+    }
+}
+
+extension Activation {
+    /// What a rollback may go to, the latest first.
+    public var before: [ArtifactDigest] { (previous.map { [$0] } ?? []) + older }
+
+    /// The version that an admin has let serve: what a key activates may reach no more than it.
+    public var admitted: ArtifactDigest? { approved ?? (grant.isEmpty ? digest : nil) }
+
+    /// The same where some versions are banned: in place of one that serves stands the one before
+    /// that is not, or what the node came with.
+    public func without(_ banned: Set<ArtifactDigest>) -> Activation {
+        let isServing = digest.map { !banned.contains($0) } ?? true
+        let left = before.filter { !banned.contains($0) }
+        let trial = trial.flatMap { banned.contains($0.digest) ? nil : $0 }
+        guard !isServing || left != before || trial != self.trial else { return self }
+        let chain = isServing ? left[...] : left.dropFirst()
+        var rest = Activation(
+            name: name,
+            digest: isServing ? digest : left.first,
+            previous: chain.first,
+            older: Array(chain.dropFirst()),
+            trial: trial,
+            revert: revert
+        )
+        rest.approved = approved
+        return rest
+    }
+
+    /// Whether this version stands in it anywhere.
+    public func names(_ version: ArtifactDigest) -> Bool {
+        digest == version || trial?.digest == version || before.contains(version)
     }
 }
 
@@ -35,6 +77,8 @@ public struct Activation: Equatable, Sendable {
 public enum RolloutRequest: Equatable, Sendable {
     /// This version serves, and nothing is tried; nil: what the node came with.
     case serve(ArtifactDigest?)
+    /// This one of those before it serves again; nil: what the node came with.
+    case goBack(ArtifactDigest?)
     /// What serves goes on, and this is tried beside it.
     case test(Trial)
     /// What serves goes on, alone.
@@ -43,7 +87,7 @@ public enum RolloutRequest: Equatable, Sendable {
     /// The version that has not been asked so far; nil: none.
     var digest: ArtifactDigest? {
         switch self {
-        case .serve(let digest): digest
+        case .serve(let digest), .goBack(let digest): digest
         case .test(let trial): trial.digest
         case .endTrial: nil
         }
@@ -117,6 +161,8 @@ public enum RolloutEvent: Equatable, Sendable {
     case registered(Activation, generation: UInt64)
     /// The lease moved.
     case vouched(asOfNanos: UInt64?)
+    /// All versions that may not serve, those that were told before among them.
+    case banned(Set<ArtifactDigest>)
     /// The voters in force.
     case voters(VoterSet)
     /// An operator wants something of a function.

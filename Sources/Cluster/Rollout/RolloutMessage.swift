@@ -54,8 +54,9 @@ public struct ArtifactNotice: Equatable, Sendable {
     public let name: String
     /// Bytes of the file.
     public let bytes: UInt32
-    /// When somebody published it first, milliseconds since 1970; only for keeping the newest.
-    public let publishedMillis: UInt64
+    /// When somebody published it last, milliseconds since 1970: the newest are kept, and what
+    /// failed is tried again.
+    public var publishedMillis: UInt64
     /// What became of it.
     public var state: ArtifactState
     /// The generation under which it serves; 0 when it does not.

@@ -169,20 +169,42 @@ extension Rollout {
         let active = wanted[name]?.activation
         switch proposal {
         case .serve(let digest):
+            let isSame = active?.digest == digest
+            let before = (isSame ? active?.previous : active?.digest).map { [$0] } ?? []
+            let rest = (isSame ? active?.older : active?.before) ?? []
             return Activation(
                 name: name,
                 digest: digest,
-                previous: active?.digest == digest ? active?.previous : active?.digest
+                previous: before.first,
+                // Behind what the nodes came with there is nothing.
+                older: before.isEmpty ? [] : rest.filter { $0 != digest && $0 != before[0] }
+            )
+        case .goBack(let digest):
+            let before = active?.before ?? []
+            // One that never served here, or longer ago, stands before all of them.
+            let isKnown = digest.map(before.contains) ?? true
+            let rest = isKnown ? before.drop { $0 != digest }.dropFirst() : before[...]
+            return Activation(
+                name: name,
+                digest: digest,
+                previous: rest.first,
+                older: Array(rest.dropFirst())
             )
         case .test(let trial):
             return Activation(
                 name: name,
                 digest: active?.digest,
                 previous: active?.previous,
+                older: active?.older ?? [],
                 trial: trial
             )
         case .endTrial:
-            return Activation(name: name, digest: active?.digest, previous: active?.previous)
+            return Activation(
+                name: name,
+                digest: active?.digest,
+                previous: active?.previous,
+                older: active?.older ?? []
+            )
         }
     }
 

@@ -182,6 +182,7 @@ extension Rollout {
             name: name,
             digest: active.digest,
             previous: active.previous,
+            older: active.older,
             revert: Revert(digest: trial.digest, votes: votes)
         )
         return (back, votes.map(\.voter))

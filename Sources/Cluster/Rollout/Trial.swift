@@ -75,12 +75,23 @@ public struct Revert: Equatable, Sendable {
 extension Activation {
     /// Appends what versions of Quell without trials do not read: nothing where there is nothing.
     func encodeTrial(into out: inout [UInt8]) {
-        guard trial != nil || revert != nil else { return }
+        guard trial != nil || revert != nil || !older.isEmpty || !grant.isEmpty else { return }
         out.append(trial?.kind.rawValue ?? 0)
         if let trial {
             out.append(trial.percent)
             out.append(field: trial.digest.bytes)
         }
+        encodeRevert(into: &out)
+        // A release that does not know it stops before.
+        guard !older.isEmpty || !grant.isEmpty else { return }
+        out.append(UInt8(older.count))
+        for digest in older { out.append(field: digest.bytes) }
+        guard !grant.isEmpty else { return }
+        out.append(field: grant)
+        out.append(field: approved?.bytes ?? [])
+    }
+
+    private func encodeRevert(into out: inout [UInt8]) {
         guard let revert else { return out.append(0) }
         out.append(1)
         out.append(field: revert.digest.bytes)
@@ -134,12 +145,29 @@ extension Activation {
             }
             revert = Revert(digest: digest, votes: votes)
         }
-        return Activation(
+        var older: [ArtifactDigest] = []
+        if cursor.remaining(bytes) > 0 {
+            let count = Int(try cursor.u8(bytes))
+            guard count <= Limits.olderVersionsCount else { throw .malformed }
+            for _ in 0..<count {
+                guard let digest = ArtifactDigest(try cursor.field(bytes, limit: 32)) else {
+                    throw .malformed
+                }
+                older.append(digest)
+            }
+        }
+        var whole = Activation(
             name: name,
             digest: digest,
             previous: previous,
+            older: older,
             trial: trial,
             revert: revert
         )
+        if cursor.remaining(bytes) > 0 {
+            whole.grant = try cursor.field(bytes, limit: Limits.grantBytes)
+            whole.approved = ArtifactDigest(try cursor.field(bytes, limit: 32))
+        }
+        return whole
     }
 }

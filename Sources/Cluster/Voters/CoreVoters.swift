@@ -58,7 +58,7 @@ extension Core {
         into effects: inout [Effect]
     ) {
         guard !hasFailed, choosing.proposal == nil, wanted.generation == voters.generation + 1,
-            wanted.generation < Limits.unsignedGenerationsEnd
+            Era(of: wanted.generation) == Era(of: voters.generation)
         else {
             if let ticket { effects.append(.refuse(ticket, .superseded)) }
             return
@@ -79,6 +79,7 @@ extension Core {
 
     /// Once a tick.
     mutating func driveVoters(now: Instant, into effects: inout [Effect]) {
+        wakeTogether(now: now, into: &effects)
         takeSeat(into: &effects)
         if let (node, due) = choosing.ahead, now.bootNanos >= due {
             choosing.ahead = (node, now.bootNanos + Limits.laggardPatienceNanos)
@@ -93,7 +94,7 @@ extension Core {
             if let ticket = proposal.ticket { effects.append(.refuse(ticket, .notChosen)) }
         } else if now.bootNanos >= proposal.nextNanos {
             // Lost messages, or another proposer: a higher ballot after a time that differs.
-            let jitter = nonces.next().low % Limits.proposalRepeatNanos
+            let jitter = nonces.nonce().low % Limits.proposalRepeatNanos
             choosing.proposal?.retry(
                 above: choosing.highest,
                 by: own.node,
@@ -126,7 +127,10 @@ extension Core {
         }
         guard let due = choosing.reasonNanos else {
             let turn = UInt64(ownSlot ?? voters.slots.count) + 1
-            return choosing.reasonNanos = now.bootNanos + turn * Limits.proposalTurnNanos
+            // Whoever is in the dark may need no new binding, once all are linked.
+            let patience = dark == nil ? 0 : Limits.darkPatienceNanos
+            let delay = patience + turn * Limits.proposalTurnNanos
+            return choosing.reasonNanos = now.bootNanos + delay
         }
         guard now.bootNanos >= due else { return }
         choosing.reasonNanos = now.bootNanos + Limits.proposalNanos
@@ -161,16 +165,7 @@ extension Core {
         into effects: inout [Effect]
     ) -> DotRange? {
         guard pending.count < bounds.pendingChangesCount else { return nil }
-        let setting = Setting.voters(set)
-        let register = Register(
-            name: setting.registerName,
-            generation: set.generation,
-            final: false,
-            value: setting.value,
-            author: [],
-            signature: []
-        )
-        let drafts = [Draft.register(register)]
+        let drafts = [Draft.register(set.register(under: voters))]
         let ticket = ticket ?? Ticket(raw: 0)
         let request = WriteRequest(ticket: ticket, drafts: drafts, policy: .strict)
         return mint(request, now: now, into: &effects)
@@ -356,6 +351,7 @@ extension Core {
     /// A later generation of the voters: what was said under the one before counts no more.
     mutating func adopt(_ next: VoterSet, now: Instant, into effects: inout [Effect]) {
         guard next.generation > voters.generation, !hasFailed else { return }
+        endDoubt(by: next, into: &effects)
         voters = next
         if next.hasFounder(own) { isJoining = false }
         gate.adopt(next, into: &effects)

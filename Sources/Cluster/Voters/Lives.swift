@@ -106,8 +106,9 @@ extension Core {
     /// Another node knows that this directory has held more than it does.
     mutating func becomeDoubted(into effects: inout [Effect]) {
         // Bound as it is, it has caught up, or will: whoever says so has not heard of that.
-        guard !isDoubted, !isBoundAsIs else { return }
+        guard !isDoubted || dark != nil, !isBoundAsIs else { return }
         isDoubted = true
+        dark = nil
         if !bugs.has(.doubtedLifeReceipts) { gate.becomeDoubted() }
         if !bugs.has(.doubtedLifeVotes) { forgetVotes(into: &effects) }
         freshness.adopt(voters)

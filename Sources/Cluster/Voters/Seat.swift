@@ -110,7 +110,10 @@ extension Core {
     mutating func noted(_ note: OwnNote) {
         switch note.kind {
         case .ballot: break
-        case .doubt: if note.bytes.isEmpty { isDoubted = false }
+        case .doubt:
+            guard note.bytes.isEmpty else { break }
+            isDoubted = false
+            dark = nil
         case .seat:
             isSeatPending = false
             seat = Core.seat(note.bytes)

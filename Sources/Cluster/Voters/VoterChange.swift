@@ -48,6 +48,8 @@ public enum VoterChangeError: Error, Equatable, Sendable, CustomStringConvertibl
     case noNode(String)
     /// The node is a voter already, and what it wrote is all there.
     case bound(String)
+    /// Another node has the name of a voter that is linked.
+    case living(String)
     /// The number of voters that it would leave.
     case size(Int)
     /// A change is still going on.
@@ -64,6 +66,9 @@ public enum VoterChangeError: Error, Equatable, Sendable, CustomStringConvertibl
             "No node called \(name) is linked to this one; start it with --join first."
         case .bound(let name):
             "\(name) is bound to its slot already."
+        case .living(let name):
+            "Two nodes are called \(name), and the voter is alive: stop the one that is to go, and "
+                + "ask again some seconds later."
         case .size(let count):
             "That would make \(count) voters; there can be 1, 3 or 5."
         case .underWay:
@@ -86,9 +91,12 @@ extension VoterSet {
             guard let at = slots.firstIndex(where: { $0.name == name }) else {
                 throw .noSlot(name)
             }
-            // Of two nodes of one name the one that is bound is the one to be replaced.
+            // Of two nodes of one name the one that is bound is the one to be replaced, and that is
+            // for ever: not while it lives, as when a copied configuration has started another n1.
             let free = candidates.filter { slot(of: $0.origin.node) == nil }
             let isFree = free.contains { $0.name == by }
+            let isLiving = candidates.contains { $0.origin.node == slots[at].node }
+            guard by != name || !isFree || !isLiving else { throw .living(name) }
             let node = try VoterSet.candidate(by, isFree ? free : candidates)
             let next = try rebound(at, to: node)
             // The same name: its disk is gone. One party: the other one's majorities see all.

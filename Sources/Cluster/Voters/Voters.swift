@@ -103,12 +103,19 @@ public struct VoterSet: Equatable, Sendable {
     public let generation: UInt64
     /// 1, 3 or 5 seats; of a joint generation the seats of both parties.
     public let slots: [VoterSlot]
+    /// The signed register with the first voters of this era; empty in the first (Charter.swift).
+    var charter: [UInt8] = []
 
     /// A set with its generation.
     public init(generation: UInt64, slots: [VoterSlot]) {
         precondition(slots.count <= Limits.jointSlotsCount)
         self.generation = generation
         self.slots = slots
+    }
+
+    /// Compares who votes, not who has let them.
+    public static func == (one: VoterSet, other: VoterSet) -> Bool {
+        one.generation == other.generation && one.slots == other.slots
     }
 
     /// Whether two parties must agree.

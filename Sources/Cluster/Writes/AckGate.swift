@@ -77,6 +77,15 @@ public struct AckGate: Sendable {
         heldBySlot[slot] = HeldSet()
     }
 
+    /// It does not: what it holds counts for its slot again.
+    mutating func becomeSure(into effects: inout [Effect]) {
+        isDoubted = false
+        guard let slot = voters.slot(of: own) else { return }
+        heldBySlot[slot] = heldHere
+        lifeBySlot[slot] = own
+        answerDurable(&effects)
+    }
+
     /// A life turned out to run on an older disk: what it said to hold counts for no slot.
     mutating func forget(_ life: Origin) {
         guard let slot = voters.slot(of: life) else { return }

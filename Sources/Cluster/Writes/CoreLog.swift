@@ -26,7 +26,7 @@ extension Core {
                 case .own(let note):
                     noted(note)
                     continue
-                case .suppress, .consent, .register, .list, .merged, .opaque: break
+                case .suppress, .consent, .register, .list, .merged, .refs, .opaque: break
                 }
                 effects.append(.show(sequence: one.sequence, one.change))
             }
@@ -66,7 +66,7 @@ extension Core {
                         ranges.append(DotRange(origin: entry.origin, interval: interval))
                     }
                 }
-            case .suppress, .consent, .register, .list, .opaque:
+            case .suppress, .consent, .register, .list, .refs, .opaque:
                 ranges.append(joined: one.change.dot)
             }
         }
@@ -178,7 +178,7 @@ extension Core {
         guard asking.isDue(now: now.bootNanos) else { return }
         let peers = spread.peers.filter { voters.slot(of: $0.origin) != nil }
         guard !peers.isEmpty else { return }
-        let nonce = nonces.next()
+        let nonce = nonces.nonce()
         asking.asked(nonce, now: now.bootNanos)
         for peer in peers {
             let known = asking.known(of: peer.origin)

@@ -18,7 +18,7 @@ extension Core {
         precondition(request.drafts.count <= Limits.changesPerWriteCount)
         if hasFailed { return effects.append(.refuse(request.ticket, .failed)) }
         if let stamp = request.stamp, let known = request.remembered {
-            guard known.body == stamp.body else {
+            guard known.isRepeated(by: stamp) else {
                 return effects.append(.refuse(request.ticket, .otherBody))
             }
             if !request.isUndone {
@@ -67,11 +67,14 @@ extension Core {
         changes.reserveCapacity(request.drafts.count)
         for (n, draft) in request.drafts.enumerated() {
             lastTime = lastTime.next(wallMillis: now.wallMillis)
+            var stamp = request.stamp
+            // A repetition is answered with the write of a mark.
+            if case .refs = draft { stamp = nil }
             let change = Change(
                 dot: dots.dot(n),
                 time: lastTime,
-                request: request.stamp,
-                body: body(of: draft, dot: dots.dot(n), request.standing(n), after: changes)
+                request: stamp,
+                body: body(of: draft, dot: dots.dot(n), request, nth: n, after: changes)
             )
             changes.append(change)
         }
@@ -82,7 +85,7 @@ extension Core {
         for change in changes { persist(change, isShown: false, into: &effects) }
         if let stamp = request.stamp {
             remembered[stamp.id] = Remembered(
-                request: RememberedRequest(body: stamp.body, dots: dots),
+                request: RememberedRequest(body: stamp.body, meaning: stamp.meaning, dots: dots),
                 localSequence: nextLocalSequence - 1
             )
         }
@@ -104,16 +107,19 @@ extension Core {
     private func body(
         of draft: Draft,
         dot: Dot,
-        _ standing: Standing,
+        _ request: WriteRequest,
+        nth: Int,
         after changes: [Change]
     ) -> Change.Body {
         switch draft {
         case .suppress(let key, let source, let asked):
+            let standing = request.standing(nth)
             let end = asked > 0 ? end(asked, of: key, standing, after: changes) : 0
             let suppression = SuppressingDot(
                 dot: dot,
                 time: lastTime,
                 source: source,
+                evidence: request.actor,
                 expiresSeconds: end
             )
             return .suppress(key, suppression)
@@ -125,6 +131,7 @@ extension Core {
             }
             return .consent(key, covers: covers, evidence: evidence)
         case .register(let register): return .register(register)
+        case .refs(let refs): return .refs(refs)
         }
     }
 }

@@ -7,8 +7,8 @@
 // A page is read from one snapshot. Its `held` says which of the wanted writes that very snapshot
 // holds. The state's held set, marks and index rise in one transaction and the index never forgets
 // a write, so a write in `held` of the first page is found at its place on this or a later page,
-// with a mark at least as new. What is not in that first set is left for the next pull (DESIGN 7,
-// models/pull.py: a page's newest set says nothing about places that were passed before).
+// with a mark at least as new. What is not in that first set is left for the next pull: a later
+// page's set says nothing about places that were passed before (DESIGN 7).
 
 public import Suppression
 

@@ -160,7 +160,7 @@ extension Change {
         case .merged(let merged):
             guard let (other, mark) = merged.mark, other == key else { return End.ofNothing }
             return mark.end(by: origin)
-        case .consent, .register, .holds, .own, .opaque: return End.ofNothing
+        case .consent, .register, .holds, .own, .refs, .opaque: return End.ofNothing
         }
     }
 }

@@ -1,10 +1,10 @@
 // The tables of Docs/membership.md: crowds of 100 and 1,000 nodes, Quell's rules and memberlist's;
-// then relays in crowds of these sizes.
+// then relays in crowds of these sizes. And that of Docs/caches.md: as many cache nodes.
 //
 //     crowd [NODES [SECONDS [SEED]]] [PART...]      default: both sizes, 600 s of rest each, seed 1
 //
-// Parts limit what is run: `relays`, `quell`, `memberlist`, and of the last two `loss0`, `loss10`,
-// `loss30` and `flip-flop`. A thousand nodes at 30 % loss take an hour, the rest minutes.
+// Parts limit what is run: `caches`, `relays`, `quell`, `memberlist`, and of the last two `loss0`,
+// `loss10`, `loss30` and `flip-flop`. A thousand nodes at 30 % loss take an hour, the rest minutes.
 
 let words = CommandLine.arguments.dropFirst()
 let numbers = words.compactMap { UInt64($0) }
@@ -18,9 +18,18 @@ func runs(_ part: String, of kind: [String]) -> Bool {
     parts.contains(part) || parts.isDisjoint(with: kind)
 }
 
-let tables = ["relays", "quell", "memberlist"]
+let tables = ["caches", "relays", "quell", "memberlist"]
 let wires = ["loss0", "loss10", "loss30", "flip-flop"]
 
+if runs("caches", of: tables) {
+    print(CacheCrowd.head)
+    for count in sizes {
+        var crowd = CacheCrowd(CacheScenario(caches: count, seed: seed))
+        crowd.run()
+        print(crowd.row)
+    }
+    print()
+}
 if runs("relays", of: tables) {
     print(RelayMeasured.head)
     for count in sizes {

@@ -20,8 +20,8 @@ enum FuzzLink {
         let found = MangledLink.candidates(bytes.span)
         if found.count > MangledLink.candidatesCount { return "\(found.count) texts to try" }
         for text in found {
-            let isToken =
-                text.count == LinkToken.characterCount && text.allSatisfy(letters.contains)
+            let lengths = [LinkToken.characterCount, LinkToken.longCharacterCount]
+            let isToken = lengths.contains(text.count) && text.allSatisfy(letters.contains)
             if !isToken { return "a text to try that is no token" }
             if text == bytes { return "the text itself is tried again" }
             if !MangledLink.candidates(text.span).isEmpty { return "a whole token is repaired" }
@@ -30,9 +30,14 @@ enum FuzzLink {
     }
 
     private static func program(_ bytes: [UInt8]) -> String? {
-        let token = (0..<LinkToken.characterCount).map {
-            letters[Int(bytes[$0 % 24] &+ UInt8($0)) % letters.count]
-        }
+        // The second letter says how long it is.
+        let isLong = bytes[0] > 127
+        let count = isLong ? LinkToken.longCharacterCount : LinkToken.characterCount
+        let token =
+            Array((isLong ? "Ag" : "AQ").utf8)
+            + (2..<count).map {
+                letters[Int(bytes[$0 % 24] &+ UInt8($0)) % letters.count]
+            }
         var parts = token.map { [$0] }
         for byte in bytes[24...].prefix(4) {
             let place = 1 + Int(byte) % (token.count - 2)

@@ -9,7 +9,7 @@
 //
 // What must hold: no number ends the node (each machine is stepped on through time afterwards), and
 // no single voter makes n1 believe what takes three of five: that a write is durable, that a lease
-// holds, or that other voters are in force.
+// holds, that its marks are whole, or that other voters are in force.
 
 import Cluster
 import Suppression
@@ -156,7 +156,16 @@ enum FuzzPeer {
             repair.step(.ticked, now: now, into: &asked)
             rollout.step(.ticked, now: now, into: &said)
         }
-        for case .proved in asked { return "marks are proved before anything was compared" }
+        // Whoever names an equal digest counts as equal, and for itself alone.
+        var trust = RepairTrust(held: HeldSet())
+        for case .proved(let node) in asked {
+            if node != peer { return "one voter speaks for another's marks" }
+            trust.proved(node)
+        }
+        let others = voters.slots.map(\.node).filter { $0 != own.node }
+        if trust.isOver(voters, own: own.node, others: others) {
+            return "one voter ends the doubt in marks"
+        }
         for case .revert in said { return "one voter takes a version back" }
         return nil
     }

@@ -27,13 +27,19 @@ struct FuzzTarget: Sendable, CustomStringConvertible {
         FuzzTarget(name: "ndjson", finding: { FuzzList.finding($0, .json) }),
         FuzzTarget(name: "qfn", finding: FuzzArtifact.finding),
         FuzzTarget(name: "address", finding: FuzzAddress.finding),
+        FuzzTarget(name: "mail", finding: FuzzMail.finding),
         FuzzTarget(name: "peer", finding: FuzzPeer.messages),
         FuzzTarget(name: "register", finding: FuzzPeer.register),
         FuzzTarget(name: "member", finding: FuzzPeer.packets),
+        FuzzTarget(name: "log", finding: FuzzLog.finding),
+        FuzzTarget(name: "cache", finding: FuzzCache.messages),
+        FuzzTarget(name: "state", finding: FuzzState.finding),
     ]
 
     /// What members of the cluster say: full of numbers that are counted on from.
-    static let ofPeers = all.filter { ["peer", "register", "member"].contains($0.name) }
+    static let ofPeers = all.filter {
+        ["peer", "register", "member", "cache", "state"].contains($0.name)
+    }
 }
 
 /// Numbers that depend on the input alone, so that a finding can be repeated.

@@ -1,0 +1,493 @@
+// The console: pages over the routes of this very port, which `quell` asks as well.
+//
+// Nothing here decides who may do what: the node does, for each request, by the key of the log-in.
+// Whatever comes from outside, names, evidence and logs of functions, becomes text and never
+// markup: elements are made in `make` alone, and the page's policy has the browser refuse the rest.
+
+"use strict";
+
+const place = (id) => document.getElementById(id);
+
+/** An element; children are elements or values, which become text. */
+function make(tag, attributes = {}, ...children) {
+  const element = document.createElement(tag);
+  for (const [name, value] of Object.entries(attributes)) {
+    if (name.startsWith("on")) element.addEventListener(name.slice(2), value);
+    else if (value === true) element.setAttribute(name, "");
+    else if (value !== false && value !== null && value !== "") element.setAttribute(name, value);
+  }
+  element.append(...children.flat().filter((child) => child !== null && child !== undefined));
+  return element;
+}
+
+// A table whose rows are cards is none any more to a browser: the roles say it again.
+function table(columns, rows) {
+  if (rows.length === 0) return make("p", {}, "None.");
+  return make("table", { role: "table" },
+    make("thead", { role: "rowgroup" }, make("tr", { role: "row" },
+      columns.map((name) => make("th", { role: "columnheader", scope: "col" }, name)))),
+    make("tbody", { role: "rowgroup" }, rows.map((row) => make("tr", { role: "row" },
+      row.map((cell, at) => make("td", { role: "cell", "data-name": columns[at] },
+        cell instanceof Node ? cell : make("span", {}, cell ?? "-")))))));
+}
+
+const good = (text) => make("span", { class: "well" }, text);
+const bad = (text) => make("span", { class: "bad" }, text);
+/** A button; `more` says to whom it belongs where several have one text. */
+const button = (text, action, kind = null, more = "") => make("button", {
+  type: "button", onclick: action, class: kind, "aria-label": more && `${text} ${more}`,
+}, text);
+const field = (text, input) => make("label", {}, text, input);
+const input = (name, more = {}) =>
+  make("input", { name, type: "text", required: true, autocomplete: "off", ...more });
+const select = (name, words) =>
+  make("select", { name }, words.map((word) => make("option", { value: word }, word)));
+
+function time(text) {
+  if (!text) return "-";
+  return make("time", { datetime: text }, text.slice(0, 16).replace("T", " ") + " UTC");
+}
+
+const short = (digest) =>
+  (digest?.startsWith("built-in") ? digest : digest?.slice(0, 12)) || "none";
+
+// What the page asks.
+
+/** The half of the log-in that no other site and no other port has; the cookie is the other. */
+const half = { get: () => localStorage.getItem("quell-session") ?? "" };
+
+/** What the node said no to, in its own words. */
+class Refused extends Error {}
+class LoggedOut extends Error {}
+
+async function ask(method, path, query = {}, body = undefined) {
+  const fields = new URLSearchParams(query).toString();
+  const headers = { "Quell-Session": half.get() };
+  if (body !== undefined) headers["Content-Type"] = "application/json";
+  let answer;
+  try {
+    answer = await fetch(path + (fields && "?" + fields), {
+      method, headers, cache: "no-store", body: body && JSON.stringify(body),
+    });
+  } catch {
+    throw new Refused("This node does not answer. Open the console of another one.");
+  }
+  const value = await answer.json().catch(() => ({}));
+  if (answer.status === 401) throw new LoggedOut();
+  if (!answer.ok) throw new Refused(value.detail ?? `The node answered ${answer.status}.`);
+  return value;
+}
+
+const get = (path, query) => ask("GET", path, query);
+
+// Who looks.
+
+let viewer = null;
+const isAdmin = () => viewer?.role === "admin";
+
+function logIn(why = "") {
+  viewer = null;
+  clearTimeout(refresh);
+  for (const id of ["pages", "leave"]) place(id).hidden = true;
+  show("Log in", make("form", {
+    onsubmit: async (event) => {
+      event.preventDefault();
+      const input = event.target.elements.key;
+      const key = input.value.trim();
+      say();
+      // A header takes these characters alone, and every key is made of them.
+      const answer = /^[\w-]+$/.test(key) && await fetch("v1/session", {
+        method: "POST", headers: { Authorization: `Bearer ${key}` },
+      }).catch(() => null);
+      if (!answer || !answer.ok) {
+        const text = answer ? (await answer.json().catch(() => ({}))).detail : "This is no key.";
+        input.focus();
+        return complain(text ?? "This node does not answer.");
+      }
+      localStorage.setItem("quell-session", (await answer.json()).proof);
+      begin();
+    },
+  }, field("Admin key, or an API key of scope view", make("input", {
+    name: "key", type: "password", autocomplete: "current-password", required: true,
+  })), make("button", {}, "Log in")));
+  complain(why);
+}
+
+async function begin() {
+  if (!half.get()) return logIn();
+  try {
+    viewer = await get("v1/session");
+  } catch (error) {
+    if (error instanceof LoggedOut) return logIn("You are logged out.");
+    show("Quell");
+    return complain(error.message);
+  }
+  place("leave").hidden = false;
+  place("pages").hidden = false;
+  place("pages").replaceChildren(...Object.entries(pages).map(([name, page]) =>
+    make("a", { href: "#" + name }, page.title)));
+  turn();
+}
+
+place("leave").addEventListener("click", async () => {
+  await ask("DELETE", "v1/session").catch(() => null);
+  localStorage.removeItem("quell-session");
+  logIn("You are logged out.");
+});
+
+// How a page is shown.
+
+let refresh = 0;
+/** Counts pages: what comes for one that was left is dropped. */
+let turnNumber = 0;
+
+function show(title, ...content) {
+  place("title").textContent = title;
+  document.title = `${title} - Quell`;
+  place("content").replaceChildren(...content);
+}
+
+function say(text = "", wrong = "") {
+  place("said").textContent = text;
+  place("wrong").textContent = wrong;
+}
+
+const complain = (text) => say("", text);
+
+/** Does something that may fail, and says so; a button rests meanwhile. */
+async function attempt(action, source = null) {
+  const number = turnNumber;
+  if (source) source.disabled = true;
+  try {
+    return await action();
+  } catch (error) {
+    if (error instanceof LoggedOut) logIn("You are logged out.");
+    else if (number === turnNumber) complain(error.message);
+    return undefined;
+  } finally {
+    if (source) source.disabled = false;
+  }
+}
+
+/** Shows the page that the address names. */
+async function turn() {
+  const name = location.hash.slice(1) in pages ? location.hash.slice(1) : "health";
+  const number = ++turnNumber;
+  clearTimeout(refresh);
+  say();
+  for (const link of place("pages").children) {
+    if (link.hash === "#" + name) link.setAttribute("aria-current", "page");
+    else link.removeAttribute("aria-current");
+  }
+  show(pages[name].title, make("p", {}, "One moment."));
+  place("title").focus();
+  await fill(name, number);
+}
+
+async function fill(name, number = turnNumber) {
+  const content = await attempt(pages[name].content);
+  if (content && number === turnNumber) place("content").replaceChildren(...content.flat());
+  if (pages[name].isLive && number === turnNumber && viewer) wait(name, number);
+}
+
+function wait(name, number) {
+  refresh = setTimeout(later, 5000, name, number);
+}
+
+/** Fills the page again, but not while nobody looks, or while somebody selects text in it. */
+function later(name, number) {
+  if (document.hidden || !getSelection().isCollapsed) wait(name, number);
+  else fill(name, number);
+}
+
+/** Asks before something that others will notice; resolves to the form's fields, or to null. */
+function confirmed(title, text, word, ...fields) {
+  return new Promise((resolve) => {
+    const form = make("form", { method: "dialog" }, ...fields,
+      make("button", { value: "yes" }, word),
+      make("button", { value: "no", class: "plain", formnovalidate: true }, "Cancel"));
+    const dialog = make("dialog", { "aria-labelledby": "asked" },
+      make("h2", { id: "asked" }, title), make("p", {}, text), form);
+    dialog.addEventListener("close", () => {
+      const isYes = dialog.returnValue === "yes";
+      const values = Object.fromEntries(new FormData(form));
+      dialog.remove();
+      resolve(isYes ? values : null);
+    });
+    document.body.append(dialog);
+    dialog.showModal();
+  });
+}
+
+// Is everybody well?
+
+const day = 86_400_000;
+
+/** What somebody should look at, the worst first. */
+function troubles(status, members, voters) {
+  const found = [];
+  if (!status.ready) found.push(`${status.name} is not ready: ${status.why}.`);
+  if (!status.lease.valid) found.push("Nothing proves that this node is up to date.");
+  if (status.cloned) found.push("Two nodes answer under one id: stop the copy.");
+  if (status.restored) found.push("Restored: nobody is allowed until `quell recover accept`.");
+  for (const one of members) {
+    if (["suspect", "unreachable"].includes(one.state)) found.push(`${one.name} is ${one.state}.`);
+  }
+  for (const one of voters) {
+    if (!one.linked) found.push(`Voter ${one.name} is not linked.`);
+    else if (!one.seated) found.push(`Voter ${one.name} has to catch up first.`);
+  }
+  for (const { name, error } of status.functions) {
+    if (error) found.push(`Function ${name}: ${error}.`);
+  }
+  if (status.owed > 0) found.push(`${status.owed} writes wait for a majority of the voters.`);
+  const age = Date.now() - Date.parse(status.backup ?? 0);
+  if (!status.backup) found.push("There is no backup.");
+  else if (age > 1.5 * day) found.push("The last backup is older than 36 hours.");
+  return found;
+}
+
+async function health() {
+  const [status, { members }, { voters }] =
+    await Promise.all([get("v1/status"), get("v1/members"), get("v1/voters")]);
+  place("node").textContent = status.name;
+  const found = troubles(status, members, voters);
+  const behind = Object.fromEntries(status.peers.map((peer) => [peer.name, peer.behind]));
+  const zones = [...new Set(members.map((one) => one.zone))]
+    .map((zone) => [zone || "-", members.filter((one) => one.zone === zone)]);
+  const alive = (one) => one.state === "alive" ? good("alive") : bad(one.state);
+  return [
+    found.length === 0 ? make("p", {}, good("Everybody is well."))
+      : make("ul", {}, found.map((text) => make("li", { class: "bad" }, text))),
+    make("h2", {}, "This node"),
+    table(["Proof of freshness", "Marks", "Waiting writes", "Last backup"], [[
+      status.lease.staleness_ms === null ? bad("none") : `${status.lease.staleness_ms} ms old`,
+      status.marks.count.toLocaleString("en"), status.owed,
+      status.backup ? time(status.backup) : bad("never"),
+    ]]),
+    make("h2", {}, "Zones"),
+    table(["Zone", "Alive", "Nodes"], zones.map(([zone, all]) =>
+      [zone, all.filter((one) => one.state === "alive").length, all.length])),
+    make("h2", {}, "Nodes"),
+    table(["Node", "Zone", "Role", "State", "Round trip", "Writes behind"], members.map((one) => [
+      one.name, one.zone, one.role, alive(one),
+      one.rtt_ms === null ? "-" : `${one.rtt_ms} ms`, behind[one.name] ?? "-",
+    ])),
+  ];
+}
+
+// One person.
+
+async function tenants() {
+  if (viewer.tenant) return [viewer.tenant];
+  const { tenants } = await get("v1/tenants");
+  return tenants.filter((one) => !one.deleted).map((one) => one.name).sort();
+}
+
+async function person() {
+  const result = make("div");
+  const form = make("form", {
+    onsubmit: (event) => {
+      event.preventDefault();
+      say();
+      const { tenant, address } = Object.fromEntries(new FormData(form));
+      attempt(() => about(tenant, address.trim(), result), form.querySelector("button"));
+    },
+  }, field("Tenant", select("tenant", await tenants())),
+  field("Address", input("address", { inputmode: "email" })),
+  make("button", {}, "Ask"));
+  return [form, result];
+}
+
+const scope = (mark) => `${mark.stream ?? "?"}:${mark.topic ?? "?"}`;
+
+async function about(tenant, address, result) {
+  const [{ streams }, { topics }, { marks }, past] = await Promise.all([
+    get("v1/streams", { tenant }), get("v1/topics", { tenant }),
+    get("v1/suppressions", { tenant, address }), get("v1/history", { tenant, address }),
+  ]);
+  const lists = streams.filter((one) => !one.deleted).flatMap((stream) => [
+    { stream: stream.name, topic: "*" },
+    ...topics.filter((one) => !one.deleted && one.stream === stream.name)
+      .map((one) => ({ stream: stream.name, topic: one.name })),
+  ]);
+  const verdicts = await Promise.all(lists.map(async (list) =>
+    (await get("v1/check", { tenant, ...list, address })).results[0]));
+  const word = ({ decision }) => decision === "allow" ? good(decision) : bad(decision);
+  result.replaceChildren(
+    make("h2", { tabindex: "-1" }, "May we write to ", address, "?"),
+    table(["Stream", "Topic", "Answer", "Reason", "Since"], lists.map((list, at) => [
+      list.stream, list.topic === "*" ? "any" : list.topic,
+      word(verdicts[at]), verdicts[at].reason, time(verdicts[at].since),
+    ])),
+    make("h2", {}, "What is stored"),
+    marks.length === 0 ? make("p", {}, "Nothing is known of this address.")
+      : table(["Scope", "Reason", "State", "Since", "Change"], marks.map((mark) => [
+        scope(mark), mark.reason,
+        mark.suppressed ? bad("suppressed") : mark.until ? "ended" : "lifted", time(mark.since),
+        mark.suppressed && mark.ids.length > 0 && isAdmin()
+          ? button("Lift", (event) => lift(tenant, address, mark, result, event.target),
+            null, `${scope(mark)} ${mark.reason}`) : null,
+      ])),
+    make("h2", {}, "What happened"),
+    table(["When", "What", "Scope", "Reason", "How"], past.history.map((one) => [
+      time(one.at), one.event, scope(one), one.reason,
+      one.source ?? (one.evidence ? JSON.stringify(one.evidence) : null),
+    ])),
+    make("p", {}, "This node has seen every change since ", time(past.whole_since), "."),
+  );
+  result.querySelector("h2").focus();
+}
+
+/** Only what the person agreed to: the ids name the writes that were shown here and none after. */
+async function lift(tenant, address, mark, result, source) {
+  const evidence = await confirmed("Allow this mail again?",
+    `Only when the person agreed to get ${mark.stream}:${mark.topic} again. The evidence is kept, `
+    + "sealed; leave addresses out of it.", "Lift",
+    field("How they agreed", select("method", ["double-opt-in", "e-mail", "phone", "in-person"])),
+    field("Where that is recorded", input("record")));
+  if (!evidence) return;
+  await attempt(async () => {
+    const { left } = await ask("POST", "v1/consents", { tenant }, {
+      address, stream: mark.stream, topic: mark.topic, reason: mark.reason, observed: mark.ids,
+      evidence,
+    });
+    await about(tenant, address, result);
+    if (left.length > 0) complain("Somebody has opted out again meanwhile; that stands.");
+    else say(`Lifted: ${mark.stream}:${mark.topic}, ${mark.reason}.`);
+  }, source);
+}
+
+// Functions.
+
+async function functions() {
+  if (!isAdmin()) {
+    const { functions } = await get("v1/status");
+    return [table(["Function", "Version", "Source", "Error"], functions.map((one) =>
+      [one.name, short(one.digest), one.source, one.error ? bad(one.error) : "none"]))];
+  }
+  const all = await get("v1/functions");
+  const versions = (name) => all.versions.filter((one) => one.name === name);
+  const label = (name, digest) => {
+    const known = versions(name).find((one) => one.digest === digest);
+    return known?.version ? `${known.version} (${short(digest)})` : short(digest);
+  };
+  return all.functions.map((one) => {
+    const wanted = all.activations.find((other) => other.name === one.name);
+    const failures = Object.entries(one.failures ?? {}).filter(([, count]) => count > 0);
+    return make("section", { "aria-label": one.name },
+      make("h2", {}, one.name),
+      make("p", {}, "Serves ", label(one.name, one.digest),
+        one.calls === undefined ? "" : `, ${one.calls} calls`, ". ",
+        one.error ? bad(`Error: ${one.error}.`) : good("No error.")),
+      failures.length === 0 ? null
+        : table(["Failure", "Times"], failures.map(([cause, count]) => [cause, count])),
+      wanted?.digest
+        && button("Roll back", (event) => rollBack(one.name, event.target), "plain", one.name),
+      versions(one.name).length === 0 ? null : table(["Version", "Published", "Message", "Nodes"],
+        versions(one.name).map((version) => [
+          label(one.name, version.digest), time(version.published), version.message || "-",
+          version.nodes.map(({ name, state, why }) => `${name}: ${why ?? state}`).join(", "),
+        ])),
+      (one.lines ?? []).length === 0 ? null : make("details", {},
+        make("summary", {}, "Last lines of its log"),
+        make("pre", {}, one.lines.slice(-20).map((line) => `${line.at} ${line.text}\n`).join(""))));
+  });
+}
+
+async function rollBack(name, source) {
+  const text = "The version before serves on every node within a second.";
+  if (!await confirmed(`Roll back ${name}?`, text, "Roll back")) return;
+  await attempt(async () => {
+    const { digest } = await ask("POST", "v1/functions/rollback", {}, { name });
+    await fill("functions");
+    say(`${name} serves ${short(digest)} again.`);
+  }, source);
+}
+
+// Lists.
+
+async function lists() {
+  const names = await tenants();
+  return Promise.all(names.map(async (tenant) => {
+    const [{ streams }, { topics }] =
+      await Promise.all([get("v1/streams", { tenant }), get("v1/topics", { tenant })]);
+    const add = (path, text, members) => make("form", {
+      onsubmit: (event) => {
+        event.preventDefault();
+        const body = { tenant, ...Object.fromEntries(new FormData(event.target)) };
+        attempt(async () => {
+          await ask("POST", path, {}, body);
+          await fill("lists");
+          say(`Added: ${body.name}.`);
+        }, event.target.querySelector("button"));
+      },
+    }, ...members, field(text, input("name")), make("button", {}, "Add"));
+    const open = streams.filter((one) => !one.deleted);
+    const names = (stream) => topics.filter((one) => !one.deleted && one.stream === stream)
+      .map((one) => one.name);
+    return make("section", { "aria-label": tenant },
+      make("h2", {}, tenant),
+      table(["Stream", "Mail", "Topics"], open.map((stream) =>
+        [stream.name, stream.class, names(stream.name).join(", ") || "-"])),
+      isAdmin() && open.length > 0 ? add("v1/topics", "New topic",
+        [field("In stream", select("stream", open.map((one) => one.name)))]) : null,
+      isAdmin() ? add("v1/streams", "New stream",
+        [field("Mail", select("class", ["marketing", "transactional"]))]) : null);
+  }));
+}
+
+// Voters and repair.
+
+async function voters() {
+  const { voters } = await get("v1/voters");
+  const result = make("div", { "aria-live": "polite" });
+  const word = (isTrue, yes, no) => isTrue ? good(yes) : bad(no);
+  return [
+    make("p", {}, `A write is durable on a majority of these ${voters.length}.`),
+    table(["Voter", "Zone", "Link", "Up to date"], voters.map((one) => [
+      one.name, one.zone,
+      word(one.linked, "linked", "not linked"), word(one.seated, "yes", "not yet"),
+    ])),
+    make("h2", {}, "Repair"),
+    make("p", {}, "Compares this node's marks with those of every other one."),
+    isAdmin() ? make("p", {},
+      button("Compare", (event) => repair(true, result, event.target)), " ",
+      button("Compare and mend", (event) => repair(false, result, event.target), "plain")) : null,
+    result,
+  ];
+}
+
+async function repair(isDry, result, source) {
+  say("Comparing.");
+  const watch = setInterval(() => get("v1/repair").then(({ running, peer, found }) => {
+    if (running) say(`Comparing with ${peer ?? "the next node"}: ${found} differences so far.`);
+  }).catch(() => null), 1000);
+  const answer = await attempt(() => ask("POST", "v1/repair", {}, { dry_run: isDry }), source);
+  clearInterval(watch);
+  if (!answer) return;
+  const count = answer.peers.reduce((sum, one) => sum + one.differences, 0);
+  if (count > 0) say(`${count} marks ${isDry ? "differ" : "differed and are mended"}.`);
+  else if (answer.equal) say("All nodes are equal.");
+  else complain("Some nodes could not be compared with.");
+  result.replaceChildren(table(["Node", "Differences", "Sent", "Fetched", "Time", "Failure"],
+    answer.peers.map((one) => [
+      one.peer, one.differences, one.pushed, one.pulled, `${one.seconds.toFixed(2)} s`,
+      one.failure ?? "none",
+    ])));
+}
+
+const pages = {
+  health: { title: "Health", content: health, isLive: true },
+  person: { title: "Person", content: person },
+  functions: { title: "Functions", content: functions },
+  lists: { title: "Lists", content: lists },
+  voters: { title: "Voters and repair", content: voters },
+};
+
+addEventListener("hashchange", () => viewer && turn());
+place("skip").addEventListener("click", (event) => {
+  event.preventDefault();
+  place("title").focus();
+});
+begin();

@@ -1,0 +1,135 @@
+// How callers of a function may prove who they are, besides an API key as `Bearer`.
+//
+//     function.yaml                        in the signed manifest        checked
+//     - proof: basic                       basic                         before the body is read
+//     - proof: header                      header x-quell-key            before the body is read
+//       header: X-Quell-Key
+//     - proof: mailgun                     mailgun MAILGUN_SIGNING_KEY   with the body
+//       secret: MAILGUN_SIGNING_KEY
+//     - proof: sendgrid                    sendgrid SENDGRID_PUBLIC_KEY  with the body
+//     - proof: sns                         sns SNS_TOPIC SNS_CERTIFICATE with the body
+//       secret: SNS_TOPIC
+//       certificate: SNS_CERTIFICATE
+//     - proof: hmac                        hmac x-signature SHOP_KEY     with the body
+//       header: X-Signature
+//       secret: SHOP_KEY
+//
+// The first two bring an API key by another way; the others name secrets, which belong to a tenant,
+// and so does whoever knows them. The host checks all of it before the function runs.
+
+/// One way.
+public enum CallerProof: Equatable, Sendable {
+    /// An API key as the password of `Authorization: Basic`.
+    case basic
+    /// An API key as the value of a header.
+    case header(String)
+    /// The signature in a body of Mailgun's.
+    case mailgun(secret: String)
+    /// The signature in SendGrid's headers; the secret is the public key that SendGrid shows.
+    case sendgrid(secret: String)
+    /// The signature in a message of Amazon SNS; the secret names the topics that count.
+    case sns(topics: String, certificate: String)
+    /// HMAC-SHA-256 of the body in a header, in hexadecimal digits or base64.
+    case hmac(header: String, secret: String)
+
+    /// The words of `proof` in function.yaml.
+    public static let kinds = ["basic", "header", "mailgun", "sendgrid", "sns", "hmac"]
+
+    /// Puts one together from its parts; nil where one is missing, wrong, or has no place there.
+    public init?(kind: String, header: String?, secret: String?, certificate: String?) {
+        let header = header?.lowercased()
+        if let header, !CallerProof.isHeader(header) { return nil }
+        for name in [secret, certificate].compactMap({ $0 }) where !CallerProof.isSecret(name) {
+            return nil
+        }
+        switch (kind, header, secret, certificate) {
+        case ("basic", nil, nil, nil): self = .basic
+        case ("header", let header?, nil, nil): self = .header(header)
+        case ("mailgun", nil, let secret?, nil): self = .mailgun(secret: secret)
+        case ("sendgrid", nil, let secret?, nil): self = .sendgrid(secret: secret)
+        case ("sns", nil, let secret?, let certificate?):
+            self = .sns(topics: secret, certificate: certificate)
+        case ("hmac", let header?, let secret?, nil):
+            self = .hmac(header: header, secret: secret)
+        default: return nil
+        }
+    }
+
+    /// Its words in the signed manifest.
+    var words: String {
+        switch self {
+        case .basic: "basic"
+        case .header(let name): "header \(name)"
+        case .mailgun(let secret): "mailgun \(secret)"
+        case .sendgrid(let secret): "sendgrid \(secret)"
+        case .sns(let topics, let certificate): "sns \(topics) \(certificate)"
+        case .hmac(let header, let secret): "hmac \(header) \(secret)"
+        }
+    }
+
+    /// Reads what `words` wrote; nil for anything else.
+    init?(words: Substring) {
+        let parts = words.split(separator: " ", omittingEmptySubsequences: false).map(String.init)
+        let hasHeader = parts[0] == "header" || parts[0] == "hmac"
+        var rest = parts.dropFirst()
+        let header = hasHeader ? rest.popFirst() : nil
+        let secret = rest.popFirst()
+        let certificate = rest.popFirst()
+        guard rest.isEmpty else { return nil }
+        self.init(kind: parts[0], header: header, secret: secret, certificate: certificate)
+    }
+
+    /// The cluster's secret by which it is judged, with the body; nil for an API key.
+    public var secret: String? {
+        switch self {
+        case .basic, .header: nil
+        case .mailgun(let secret), .sendgrid(let secret), .hmac(_, let secret): secret
+        case .sns(let topics, _): topics
+        }
+    }
+
+    /// Headers without which a request does not bring this signature.
+    public var signingHeaders: [String] {
+        switch self {
+        case .basic, .header, .mailgun: []
+        case .sendgrid: ["signature", "timestamp"].map { "x-twilio-email-event-webhook-\($0)" }
+        case .sns: ["x-amz-sns-message-type"]
+        case .hmac(let header, _): [header]
+        }
+    }
+
+    /// Whether its body is one message, and not a batch of as much as the function takes.
+    public var isOfOneMessage: Bool {
+        switch self {
+        case .mailgun, .sns: true
+        case .basic, .header, .sendgrid, .hmac: false
+        }
+    }
+
+    /// The header that brings an API key; nil for another way.
+    var keyHeader: String? { if case .header(let name) = self { name } else { nil } }
+
+    /// Whether it is for messages of Amazon SNS, which asks before it sends any.
+    public var isAmazons: Bool { if case .sns = self { true } else { false } }
+
+    /// Whether a text may name a secret: 1 to 64 of A-Z 0-9 _, a letter first.
+    public static func isSecret(_ name: String) -> Bool {
+        let bytes = Array(name.utf8)
+        guard let first = bytes.first, bytes.count <= Limits.secretNameBytes,
+            (0x41...0x5a).contains(first)
+        else { return false }
+        return bytes.allSatisfy {
+            (0x41...0x5a).contains($0) || (0x30...0x39).contains($0) || $0 == 0x5f
+        }
+    }
+
+    /// Whether a text may name a header in lower case (RFC 9110, 5.1), without what lists need.
+    static func isHeader(_ name: String) -> Bool {
+        let bytes = Array(name.utf8)
+        return !bytes.isEmpty && bytes.count <= Limits.headerNameBytes
+            && bytes.allSatisfy {
+                (0x61...0x7a).contains($0) || (0x30...0x39).contains($0) || $0 == 0x2d
+                    || $0 == 0x5f
+            }
+    }
+}

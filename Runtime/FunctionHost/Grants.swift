@@ -1,0 +1,180 @@
+// What a manifest may say on top: who may ask and where, and what the handler is told.
+//
+//     callers: basic,mailgun MAILGUN_SIGNING_KEY
+//     headers: user-agent                     in lower case
+//     variables: BRAND=Example%20Ltd          all but letters, digits and -._~ as %XX
+//     secrets: SHOP_KEY                       names alone; a tenant sets the values
+//     routes: /pages/*,/offer                 paths beside /f/NAME/ (FunctionRoute.swift)
+//
+// These lines stand behind the sixteen that every manifest has, in this order, each only where it
+// says something. So the manifests of earlier releases are as they were, to the byte.
+
+import FunctionKit
+
+/// A value that stands in the manifest itself.
+public struct Variable: Equatable, Sendable {
+    /// As a secret's.
+    public let name: String
+    /// Any text.
+    public let value: String
+
+    /// Names a value.
+    public init(name: String, value: String) {
+        self.name = name
+        self.value = value
+    }
+}
+
+/// The lines that few functions need.
+public struct Grants: Equatable, Sendable {
+    /// How callers may prove who they are, besides an API key as `Bearer`.
+    public var callers: [CallerProof] = []
+    /// Headers of the request that the handler sees.
+    public var headers: [String] = []
+    /// Values that it sees.
+    public var variables: [Variable] = []
+    /// Secrets that it sees.
+    public var secrets: [String] = []
+    /// Paths beside /f/NAME/.
+    public var routes: [FunctionRoute] = []
+
+    /// None.
+    public init() {}
+
+    /// The lines, each with its end.
+    var lines: [String] {
+        let variables = variables.map { "\($0.name)=\(Grants.encoded($0.value))" }
+        return [
+            ("callers", callers.map(\.words)), ("headers", headers), ("variables", variables),
+            ("secrets", secrets), ("routes", routes.map(\.pattern)),
+        ].compactMap { name, words in
+            words.isEmpty ? nil : "\(name): \(words.joined(separator: ","))\n"
+        }
+    }
+
+    /// Reads what `lines` wrote; whoever does compares the bytes.
+    init(_ lines: ArraySlice<Substring>) throws(LoadError) {
+        for line in lines {
+            let parts = line.split(separator: ": ", maxSplits: 1)
+            let words = parts.count == 2 ? parts[1].split(separator: ",") : []
+            switch parts.first {
+            case "callers": callers = words.compactMap(CallerProof.init(words:))
+            case "headers": headers = words.map(String.init)
+            case "variables": variables = words.compactMap(Grants.variable)
+            case "secrets": secrets = words.map(String.init)
+            case "routes": routes = words.compactMap { FunctionRoute(String($0)) }
+            default: throw .artifact("`\(parts.first ?? "")` of its manifest is not known")
+            }
+        }
+    }
+
+    /// The line that no manifest may have, and what to do about it; nil when all is well.
+    public func fault(_ kind: FunctionKind, mayStage: Bool) -> (line: String, fix: String)? {
+        let most = Limits.grantedNamesCount
+        let names = variables.map(\.name) + secrets
+        let rule = "names have 1 to 64 of A-Z 0-9 _, a letter first, and stand here once"
+        let isWhole = names.allSatisfy(CallerProof.isSecret) && Set(names).count == names.count
+        if !callers.isEmpty {
+            if !mayStage || kind != .http {
+                return ("callers", "only a function of kind http that stages has it")
+            }
+            if callers.count > Limits.callersCount {
+                return ("callers", "write \(Limits.callersCount) at most")
+            }
+        }
+        if !headers.isEmpty {
+            if kind != .http { return ("headers", "only a function of kind http sees them") }
+            if headers.count > most { return ("headers", "write \(most) at most") }
+            if !headers.allSatisfy(CallerProof.isHeader) || Set(headers).count != headers.count {
+                return ("headers", "write names of headers, each once")
+            }
+            let keys = ["authorization"] + callers.compactMap(\.keyHeader)
+            if keys.contains(where: headers.contains) {
+                return ("headers", "no function sees the key of who calls; leave it out")
+            }
+        }
+        if !variables.isEmpty {
+            if kind == .check { return ("variables", "a check sees none") }
+            if !isWhole { return ("variables", rule) }
+            let bytes = variables.reduce(0) { $0 + $1.value.utf8.count }
+            if variables.count > most || bytes > Limits.variablesBytes {
+                return ("variables", "write \(most) at most, \(Limits.variablesBytes) bytes in all")
+            }
+        }
+        if !secrets.isEmpty {
+            if kind != .http { return ("secrets", "only a function of kind http sees them") }
+            if secrets.count > most { return ("secrets", "write \(most) at most") }
+            if !isWhole { return ("secrets", rule) }
+        }
+        if !routes.isEmpty {
+            if kind == .check { return ("routes", "a check has no paths") }
+            if kind != .http, !routes.allSatisfy(\.isOpen) {
+                return ("routes", "write `/pages/*` where a link's token follows")
+            }
+            if routes.count > Limits.routesCount {
+                return ("routes", "write \(Limits.routesCount) at most beside /f/")
+            }
+            if Set(routes).count != routes.count { return ("routes", "write each path once") }
+        }
+        return nil
+    }
+
+    /// What this names under `secrets`, `routes` or `callers` and another version does not; nil:
+    /// nothing.
+    public func surplus(over other: Grants) -> String? {
+        if let secret = secrets.first(where: { !other.secrets.contains($0) }) {
+            return "secrets: \(secret)"
+        }
+        if let route = routes.first(where: { !other.routes.contains($0) }) {
+            return "routes: \(route.pattern)"
+        }
+        let known = other.callers.map(\.words)
+        return callers.map(\.words).first { !known.contains($0) }.map { "callers: \($0)" }
+    }
+
+    /// Text as one word of a line.
+    static func encoded(_ value: String) -> String {
+        value.utf8.map { byte -> String in
+            switch byte {
+            case 0x30...0x39, 0x41...0x5a, 0x61...0x7a, 0x2d, 0x2e, 0x5f, 0x7e:
+                String(UnicodeScalar(byte))
+            default: "%" + hexadecimal([byte])
+            }
+        }.joined()
+    }
+
+    private static func variable(_ text: Substring) -> Variable? {
+        let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        guard parts.count == 2 else { return nil }
+        return decoded(parts[1]).map { Variable(name: String(parts[0]), value: $0) }
+    }
+
+    /// What `encoded` wrote; nil for what cannot be read.
+    static func decoded(_ word: Substring) -> String? {
+        let bytes = Array(word.utf8)
+        return Percent.decode(bytes.span, in: bytes.indices, plusIsSpace: false).map {
+            String(decoding: $0, as: UTF8.self)
+        }
+    }
+}
+
+extension Request {
+    /// The same as one version may see it: of what the host knows, only what its manifest names.
+    func told(by grants: Grants) -> Request {
+        if grants.variables.isEmpty, headers == NamedValues(), variables == NamedValues() {
+            return self
+        }
+        let own = grants.variables.map { (name: Array($0.name.utf8), value: Array($0.value.utf8)) }
+        var told = self
+        told.headers = headers.only(grants.headers)
+        told.variables = NamedValues(own + variables.only(grants.secrets).pairs)
+        return told
+    }
+}
+
+extension NamedValues {
+    fileprivate func only(_ names: [String]) -> NamedValues {
+        let names = names.map { Array($0.utf8) }
+        return NamedValues(pairs.filter { names.contains($0.name) })
+    }
+}

@@ -1,0 +1,152 @@
+// Questions about one person that come to the admin port: a serving loop answers them.
+//
+//     admin listener ── RelayedCall ──► serving loop 0: the very functions of the public routes
+//                    ◄── RelayedAnswer ──
+//
+// Only there the deployed `check` runs, and only there everything is checked that a consent needs.
+// A second way to answer would some day give another answer. The query names the tenant, since an
+// admin's key has none.
+
+import Address
+import Cluster
+import EventLoop
+import Servers
+import Suppression
+import Token
+import Wire
+
+/// A request of the admin listener, on its way to a serving loop.
+struct RelayedCall: Sendable {
+    let exchange: Exchange
+    let route: AdminRoute
+    let call: Call
+    /// Stands for whoever asks: what it may do, and at which tenant.
+    let key: KnownKey
+}
+
+/// What a serving loop has answered.
+struct RelayedAnswer: Sendable {
+    private let status: HTTPStatus
+    private let body: [UInt8]
+
+    /// Takes an answer apart that was written for no connection.
+    init(_ answer: consuming HTTPAnswer) {
+        let bytes = answer.finish()
+        // `HTTP/1.1 200 OK`; the body follows the first empty line.
+        let code = bytes.dropFirst(9).prefix(3).reduce(0) { $0 * 10 + Int($1) - 0x30 }
+        status = HTTPStatus(code: code) ?? .internalError
+        let end = Array("\r\n\r\n".utf8)
+        let start = bytes.indices.first { bytes[$0...].starts(with: end) }
+        body = Array(bytes[((start ?? bytes.count - end.count) + end.count)...])
+    }
+
+    func write(into answer: inout HTTPAnswer) {
+        answer.start(status)
+        if status == .unavailable { answer.field("Retry-After", "2") }
+        answer.send(
+            status == .ok ? "application/json" : "application/problem+json",
+            body.span
+        )
+    }
+}
+
+extension NodeLoop {
+    /// Hands a question over; the answer comes later.
+    func relay(
+        _ route: AdminRoute,
+        _ call: Call,
+        for viewer: Viewer,
+        _ exchange: Exchange
+    ) throws -> Disposition {
+        let key: KnownKey
+        switch viewer {
+        case .team(let own, _): key = own
+        case .admin(let admin):
+            key = KnownKey(
+                tenant: try tenant(named: parameter(call, "tenant")).id,
+                name: "",
+                hash: admin.hash,
+                scopes: [.check, .suppress, .consent],
+                deploys: nil,
+                asleep: [],
+                isRevoked: false
+            )
+        }
+        let relayed = RelayedCall(exchange: exchange, route: route, call: call, key: key)
+        guard doors[0].mailbox.post(.relayed(relayed)) else {
+            throw Refused(.unavailable, "This node is too busy. Ask again, or ask another node.")
+        }
+        return .later
+    }
+}
+
+extension ServingLoop {
+    /// Answers for the admin listener.
+    func take(_ relayed: RelayedCall) {
+        var answer = HTTPAnswer(after: [], isHead: false, closes: false, keepsOldAlive: false)
+        do {
+            guard let tenant = catalog.tenant(relayed.key.tenant), !tenant.isDeleted else {
+                throw Refused(.unavailable, "This tenant is not here yet; ask again.")
+            }
+            let asker = RecognisedKey(text: [], tenant: tenant, key: relayed.key)
+            var call = relayed.call
+            call.door = .admin
+            switch relayed.route {
+            case .check: try checkOne(call, by: asker, relayed.exchange, into: &answer)
+            case .suppressions: try suppressions(call, by: asker, into: &answer)
+            case .history: try history(call, by: asker, into: &answer)
+            case .suppress:
+                _ = try suppress(call, by: asker, relayed.exchange)
+                return
+            case .consent:
+                let disposition = try consent(call, by: asker, relayed.exchange, into: &answer)
+                if disposition == .later { return }
+            default: throw Refused.noPath
+            }
+        } catch let refused as Refused {
+            answer.refuse(refused)
+        } catch {
+            answer.unavailable("This node cannot read its state. Ask another node.")
+        }
+        answerAdmin(relayed.exchange, answer)
+    }
+
+    /// Gives an answer back; where there is no room, whoever asked times out and asks again.
+    func answerAdmin(_ exchange: Exchange, _ answer: consuming HTTPAnswer) {
+        _ = node.post(.relayed(exchange, RelayedAnswer(answer)))
+    }
+
+    /// What a sender would hear about one address.
+    ///
+    /// Nothing is counted: no message follows.
+    private func checkOne(
+        _ call: Call,
+        by asker: RecognisedKey,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) throws {
+        let question = try CheckQuestion(call.fields)
+        guard question.addresses.count == 1 else {
+            throw Refused(.badRequest, "Pass one ?address=ADDRESS.")
+        }
+        let (scope, streamClass) = try question.place(in: asker.tenant)
+        var verdicts: [(Verdict, isValid: Bool)] = []
+        let judged = judge(
+            question.addresses[...],
+            scope,
+            streamClass,
+            asker.tenant,
+            Sender(key: asker.key),
+            Caller(door: .admin, exchange: exchange),
+            into: &verdicts
+        )
+        // A limit of how often is asked about only with a message.
+        for allow in functions.takeCounted() {
+            verdicts[allow.index].0 = Verdict(decision: .unknown)
+        }
+        guard case .all(let staleness, _) = judged else {
+            throw Refused(.unavailable, "This node holds a cache: ask one that holds all.")
+        }
+        answer.checks(question.addresses, verdicts, staleness, node: config.name)
+    }
+}

@@ -1,0 +1,240 @@
+// What a restored cluster may lack, and the word of an operator that lets it go on.
+//
+//     GET  /v1/recovery    {"closed","held","stuck","whole_until","recovery_keys","admin_keys",
+//                           "keys":[{"tenant","name","scopes"}],
+//                           "lost":{"voters","wait_seconds","missing","whole_until"}}
+//     POST /v1/recovery    {"action":"accept"}
+//                          {"action":"hold"}
+//                          {"action":"go-on","from":"n1","lost":["n2","n3"]}    LostMajority.swift
+//                          {"action":"lock","public_key":HEX}
+//
+// Accepting means: whoever opted out after the backup may be written to, as nobody knows it any
+// more. So it waits until a majority of the voters is linked and each of them holds all that any
+// linked node holds: whoever still knows more must have told it to those who will allow (rule 8).
+// Held voters confirm nothing, so links and held sets are what counts. No lease stands on that: it
+// needs confirmations of seated voters, as ever.
+
+import Cluster
+import EventLoop
+import Servers
+import Storage
+import Suppression
+import Token
+import Wire
+
+extension NodeLoop {
+    func recovery(into answer: inout HTTPAnswer) {
+        let sleeping = catalog.allKeys.filter { !$0.asleep.isEmpty && !$0.isRevoked }
+        answer.json { json in
+            json.beginObject()
+            json.field("closed", isClosed)
+            json.field("held", life.isHeld)
+            json.field("stuck", isStuck)
+            json.key("lost")
+            json.lost(self)
+            json.moment("whole_until", mayLackSinceMillis)
+            json.field("recovery_keys", catalog.recoveryLocks.count)
+            json.key("keys")
+            json.beginArray()
+            for key in sleeping {
+                json.beginObject()
+                json.field("tenant", catalog.tenant(key.tenant).map { text($0.name) })
+                json.field("name", key.name)
+                json.key("scopes")
+                json.beginArray()
+                for word in key.asleep.words { json.string(word) }
+                json.endArray()
+                json.endObject()
+            }
+            json.endArray()
+            json.field("admin_keys", catalog.sleepingAdminsCount)
+            json.endObject()
+        }
+    }
+
+    func changeRecovery(
+        _ call: Call,
+        by admin: AdminKey,
+        _ exchange: Exchange
+    ) throws -> Disposition {
+        let body = try call.json()
+        switch try body.required("action") {
+        case "accept": return try accept(by: admin, exchange)
+        case "hold": return try hold(by: admin, exchange)
+        case "lock": return try lock(body, by: admin, exchange)
+        case "go-on": return try goOnAlone(body, by: admin, exchange)
+        default: throw Refused(.badRequest, "`action` is accept, hold, go-on or lock.")
+        }
+    }
+
+    /// Opt-outs from this moment on may be missing; 0 for not known.
+    var mayLackSinceMillis: UInt64 {
+        if let latest = catalog.eras.latest, catalog.eras.closed != nil {
+            return latest.wholeMillis
+        }
+        let isAtRisk = isStuck || lostMajority != nil
+        return isAtRisk ? wholeMillis : life.dark?.wholeMillis ?? 0
+    }
+
+    /// Above every era that is known.
+    var nextEra: Era {
+        get throws(Refused) {
+            guard let era = Era(after: catalog.eras.known, nowMillis: now().wallMillis) else {
+                throw Refused(.conflict, "This node's clock is wrong; set it first.")
+            }
+            return era
+        }
+    }
+
+    /// Closes a cluster whose disks were put back: as after a restore, until it is accepted.
+    ///
+    /// Nodes of an older release do not know what an era is and go on, so the answer names them.
+    private func hold(by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
+        let older = releases.filter { ($0.format ?? .max) < config.release.format }
+        let reply = AdminAnswer.object { json in
+            json.field("closed", true)
+            json.moment("whole_until", mayLackSinceMillis)
+            json.key("stop_first")
+            json.beginArray()
+            for row in older { json.string(row.name) }
+            json.endArray()
+        }
+        if let era = catalog.eras.closed, let latest = catalog.eras.latest {
+            let name = Setting.era(era, wholeMillis: latest.wholeMillis).registerName
+            return try confirm([name], by: admin, exchange, reply)
+        }
+        return try open(try nextEra, [], by: admin, exchange, reply)
+    }
+
+    /// Writes an era, and what begins with it.
+    func open(
+        _ era: Era,
+        _ settings: [Setting],
+        by admin: AdminKey,
+        _ exchange: Exchange,
+        _ reply: AdminAnswer
+    ) throws(Refused) -> Disposition {
+        guard !peers.isCloned else {
+            throw Refused(.unavailable, "Two nodes answer under this one's id; stop the copy.")
+        }
+        guard !peers.isEvicted else { throw Refused(.unavailable, Refusal.evicted.detail) }
+        // Keys of before the era sleep, so whoever opens it gets a place in it.
+        let first: [Setting] = [
+            .era(era, wholeMillis: mayLackSinceMillis),
+            .admin(publicKey: admin.publicKey, hash: admin.hash),
+        ]
+        let drafts = (first + settings).map { setting in
+            Draft.register(
+                admin.signed(
+                    name: setting.registerName,
+                    generation: era.base + 1,
+                    final: false,
+                    value: setting.value
+                )
+            )
+        }
+        request(drafts, policy: .strict, waiter: .admin(exchange, reply))
+        return .later
+    }
+
+    private func accept(by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
+        let reply = AdminAnswer.object { json in
+            json.field("accepted", true)
+            json.moment("whole_until", mayLackSinceMillis)
+        }
+        let latest = catalog.eras.latest?.era
+        // Whoever is held goes on only with an era of after its start.
+        let isAnybodyHeld =
+            life.isHeld || life.dark != nil
+            || absences.isAnybodyWaiting(now: Clock.bootNanoseconds())
+        let isCovered = latest?.covers(now().wallMillis) ?? false
+        if isStuck || isAnybodyHeld && !isCovered {
+            if let why = unreadyToAccept { throw Refused(.conflict, why) }
+            let era = try nextEra
+            // Where no majority may vouch, the same voters begin again as they are.
+            let voters = core.votersInForce.again(among: presentVoters, in: era)
+            let settings: [Setting] = [.accept(era)] + (isStuck ? [.voters(voters)] : [])
+            return try open(era, settings, by: admin, exchange, reply)
+        }
+        guard let latest else {
+            throw Refused(.conflict, "Nothing waits to be accepted.")
+        }
+        if catalog.eras.closed != nil {
+            if let why = unreadyToAccept { throw Refused(.conflict, why) }
+            return try set([(.accept(latest), final: false)], by: admin, exchange, reply)
+        }
+        // Said again, it answers once a majority has it.
+        return try confirm([Setting.accept(latest).registerName], by: admin, exchange, reply)
+    }
+
+    /// The voters that are there, each in its present life.
+    private var presentVoters: [Candidate] {
+        candidates.filter { core.votersInForce.slot(of: $0.origin) != nil }
+    }
+
+    /// Who would allow without having heard all that somebody here knows.
+    private var unreadyToAccept: String? {
+        let voters = core.votersInForce
+        let all = progress.union(held: core.held)
+        let linked = peers.peers
+        var present = SlotMask()
+        for (at, slot) in voters.slots.enumerated() {
+            let isHere = slot.node == identity.nodeID
+            let isLinked = linked.contains { peer in
+                voters.slot(of: Origin(node: peer.node, epoch: peer.epoch)) == at
+            }
+            guard isHere ? core.isSeated || isStuck : isLinked else { continue }
+            let lack =
+                isHere
+                ? all.subtracting(core.held).count : progress.lack(of: slot.node, in: all)
+            guard lack == 0 else {
+                return
+                    "\(slot.name) has yet to get \(lack) writes that others hold; try again in a "
+                    + "moment."
+            }
+            present.insert(at)
+        }
+        return voters.isMajority(present)
+            ? nil
+            : "A majority of the voters must be linked and have caught up; see `quell voters list`."
+    }
+
+    /// Names the recovery key of a cluster that has none.
+    private func lock(
+        _ body: JSONValue,
+        by admin: AdminKey,
+        _ exchange: Exchange
+    ) throws -> Disposition {
+        guard let lock = RecoveryLock(hex: Array(try body.required("public_key").utf8)) else {
+            throw Refused(.badRequest, "`public_key` is the text of recovery.pub, 64 hex digits.")
+        }
+        let reply = AdminAnswer.object { $0.field("public_key", lock.hex) }
+        let setting = Setting.recovery(publicKey: lock.publicKey)
+        if catalog.recoveryLocks.contains(lock) {
+            return try confirm([setting.registerName], by: admin, exchange, reply)
+        }
+        // Whoever steals an admin key must not get the cluster's secret with it.
+        guard catalog.recoveryLocks.isEmpty else {
+            throw Refused(.conflict, "This cluster has a recovery key; backups are sealed for it.")
+        }
+        return try set([(setting, final: false)], by: admin, exchange, reply)
+    }
+}
+
+extension JSONWriter {
+    /// The voters that are missing, where they are too many, and what goes with them.
+    fileprivate mutating func lost(_ node: NodeLoop) {
+        guard let lost = node.lostMajority else { return null() }
+        beginObject()
+        key("voters")
+        beginArray()
+        for name in lost.names { string(name) }
+        endArray()
+        field("wait_seconds", Int(clamping: lost.waitSeconds))
+        field("missing", node.missingWritesCount)
+        moment("whole_until", node.wholeMillis)
+        endObject()
+    }
+}
+
+private func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }

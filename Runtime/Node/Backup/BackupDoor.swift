@@ -1,0 +1,327 @@
+// Backups on the node loop: what a copy must have before it is taken, and who gets its pieces.
+//
+//     POST /v1/backup ──► asked ──a lease younger than the wish──► settling
+//                                         the state has all that was shown here then ──► run
+//     GET /v1/backup/pieces?backup=ID&piece=N ──► N as it comes from the thread; N + 1 says that N
+//                                                 is safe, and an empty one that there are no more
+//
+// The lease proves that every write that was durable before the wish is shown here. Once the state
+// has what was shown by then, a snapshot of it has all of that. Without a majority no such proof
+// comes: the backup is made all the same, since it may be the last that somebody can make, and
+// names the moment of the last proof that there was.
+
+import Cluster
+import EventLoop
+import Servers
+import Storage
+import Suppression
+import Token
+import Wire
+
+/// The one backup that a node makes at a time.
+final class BackupDoor {
+    private enum Phase {
+        case idle
+        /// Without a caller it is one of the node's own.
+        case asked(Exchange?, nanos: UInt64)
+        case settling(Exchange?, through: UInt64, wholeMillis: UInt64, isProved: Bool)
+        case running(BackupRun, id: String)
+    }
+
+    private unowned let node: NodeLoop
+    private var phase = Phase.idle
+    /// The piece that was taken last, or is there to be taken.
+    private var piece: (number: Int, bytes: [UInt8])?
+    private var nextNumber = 0
+    /// Who asked for a piece last.
+    private var admin: AdminKey?
+    /// Who waits for the next piece.
+    private var waiting: Exchange?
+    /// The thread has given its last piece.
+    private var isWhole = false
+    private var failure: String?
+    private var heardNanos: UInt64 = 0
+    /// Nil where the configuration names no directory.
+    private(set) var schedule: BackupSchedule?
+    private var isOwn = false
+
+    init(on node: NodeLoop) {
+        self.node = node
+        guard !node.config.backupFolder.isEmpty, !node.config.isCache else { return }
+        schedule = BackupSchedule(
+            everyNanos: node.config.backupEveryNanos,
+            nowMillis: Clock.wallMilliseconds()
+        )
+    }
+
+    // MARK: beginning
+
+    /// Begins a backup; the answer names it once its snapshot can be taken.
+    func begin(_ exchange: Exchange) throws(Refused) -> Disposition {
+        if let why = obstacle { throw Refused(.conflict, why) }
+        let now = Clock.bootNanoseconds()
+        heardNanos = now
+        phase = .asked(exchange, nanos: now)
+        return .later
+    }
+
+    /// What is against a backup from here.
+    private var obstacle: String? {
+        guard case .idle = phase else {
+            return "This node makes a backup already; wait for its end, or ask another node."
+        }
+        if node.catalog.recoveryLocks.isEmpty {
+            return
+                "This cluster has no recovery key to seal backups for: make one with `quell init "
+                + "--recovery DIR`, and give the cluster its public half with `quell recover lock "
+                + "DIR/recovery.pub`."
+        }
+        if node.isClosed {
+            return
+                "This cluster was restored and may lack opt-outs: run `quell recover accept` first."
+        }
+        let isApart = node.peers.isEvicted || node.peers.isCloned
+        if node.core.isJoining || node.core.isDoubted || node.desk.isDamaged || isApart {
+            return "This node is not sure to have all marks; ask another one."
+        }
+        return nil
+    }
+
+    /// Once a tick.
+    func tick(now: UInt64) {
+        switch phase {
+        case .idle: beginOwn(now: now)
+        case .asked(let exchange, let nanos):
+            let isProved = node.proof.asOfNanos.map { $0 >= nanos } ?? false
+            guard isProved || now >= nanos + Limits.backupLeaseNanos else { return }
+            if exchange == nil, !isProved {
+                return ownFailed("no majority vouches for what is here")
+            }
+            phase = .settling(
+                exchange,
+                through: node.lastPersisted,
+                wholeMillis: node.wholeMillis,
+                isProved: isProved
+            )
+            node.store.requestCheckpoint()
+        case .settling(let exchange, let through, let wholeMillis, let isProved):
+            guard node.checkpointed >= through else {
+                guard now >= heardNanos + Limits.backupSilenceNanos else { return }
+                let why = "The state does not get what the log has; see the log, disk full?"
+                guard let exchange else { return ownFailed(why) }
+                phase = .idle
+                _ = node.admin?.complete(exchange) { $0.unavailable(why) }
+                return
+            }
+            start(exchange, wholeMillis: wholeMillis, isProved: isProved)
+        case .running(let run, _):
+            guard !isOwn, now >= heardNanos + Limits.backupSilenceNanos, waiting == nil else {
+                return
+            }
+            run.abandon()
+            phase = .idle
+            piece = nil
+            node.log.warning("a backup was given up: nobody asked for its next piece")
+        }
+    }
+
+    /// The log refused something that was shown: what is settled may lack it.
+    func refused() {
+        guard case .settling(let exchange, _, _, _) = phase else { return }
+        phase = .asked(exchange, nanos: Clock.bootNanoseconds())
+    }
+
+    /// Once a tick, while none is made.
+    private func beginOwn(now: UInt64) {
+        guard let schedule, schedule.isDue(nowMillis: Clock.wallMilliseconds()) else { return }
+        if let why = obstacle { return ownFailed(why) }
+        heardNanos = now
+        phase = .asked(nil, nanos: now)
+    }
+
+    private func ownFailed(_ why: String) {
+        phase = .idle
+        schedule?.failed(nowMillis: Clock.wallMilliseconds())
+        node.log.warning("a backup of the schedule failed; it is tried again", ["cause": why])
+    }
+
+    /// What came of one of the node's own.
+    private func heardOwn(_ news: BackupNews) {
+        switch news {
+        case .piece: return
+        case .ended:
+            schedule?.made(atMillis: Clock.wallMilliseconds())
+            node.log.notice("a backup of the schedule was made and has proved itself")
+        case .young(let millis): schedule?.made(atMillis: millis)
+        case .failed(let why): ownFailed(why)
+        }
+        phase = .idle
+    }
+
+    private func start(_ exchange: Exchange?, wholeMillis: UInt64, isProved: Bool) {
+        phase = .idle
+        isOwn = exchange == nil
+        let id = hexText(UInt64.random(in: .min ... .max))
+        do {
+            guard let lock = node.catalog.recoveryLocks.first, let key = node.catalog.sketchKey
+            else {
+                throw Refused(.unavailable, "The recovery key has gone; try again.")
+            }
+            let order = BackupOrder(
+                store: node.store,
+                directory: node.config.dataDirectory,
+                node: node.identity.nodeID,
+                logNumber: node.lastPersisted,
+                secret: try node.clusterSecret(),
+                clusterID: node.catalog.clusterID,
+                sketchKey: key,
+                lock: lock,
+                wholeMillis: wholeMillis,
+                place: isOwn ? node.config.backupPlace : nil
+            )
+            phase = .running(BackupRun(order, node.mailbox), id: id)
+        } catch {
+            let refused = error as? Refused ?? Refused(.unavailable, "The secret does not open.")
+            guard let exchange else { return ownFailed(refused.detail) }
+            _ = node.admin?.complete(exchange) { $0.refuse(refused) }
+            return
+        }
+        piece = nil
+        nextNumber = 0
+        isWhole = false
+        failure = nil
+        heardNanos = Clock.bootNanoseconds()
+        guard let exchange else { return }
+        node.log.notice("a backup begins")
+        _ = node.admin?.complete(exchange) { answer in
+            answer.json { json in
+                json.beginObject()
+                json.field("backup", id)
+                json.field("whole", isProved)
+                json.moment("whole_until", wholeMillis)
+                json.field("marks", self.node.metrics.marks.now)
+                json.endObject()
+            }
+        }
+    }
+
+    // MARK: pieces
+
+    /// What came from a thread; one that was given up may still say something.
+    func heard(_ run: BackupRun, _ news: BackupNews) {
+        guard case .running(let current, _) = phase, current === run else { return }
+        guard !isOwn else { return heardOwn(news) }
+        switch news {
+        case .young: return
+        case .piece(let bytes):
+            piece = (nextNumber, bytes)
+            nextNumber += 1
+        case .ended:
+            isWhole = true
+            node.log.notice("a backup was made and has proved itself")
+        case .failed(let why):
+            failure = why
+            node.log.warning("a backup failed", ["cause": why])
+        }
+        guard piece != nil || isWhole || failure != nil, let exchange = waiting.take() else {
+            return
+        }
+        heardNanos = Clock.bootNanoseconds()
+        _ = node.admin?.complete(exchange) { answer in
+            do throws(Refused) { try self.write(into: &answer) } catch { answer.refuse(error) }
+        }
+    }
+
+    /// Gives a piece away, now or once it is there.
+    func give(
+        _ call: Call,
+        by admin: AdminKey,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) throws(Refused) -> Disposition {
+        guard case .running(let run, let id) = phase,
+            call.parameter("backup") == Array(id.utf8)
+        else { throw Refused(.notFound, "This node makes no such backup any more; begin again.") }
+        let text = String(decoding: call.parameter("piece") ?? [], as: UTF8.self)
+        guard let number = Int(text), number >= 0 else {
+            throw Refused(.badRequest, "`piece` is the number of a piece, from 0.")
+        }
+        guard piece?.number == number || number == nextNumber else {
+            throw Refused(.conflict, "Pieces are given in order, each as often as it is asked for.")
+        }
+        heardNanos = Clock.bootNanoseconds()
+        self.admin = admin
+        // A caller that lost its connection asks again on another one.
+        if let before = waiting.take() {
+            _ = node.admin?.complete(before) { $0.unavailable("Another request took this place.") }
+        }
+        if number == nextNumber, piece != nil {
+            piece = nil
+            run.taken()
+        }
+        guard piece != nil || isWhole || failure != nil else {
+            waiting = exchange
+            return .later
+        }
+        try write(into: &answer)
+        return .answered
+    }
+
+    /// The piece that is there; an empty one behind the last.
+    private func write(into answer: inout HTTPAnswer) throws(Refused) {
+        if let piece {
+            answer.start(.ok)
+            return answer.send("application/octet-stream", piece.bytes.span)
+        }
+        phase = .idle
+        if let failure { throw Refused(.unavailable, failure) }
+        noteBackup()
+        answer.start(.ok)
+        answer.send("application/octet-stream", "")
+    }
+
+    /// Tells all nodes that there is a backup; whoever took its last piece signs that.
+    private func noteBackup() {
+        let setting = Setting.backup(madeMillis: Clock.wallMilliseconds())
+        guard let admin = admin.take(),
+            let generation = node.nextGeneration(of: setting.registerName)
+        else { return }
+        let register = admin.signed(
+            name: setting.registerName,
+            generation: generation,
+            final: false,
+            value: setting.value
+        )
+        node.request([.register(register)], policy: .strict, waiter: .nobody)
+    }
+
+    /// The node ends.
+    func close() {
+        if case .running(let run, _) = phase { run.abandon() }
+    }
+}
+
+extension JSONWriter {
+    /// What a restored cluster may lack; null once that was accepted, and in any other cluster.
+    mutating func era(_ eras: Eras) {
+        guard eras.closed != nil else { return null() }
+        beginObject()
+        moment("whole_until", eras.latest?.wholeMillis ?? 0)
+        endObject()
+    }
+
+    /// From when until when the node was off before this life; null for a restart.
+    mutating func absence(_ life: LifeWatch) {
+        guard life.wasOff, let last = life.last else { return null() }
+        beginObject()
+        moment("from", last.wallMillis)
+        moment("until", life.beganMillis)
+        endObject()
+    }
+
+    /// A moment as text; null for 0, which nobody knows.
+    mutating func moment(_ name: StaticString, _ millis: UInt64) {
+        key(name)
+        if millis > 0 { string(Timestamp.text(millis: millis)) } else { null() }
+    }
+}

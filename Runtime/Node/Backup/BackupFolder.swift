@@ -1,0 +1,41 @@
+// Directories of backups: how files are named, which is the newest, and which may go.
+
+import Foundation
+import Suppression
+
+/// A directory that backups are written into.
+public enum BackupFolder {
+    /// A file that cannot be read as a backup, and why.
+    public typealias Strange = (path: String, fault: BackupFault)
+
+    /// Whether there is a directory.
+    public static func isFolder(_ path: String) -> Bool {
+        var isFolder: ObjCBool = false
+        return unsafe FileManager.default.fileExists(atPath: path, isDirectory: &isFolder)
+            && isFolder.boolValue
+    }
+
+    /// `quell-2026-12-22T03-30-00Z.qbk`: names sort as times do.
+    public static func name(of head: BackupHead) -> String {
+        let seconds = head.madeText.prefix(19).replacingOccurrences(of: ":", with: "-")
+        return "quell-\(seconds)Z.qbk"
+    }
+
+    /// Backups of a cluster, the newest first; and what looks like one and is none.
+    public static func backups(
+        in folder: String,
+        of clusterID: UInt64
+    ) throws -> (found: [(path: String, head: BackupHead)], strange: [Strange]) {
+        let names = try FileManager.default.contentsOfDirectory(atPath: folder)
+        var found: [(path: String, head: BackupHead)] = []
+        var strange: [Strange] = []
+        for name in names where name.hasPrefix("quell-") && name.hasSuffix(".qbk") {
+            let path = "\(folder)/\(name)"
+            do throws(BackupFault) {
+                let head = try BackupFile(path).head
+                if head.clusterID == clusterID { found.append((path, head)) }
+            } catch { strange.append((path, error)) }
+        }
+        return (found.sorted { $0.head.madeMillis > $1.head.madeMillis }, strange)
+    }
+}

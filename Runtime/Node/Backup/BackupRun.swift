@@ -1,0 +1,241 @@
+// One backup in the making, on a thread of its own.
+//
+//     snapshot ──► rows ──► chunk ──► sealed ──┬──► piece, once the one before was taken
+//                                              └──► opened again, into an empty directory
+//     no rows left ──► the marks there are read: their digest is the snapshot's ──► last piece
+//
+// So a backup without its last piece proves nothing and is refused, and one that has it was
+// restored once already, bytes and all, before anybody could take it for a backup. All of it comes
+// from one snapshot, for which the state keeps its pages: its file grows by what is written
+// meanwhile, and uses that room again later. Whoever takes the pieces sets the pace.
+
+import EventLoop
+import Foundation
+import Storage
+import Suppression
+import Synchronization
+import Token
+
+/// What the thread must know.
+struct BackupOrder: Sendable {
+    let store: Store
+    /// The node's data directory.
+    let directory: String
+    let node: NodeID
+    /// The last number in its log.
+    let logNumber: UInt64
+    let secret: ClusterSecret
+    let clusterID: UInt64
+    let sketchKey: SketchKey
+    let lock: RecoveryLock
+    /// Everything acknowledged before this moment shows in the state; 0: not known.
+    let wholeMillis: UInt64
+    /// Nil: somebody takes the pieces.
+    let place: BackupPlace?
+}
+
+/// What it says to the node loop.
+enum BackupNews: Sendable {
+    /// The next bytes of the file.
+    case piece([UInt8])
+    /// There are no more.
+    case ended
+    /// There will be none, and why.
+    case failed(String)
+    /// None was made, since there is one of this moment.
+    case young(millis: UInt64)
+}
+
+/// The thread's two ends.
+final class BackupRun: Sendable {
+    private struct Abandoned: Error {}
+
+    private let order: BackupOrder
+    private let mailbox: Mailbox<NodeMessage>
+    /// Begins at 0 and gets its one place below: Dispatch ends the process when a semaphore is
+    /// freed that counts less than at first, as that of an abandoned run does.
+    private let room = DispatchSemaphore(value: 0)
+    private let isAbandoned = Atomic(false)
+
+    /// Starts the thread.
+    init(_ order: BackupOrder, _ mailbox: Mailbox<NodeMessage>) {
+        self.order = order
+        self.mailbox = mailbox
+        room.signal()
+        let thread = Thread { [self] in
+            nameThread("backup")
+            yieldToOthers()
+            run()
+        }
+        thread.start()
+    }
+
+    /// The last piece is where it should be: the next one may come.
+    func taken() { room.signal() }
+
+    /// Nobody wants the rest.
+    func abandon() {
+        isAbandoned.store(true, ordering: .releasing)
+        room.signal()
+    }
+
+    /// Where a backup is restored to prove itself.
+    static func proofPath(_ directory: String) -> String { directory + "/backup-proof" }
+
+    private func run() {
+        let proof = BackupRun.proofPath(order.directory)
+        let news: BackupNews
+        do {
+            let now = Clock.wallMilliseconds()
+            if let young = try order.place?.youngMillis(of: order.clusterID, nowMillis: now) {
+                return tell(.young(millis: young))
+            }
+            try BackupRun.remove(proof)
+            try leaveRoom()
+            if let place = order.place {
+                try place.write { hand in try make(provingIn: proof, hand) }
+            } else {
+                try make(provingIn: proof, handOver)
+            }
+            news = .ended
+        } catch is Abandoned {
+            news = .failed("Nobody took the pieces of this backup.")
+        } catch let error as StorageError {
+            news = .failed(BackupRun.advice(error))
+        } catch { news = .failed("The backup did not prove itself: \(error).") }
+        // What cannot be removed is in the way of the next backup, which says so.
+        do { try BackupRun.remove(proof) } catch { return tell(news) }
+        tell(news)
+    }
+
+    /// False only when the node loop has gone.
+    private func tell(_ news: BackupNews) { _ = mailbox.post(.backup(self, news)) }
+
+    private static func advice(_ error: StorageError) -> String {
+        switch error {
+        case .full:
+            "A backup is restored once to prove itself, which takes as much room as `state.mdb` on "
+                + "this node's disk: free some, or ask another node."
+        case .corrupt(let what):
+            "\(what): run `quell repair`, or ask another node."
+        default: "\(error)"
+        }
+    }
+
+    /// Refuses to begin where the proof would take the room that opt-outs need.
+    private func leaveRoom() throws {
+        let files = FileManager.default
+        let state = try files.attributesOfItem(atPath: order.directory + "/state.mdb")
+        let disk = try files.attributesOfFileSystem(forPath: order.directory)
+        guard let needed = (state[.size] as? NSNumber)?.uint64Value,
+            let free = (disk[.systemFreeSize] as? NSNumber)?.uint64Value
+        else { return }
+        guard free > needed + Limits.backupReserveBytes else { throw StorageError.full }
+    }
+
+    /// Forgets a directory; one that is not there is as good.
+    static func remove(_ directory: String) throws {
+        guard FileManager.default.fileExists(atPath: directory) else { return }
+        try FileManager.default.removeItem(atPath: directory)
+    }
+
+    private func make(provingIn path: String, _ hand: ([UInt8]) throws -> Void) throws {
+        var reader = try order.store.reader()
+        try reader.renew()
+        guard let digest = try reader.writtenDigest() else {
+            throw StorageError.unsupported("the marks have no digest yet: try again in a moment")
+        }
+        let marksCount = UInt64(try reader.marksCount())
+        let proof = try Refilling(directory: path, collectsRegisters: false)
+        var writer = try BackupWriter(order, marksCount: marksCount, proof)
+        try hand(writer.headBytes)
+        var chunk = BackupChunk()
+        let (none, secret) = ([UInt8](), order.secret.bytes)
+        chunk.add(BackupKind.secret, none.span, secret.span)
+        for (name, bytes) in FunctionShelf(folder: order.directory + "/functions").copied() {
+            let key = Array(name.utf8)
+            chunk.add(BackupKind.file, key.span, bytes.span)
+            if chunk.isFull { try hand(writer.seal(chunk.take())) }
+        }
+        for table in CopiedTable.allCases {
+            var last: [UInt8] = []
+            var isEnd = false
+            while !isEnd {
+                isEnd = try reader.forEachRow(of: table, after: last) { key, value in
+                    chunk.add(table.rawValue, key, value)
+                    guard chunk.isFull else { return true }
+                    last = chunk.lastKey
+                    return false
+                }
+                if !isEnd { try hand(writer.seal(chunk.take())) }
+            }
+        }
+        reader.reset()
+        try hand(writer.seal(chunk.take()))
+        let end = BackupEnd(
+            wholeMillis: order.wholeMillis,
+            marksCount: marksCount,
+            digest: digest
+        )
+        try hand(writer.finish(end, order.sketchKey))
+    }
+
+    /// Gives a piece away once the one before was taken.
+    private func handOver(_ bytes: [UInt8]) throws {
+        room.wait()
+        guard !isAbandoned.load(ordering: .acquiring) else { throw Abandoned() }
+        guard mailbox.post(.backup(self, .piece(bytes))) else { throw Abandoned() }
+    }
+}
+
+/// Seals chunks, and restores them at once.
+private struct BackupWriter {
+    let headBytes: [UInt8]
+    private let cipher: FileCipher
+    private var digest = FileDigest()
+    private var nextNumber: UInt64 = 0
+    private var proof: Refilling
+
+    init(_ order: BackupOrder, marksCount: UInt64, _ proof: Refilling) throws {
+        let key = FileCipher.randomKey()
+        let head = BackupHead(
+            clusterID: order.clusterID,
+            madeMillis: Clock.wallMilliseconds(),
+            wholeMillis: order.wholeMillis,
+            marksCount: marksCount,
+            logNumbers: [
+                BackupHead.LogNumber(node: order.node.raw, number: order.logNumber)
+            ],
+            sealedKey: try order.lock.seal(key)
+        )
+        headBytes = head.encoded
+        cipher = FileCipher(fileKey: key, head: headBytes)
+        digest.update(headBytes)
+        self.proof = proof
+    }
+
+    mutating func seal(_ plain: [UInt8], isLast: Bool = false) throws -> [UInt8] {
+        let number = nextNumber
+        nextNumber += 1
+        let chunk = SealedChunk(
+            number: number,
+            isLast: isLast,
+            bytes: cipher.seal(plain, number: number, isLast: isLast)
+        )
+        try proof.take(cipher.open(chunk.bytes, number: number, isLast: isLast))
+        let framed = chunk.framed
+        digest.update(framed)
+        return framed
+    }
+
+    /// The last chunk and the digest, once the marks that were restored are those of the snapshot.
+    mutating func finish(_ end: BackupEnd, _ key: SketchKey) throws -> [UInt8] {
+        let count = try proof.refill.finish(key, expecting: end.digest)
+        guard UInt64(count) == end.marksCount else { throw BackupFault.damaged }
+        var chunk = BackupChunk()
+        let (none, value) = ([UInt8](), end.encoded)
+        chunk.add(BackupKind.end, none.span, value.span)
+        let last = try seal(chunk.take(), isLast: true)
+        return last + digest.bytes
+    }
+}

@@ -1,0 +1,68 @@
+// A data directory as a source of a restore: of a node that survived the others, or a copy of one.
+//
+// Its log is replayed first, as any start does, so what was acknowledged a moment before the end is
+// there. That writes into the directory; nothing of it is lost, and it can be a source again.
+
+import Cluster
+import Foundation
+import Storage
+import Suppression
+import Token
+
+/// The directory of a node that does not run.
+struct OldDirectory {
+    let path: String
+    /// Opens the cluster's secret in it.
+    let clusterKey: ClusterKey
+
+    /// Whether a path is a directory at all.
+    static func isFolder(_ path: String) -> Bool {
+        var isFolder: ObjCBool = false
+        return unsafe FileManager.default.fileExists(atPath: path, isDirectory: &isFolder)
+            && isFolder.boolValue
+    }
+
+    /// Merges everything in it.
+    ///
+    /// - Returns: the moment before which all that was acknowledged is in it; 0 for not known.
+    func copy(into filling: inout Refilling) throws -> UInt64 {
+        guard FileManager.default.fileExists(atPath: path + "/state.mdb") else {
+            throw StorageError.unsupported("\(path) holds no data: name a node's data directory")
+        }
+        let opened = try Store.open(directory: path) { _ in }
+        defer { _ = opened.store.close(deadlineMillis: 0) }
+        guard !opened.damage.isOfState else {
+            throw StorageError.unsupported(
+                "\(path) has damaged marks: start its node beside others and run "
+                    + "`quell repair`, or leave it out"
+            )
+        }
+        try filling.take(secret(opened.registers))
+        for (name, bytes) in FunctionShelf(folder: path + "/functions").copied() {
+            filling.take(name, bytes)
+        }
+        var reader = try opened.store.reader()
+        try reader.renew()
+        for table in CopiedTable.allCases {
+            var fault: (any Error)?
+            _ = try reader.forEachRow(of: table, after: []) { key, value in
+                do { try filling.take(table, key, value) } catch { fault = error }
+                return fault == nil
+            }
+            if let fault { throw fault }
+        }
+        return opened.lastNote?.wholeMillis ?? 0
+    }
+
+    private func secret(_ registers: [Register]) throws -> ClusterSecret {
+        for register in registers {
+            guard case .clusterSecret(let sealed) = try Setting(register) else { continue }
+            do { return try clusterKey.open(sealed) } catch {
+                throw StorageError.unsupported(
+                    "the cluster key does not open \(path): name the one that its node had"
+                )
+            }
+        }
+        throw StorageError.unsupported("\(path) belongs to no cluster: leave it out")
+    }
+}

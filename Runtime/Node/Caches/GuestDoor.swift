@@ -1,0 +1,298 @@
+// The door to cache nodes, on a node that keeps all marks.
+//
+//     lookup ──► Holder ──► marks, read as a check of this node would ──► answer
+//     what the Core shows and vouches for ──► Holder ──► news, registers, beats
+//     write  ──► the Core, as if somebody had asked here ──► written
+//
+// A cache node is no member: neither the Core nor the member table hears of it, and nothing is
+// remembered of it once its link ends. Without any, a node pays one branch an effect.
+
+import Cluster
+import EventLoop
+import Servers
+import Storage
+import Suppression
+
+final class GuestDoor {
+    private unowned let node: NodeLoop
+    private var machine: Holder
+    private var linked: [PeerLinkID: PeerIdentity] = [:]
+    /// The one that is carried out, and those that came of it.
+    private var events: [HolderEvent] = []
+    private var buffer: [UInt8] = []
+    /// Questions that wait for a later turn, and how many people this one may still look up.
+    private var waiting: [(number: UInt64, people: [Person])] = []
+    private var peopleLeft = Limits.guestPeoplePerTurnCount
+    private var away = ReadingsAway()
+    /// Links that had a part of the registers in this turn, and may have the next in another.
+    private var fed: [PeerLinkID] = []
+
+    init(on node: NodeLoop) {
+        self.node = node
+        machine = Holder(bounds: node.config.cacheBounds)
+    }
+
+    /// Cache nodes that are linked.
+    var count: Int { linked.count }
+
+    // MARK: links
+
+    func linked(_ link: PeerLinkID, _ peer: PeerIdentity) {
+        let name = String(decoding: peer.name, as: UTF8.self)
+        node.log.notice("a cache node asks here", ["peer.name": name])
+        linked[link] = peer
+        node.hasGuests = true
+        let registers = Array(node.catalog.registers.values)
+        step(.linked(CacheLink(raw: link.raw), registers))
+        step(.did(.vouch(node.lease)))
+        node.deploys.step(.linked(peer.node))
+    }
+
+    func unlinked(_ link: PeerLinkID) {
+        guard let peer = linked.removeValue(forKey: link) else { return }
+        let name = String(decoding: peer.name, as: UTF8.self)
+        node.log.notice("a cache node has gone", ["peer.name": name])
+        node.deploys.step(.unlinked(peer.node))
+        step(.unlinked(CacheLink(raw: link.raw)))
+        // Writes of the last one may still be on their way; they need no guest.
+        node.hasGuests = !linked.isEmpty
+    }
+
+    func drained(_ link: PeerLinkID) {
+        if linked[link] != nil { step(.filled(CacheLink(raw: link.raw), false)) }
+    }
+
+    func received(_ link: PeerLinkID, _ frame: Span<UInt8>) {
+        guard let peer = linked[link] else { return }
+        do {
+            switch try CacheMessage(decoding: frame) {
+            // It fetches what it lacks. Its own word on versions counts for nothing here.
+            case .rollout(.want(let digest, let offset)):
+                node.deploys.step(.received(peer.node, .want(digest, offset: offset)))
+            case .rollout: break
+            case let message: step(.received(CacheLink(raw: link.raw), message))
+            }
+        } catch {
+            node.log.warning("a cache node said what no version says; its link ends", error)
+            node.peers.end(link)
+        }
+    }
+
+    // MARK: the machine
+
+    /// Hands an event to the machine and carries out what follows; what comes of that waits for its
+    /// end.
+    func step(_ event: HolderEvent) {
+        events.append(event)
+        guard events.count == 1 else { return }
+        var effects: [HolderEffect] = []
+        while let next = events.first {
+            effects.removeAll(keepingCapacity: true)
+            machine.step(next, now: node.now(), into: &effects)
+            for effect in effects { execute(effect) }
+            events.removeFirst()
+        }
+    }
+
+    private func execute(_ effect: HolderEffect) {
+        switch effect {
+        case .send(let link, let message): send(message, over: link)
+        case .end(let link): node.peers.end(PeerLinkID(link))
+        case .read(let number, let people):
+            if peopleLeft > 0, waiting.isEmpty { return events.append(read(number, people)) }
+            let now = Clock.bootNanoseconds()
+            guard let loop = away.send(number, people, of: node.doors.count, now: now) else {
+                return waiting.append((number, people))
+            }
+            node.tell(loop, .read(number, people, node.recentImports))
+        case .write(let number, let write, let isAgain):
+            node.requested(write, isAgain: isAgain, number: number)
+        // No cache node of this release asks for a copy.
+        case .keep, .forget: break
+        }
+    }
+
+    /// The lease's age was taken when the question came, so marks may be read at any time after it.
+    private func read(_ number: UInt64, _ people: [Person]) -> HolderEvent {
+        // The memory first, then a snapshot that is not older: both anew.
+        node.view.endTurn()
+        let found = node.view.readings(of: people, node.recentImports, now: node.now())
+        peopleLeft -= max(found.count, 1)
+        return .read(number, found)
+    }
+
+    /// A serving loop has read for a question.
+    func found(_ number: UInt64, _ readings: [PersonReading]) {
+        if away.returned(number) { step(.read(number, readings)) }
+    }
+
+    /// Once a tick.
+    func tick() {
+        waiting += away.lost(now: Clock.bootNanoseconds())
+        step(.ticked)
+    }
+
+    /// Once a turn: receipts, leases and acknowledgments go on between the look-ups.
+    ///
+    /// - Returns: whether some wait for the next one.
+    func turn() -> Bool {
+        let ready = fed.prefix(Limits.guestsFedPerTurnCount)
+        fed.removeFirst(ready.count)
+        for link in ready where linked[link] != nil && node.peers.hasRoom(link) {
+            step(.filled(CacheLink(raw: link.raw), false))
+        }
+        peopleLeft = Limits.guestPeoplePerTurnCount
+        var count = 0
+        while peopleLeft > 0, count < waiting.count {
+            step(read(waiting[count].number, waiting[count].people))
+            count += 1
+        }
+        waiting.removeFirst(count)
+        return !waiting.isEmpty || !fed.isEmpty
+    }
+
+    /// Says something of function versions to a cache node.
+    func send(_ message: RolloutMessage, to node: NodeID) {
+        guard let link = linked.first(where: { $0.value.node == node })?.key else { return }
+        // What finds no room is made good by the next word, or asked for again.
+        _ = say(.rollout(message), over: link)
+    }
+
+    private func send(_ message: CacheMessage, over link: CacheLink) {
+        let id = PeerLinkID(link)
+        let isSaid = say(message, over: id)
+        // Before anything else happens: nothing then overtakes what waits for room.
+        if !isSaid || !node.peers.hasRoom(id) { events.insert(.filled(link, true), at: 1) }
+        guard !message.mayBeSkipped else { return }
+        // Whoever lacks a setting would judge by older ones.
+        if isSaid { fed.append(id) } else { node.peers.end(id) }
+    }
+
+    private func say(_ message: CacheMessage, over link: PeerLinkID) -> Bool {
+        buffer.removeAll(keepingCapacity: true)
+        message.encode(into: &buffer)
+        return node.peers.say(buffer, over: link)
+    }
+
+    /// Whether what a known click did must be done anew.
+    func isUndone(_ mark: Mark, _ dot: Dot, isCommitted: Bool, isAgain: Bool) -> Bool {
+        machine.isUndone(mark, dot, isCommitted: isCommitted, isAgain: isAgain)
+    }
+}
+
+extension NodeLoop {
+    /// Asks the Core for what a cache node has taken, under its click's id.
+    fileprivate func requested(_ write: HandedWrite, isAgain: Bool, number: UInt64) {
+        var waiter = Waiter.guest(number)
+        let isShed =
+            write.isOptOut
+            ? view.isFull
+            : view.isHalfFull || write.drafts.contains(where: \.isImport) && isFullOfImports
+        guard !peers.isEvicted else { return answer(waiter, .evicted) }
+        guard !isShed, !peers.isCloned, !write.changesSettings else {
+            return answer(waiter, .busy)
+        }
+        let drafts = merged(write.drafts)
+        var remembered: Cluster.RememberedRequest?
+        var isUndone = false
+        do {
+            let fresh = core.request(write.stamp.id)
+            remembered = try fresh ?? kept(write.stamp, of: drafts)
+            if let dots = remembered?.dots {
+                for (n, draft) in drafts.enumerated() {
+                    guard case .suppress(let key, _, _) = draft else { continue }
+                    let mark = try view.mark(key) ?? Mark()
+                    isUndone =
+                        isUndone
+                        || guests.isUndone(
+                            mark,
+                            drafts.dot(n, of: dots),
+                            isCommitted: fresh == nil,
+                            isAgain: isAgain
+                        )
+                }
+            }
+        } catch {
+            log.error("the state cannot be read", error)
+            return answer(waiter, .failed)
+        }
+        let standing = standing(drafts, offersUndo: write.offersUndo)
+        if write.offersUndo {
+            waiter = .guest(number, undoable: core.undoable(drafts, standing))
+        }
+        request(
+            drafts,
+            policy: write.policy,
+            waiter: waiter,
+            stamp: write.stamp,
+            remembered: remembered,
+            isUndone: isUndone,
+            standing: standing
+        )
+    }
+}
+
+extension NodeLoop {
+    /// The rows of a list as this node would have staged them: who has stopped mail before keeps
+    /// date and door, which a cache node does not know.
+    private func merged(_ drafts: [Draft]) -> [Draft] {
+        guard drafts.contains(where: \.isImport) else { return drafts }
+        view.endTurn()
+        let seconds = now().wallMillis / 1_000
+        return drafts.flatMap { draft -> [Draft] in
+            switch draft {
+            case .suppress(let key, .imported, let end):
+                let source = view.standing(key, atSeconds: seconds)?.source ?? .imported
+                return [.suppress(key, source: source, expiresSeconds: end)]
+            case .list(let list) where list.source == .imported:
+                return merged(list, atSeconds: seconds)
+            default: return [draft]
+            }
+        }
+    }
+
+    private func merged(_ list: SuppressionList, atSeconds seconds: UInt64) -> [Draft] {
+        var groups: [(source: Source, recipients: [Recipient], millis: [UInt64])] = []
+        for n in 0..<list.count {
+            let standing = view.standing(list.key(n), atSeconds: seconds)
+            let source = standing?.source ?? .imported
+            let at = groups.firstIndex { $0.source == source } ?? groups.count
+            if at == groups.count { groups.append((source, [], [])) }
+            let millis = list.millis.isEmpty ? 0 : list.millis[n]
+            groups[at].recipients.append(list.recipients[n])
+            groups[at].millis.append(standing?.since(millis) ?? millis)
+        }
+        return groups.map { group in
+            .list(
+                SuppressionList(
+                    tenant: list.tenant,
+                    scope: list.scope,
+                    reason: list.reason,
+                    source: group.source,
+                    recipients: group.recipients,
+                    millis: group.millis.contains { $0 > 0 } ? group.millis : []
+                )
+            )
+        }
+    }
+}
+
+extension HandedWrite {
+    /// A recipient's own word: shed last.
+    fileprivate var isOptOut: Bool {
+        drafts.allSatisfy { draft in
+            if case .refs = draft { return true }
+            guard case .suppress(_, let source, _) = draft else { return false }
+            return source == .oneClick || source == .page
+        }
+    }
+
+    /// Admins change settings at nodes that keep them.
+    fileprivate var changesSettings: Bool {
+        drafts.contains { if case .register = $0 { true } else { false } }
+    }
+}
+
+extension PeerLinkID {
+    fileprivate init(_ link: CacheLink) { self.init(raw: link.raw) }
+}

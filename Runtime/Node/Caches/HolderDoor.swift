@@ -1,0 +1,358 @@
+// A cache node's links to the nodes that keep all marks.
+//
+//     serving loops ── lookup ──► node loop ── one link a holder ──► holder
+//                  ◄── marks to the loop that asked; news, beats and promises to all ──┘
+//
+// Each serving loop has a machine of its own for its checks; the one here takes the writes, hears
+// the registers and tells the loops what was promised, before the caller hears yes. What finds no
+// room in a loop's mailbox is a gap: that loop begins anew with a copy of the links.
+//
+// The node is a guest. It dials, listens to nobody, and is no member: holders forget it when its
+// link ends.
+
+import Cluster
+import EventLoop
+import Servers
+import Suppression
+
+final class HolderDoor: PeerService {
+    /// The first version of the peer protocol whose nodes know what a cache node says.
+    ///
+    /// One that speaks older ones alone has no link with it, and both say why.
+    private static let firstVersion: UInt16 = 3
+
+    static func speaks(_ release: Release) -> ClosedRange<UInt16> {
+        firstVersion...max(firstVersion, release.format)
+    }
+
+    private struct Agreed {
+        let ticket: Ticket
+        let durability: Durability
+        let dots: DotRange?
+        let undoable: [Int]
+    }
+
+    /// Bits of a question's number that say whose it is: a serving loop's, or this thread's own.
+    private static let loopBits = 9
+    private static let ownLoop = Limits.loopsCount
+
+    /// In place of a body's digest, where this node has made the write's id.
+    private static let ownBody: UInt64 = 0
+
+    private unowned let node: NodeLoop
+    private let doors: [LoopDoor]
+    private var machine: Cache
+    private var effects: [CacheEffect] = []
+    private var server: PeerServer?
+    private var linked: [PeerLinkID: PeerIdentity] = [:]
+    private var choice: HolderChoice
+    /// What this turn says to each loop, in order.
+    private var said: [[LoopMessage]]
+    /// Loops that missed something.
+    private var lost: Set<Int> = []
+    /// The loops may ask: until a lease has proved which functions serve, a `check` that is active
+    /// might be missing here, and nobody is allowed.
+    private var isOpen = false
+    /// Yes leaves once all loops know of it.
+    private var agreed: [Agreed] = []
+    private var registers: [Register] = []
+    private var buffer: [UInt8] = []
+    /// Messages that found no room.
+    private(set) var dropped = 0
+
+    /// Dials the first holders.
+    init(on node: NodeLoop, _ identity: PeerIdentity, _ key: [UInt8]) throws(LoopError) {
+        self.node = node
+        doors = node.doors
+        said = Array(repeating: [], count: node.doors.count)
+        machine = Cache(bounds: node.config.cacheBounds)
+        choice = HolderChoice(node.config.join)
+        var options = PeerOptions()
+        options.seed = identity.epoch.raw
+        // Machines made from one image have one directory, and each is a guest of its own.
+        var identity = identity
+        identity.node = NodeID(raw: .random(in: 1 ... .max))
+        let server = try PeerServer(
+            loop: node.loop,
+            identity: identity,
+            keys: PeerKeys(current: PeerSecret(bytes: key)),
+            service: self,
+            options: options
+        )
+        self.server = server
+        do throws(LoopError) {
+            for holder in choice.dialed { try server.dial(host: holder.host, port: holder.port) }
+        } catch {
+            close()
+            throw error
+        }
+    }
+
+    /// Whether somebody without a mark would be allowed now.
+    func mayAllow(now: UInt64) -> Bool { isOpen && machine.mayAllow(now: now) }
+
+    /// Whether an opt-out can be handed to somebody.
+    var isLinked: Bool { !linked.isEmpty }
+
+    /// Age of what an answer would rest on.
+    func reachNanos(now: UInt64) -> UInt64? { machine.reachNanos(now: now) }
+
+    /// Everything durable before this moment can be known here.
+    var asOfNanos: UInt64? { machine.asOfNanos }
+
+    /// Opt-outs that no majority is known to have.
+    var owedCount: Int { machine.owedCount }
+
+    /// Who is linked, as status shows it.
+    var peers: [KnownPeer] {
+        (server?.links ?? []).map { link in
+            KnownPeer(
+                name: String(decoding: link.peer.name, as: UTF8.self),
+                node: link.peer.node,
+                state: .alive,
+                isLinked: true,
+                isCloned: false,
+                roundTripNanos: link.roundTripNanos,
+                behind: 0,
+                lacking: 0,
+                isClose: true
+            )
+        }.sorted { $0.name < $1.name }
+    }
+
+    // MARK: the node loop's turn
+
+    func serveReady() { server?.serveReady() }
+
+    func close() {
+        server?.close()
+        server = nil
+        linked = [:]
+    }
+
+    /// Once a tick.
+    func tick() {
+        step(.ticked)
+        if !isOpen, machine.asOfNanos != nil, node.deploys.machine.isSettled {
+            isOpen = true
+            lost = Set(doors.indices)
+        }
+        for loop in lost where !node.catalogOwed.contains(loop) {
+            if doors[loop].mailbox.post(.resumeCache(machine)) { lost.remove(loop) }
+        }
+        guard let server else { return }
+        let id = node.catalog.clusterID
+        if server.identity.clusterID != id { server.identity.clusterID = id }
+        let now = Clock.bootNanoseconds()
+        let isUp = choice.dialed.map { holder in
+            server.link(host: holder.host, port: holder.port)
+                .map { machine.isProving(CacheLink(raw: $0.raw), now: now) } ?? false
+        }
+        guard let (old, other) = choice.replaced(isUp, now: now) else { return }
+        // Its link may stand and prove nothing: a holder that joins, or was damaged.
+        let link = server.link(host: old.host, port: old.port)
+        server.forget(host: old.host, port: old.port)
+        if let link { server.end(link) }
+        do throws(LoopError) {
+            try server.dial(host: other.host, port: other.port)
+        } catch { node.log.warning("a holder cannot be dialed; see --join", error) }
+    }
+
+    /// Tells the loops, then those who wait for a yes.
+    func flush() {
+        // Once a turn: a catalog is made of all registers, however many of them came.
+        if !registers.isEmpty { node.adopt(registers) }
+        registers.removeAll()
+        for loop in doors.indices where !said[loop].isEmpty {
+            // Under an older catalog a loop would judge new marks by old settings.
+            if node.catalogOwed.contains(loop) { lost.insert(loop) }
+            if isOpen, !lost.contains(loop) {
+                let taken = doors[loop].mailbox.post(contentsOf: said[loop])
+                if taken < said[loop].count { lost.insert(loop) }
+            }
+            said[loop].removeAll(keepingCapacity: true)
+        }
+        server?.flush()
+        // A loop that has ended answers nobody; any other that has not heard of a promise might
+        // allow the person, so yes waits until the next tick has told it.
+        lost = lost.filter { !doors[$0].mailbox.isClosed }
+        guard lost.isEmpty else { return }
+        for yes in agreed {
+            let waiter = node.waiters.removeValue(forKey: yes.ticket)
+            guard case .serving(let loop, let caller, _)? = waiter else { continue }
+            node.tell(
+                loop,
+                .acknowledged(caller, yes.durability, yes.dots, undoable: yes.undoable)
+            )
+        }
+        agreed.removeAll(keepingCapacity: true)
+    }
+
+    private func tellLoops(_ message: LoopMessage) {
+        for loop in said.indices { said[loop].append(message) }
+    }
+
+    // MARK: questions and writes
+
+    /// A loop asks a holder.
+    ///
+    /// Its number says which loop that was.
+    func ask(_ link: CacheLink, number: UInt64, _ people: [Person], for loop: Int) {
+        send(.lookup(number: number << Self.loopBits | UInt64(loop), people), over: link)
+    }
+
+    /// Hands a caller's write to a holder.
+    func hand(_ write: WriteMessage) {
+        let ticket = Ticket(raw: node.nextTicket)
+        node.nextTicket += 1
+        node.waiters[ticket] = .serving(loop: write.loop, write.caller)
+        let id = Recipient(high: .random(in: .min ... .max), low: .random(in: .min ... .max))
+        let handed = HandedWrite(
+            stamp: write.stamp ?? RequestStamp(id: id, body: HolderDoor.ownBody),
+            policy: .strict,
+            offersUndo: write.offersUndo,
+            drafts: write.drafts
+        )
+        step(.requested(ticket, handed))
+    }
+
+    /// Says something of function versions to a holder.
+    func send(_ message: RolloutMessage, to node: NodeID) {
+        guard let link = linked.first(where: { $0.value.node == node })?.key else { return }
+        send(.rollout(message), over: CacheLink(raw: link.raw))
+    }
+
+    private func send(_ message: CacheMessage, over link: CacheLink) {
+        let id = PeerLinkID(link)
+        guard let server, server.hasRoom(id) else { return dropped += 1 }
+        buffer.removeAll(keepingCapacity: true)
+        message.encode(into: &buffer)
+        if !server.send(id, buffer.span) { dropped += 1 }
+    }
+
+    // MARK: the machine
+
+    private func step(_ event: CacheEvent) {
+        effects.removeAll(keepingCapacity: true)
+        machine.step(event, now: Clock.bootNanoseconds(), into: &effects)
+        for effect in effects {
+            switch effect {
+            case .send(let link, .write(let write, let isAgain)):
+                // Under a client's own key it may be the person who stops again, after a consent.
+                let isOurs = write.stamp.body == HolderDoor.ownBody
+                send(.write(write, isAgain: isAgain && isOurs), over: link)
+            case .send(let link, .lookup(let number, let people)):
+                ask(link, number: number, people, for: Self.ownLoop)
+            case .send(let link, let message): send(message, over: link)
+            case .end(let link): server?.end(PeerLinkID(link))
+            case .set(let register): registers.append(register)
+            case .promise(let promise): tellLoops(.cache(.promised(promise)))
+            case .acknowledge(let ticket, let durability, let dots, let undoable):
+                let yes = Agreed(
+                    ticket: ticket,
+                    durability: durability,
+                    dots: dots,
+                    undoable: undoable
+                )
+                agreed.append(yes)
+            case .refuse(let ticket, let refusal):
+                if let waiter = node.waiters.removeValue(forKey: ticket) {
+                    node.answer(waiter, refusal)
+                }
+            // Checks are the loops'; a strict write is never kept.
+            case .answer, .keep, .forget: break
+            }
+        }
+    }
+
+    // MARK: links
+
+    func linked(_ link: PeerLinkID, _ peer: PeerIdentity) {
+        guard peer.holdsAll else { return server?.end(link) ?? () }
+        linked[link] = peer
+        let name = String(decoding: peer.name, as: UTF8.self)
+        node.log.notice(
+            "linked to a holder",
+            ["peer.name": name, "peer.id": hexText(peer.node.raw)]
+        )
+        let event = CacheEvent.linked(CacheLink(raw: link.raw), peer.node)
+        step(event)
+        tellLoops(.cache(event))
+        node.deploys.step(.linked(peer.node))
+    }
+
+    func received(_ link: PeerLinkID, _ frame: Span<UInt8>) {
+        guard linked[link] != nil else { return }
+        do {
+            take(try CacheMessage(decoding: frame), over: CacheLink(raw: link.raw))
+        } catch {
+            node.log.warning("a holder said what no version says; the link ends", error)
+            server?.end(link)
+        }
+    }
+
+    private func take(_ message: CacheMessage, over link: CacheLink) {
+        switch message {
+        case .marks(let answer):
+            let loop = Int(answer.number & (1 << Self.loopBits - 1))
+            let own = CacheAnswer(
+                number: answer.number >> Self.loopBits,
+                stalenessNanos: answer.stalenessNanos,
+                bootNanos: answer.bootNanos,
+                wallMillis: answer.wallMillis,
+                peopleCount: answer.peopleCount,
+                partial: answer.partial,
+                marks: answer.marks
+            )
+            if loop < said.count { said[loop].append(.cache(.received(link, .marks(own)))) }
+            if loop == Self.ownLoop { step(.received(link, .marks(own))) }
+        case .registers(let count, _, let isLast):
+            // The catalog that they make is posted first, by `flush`.
+            step(.received(link, message))
+            tellLoops(.cache(.received(link, .registers(count: count, [], isLast: isLast))))
+        case .news, .beat:
+            step(.received(link, message))
+            tellLoops(.cache(.received(link, message)))
+        case .rollout(let message):
+            guard let peer = linked[PeerLinkID(link)] else { return }
+            node.deploys.step(.received(peer.node, message))
+        case .written, .kept, .lookup, .write, .keep: step(.received(link, message))
+        }
+    }
+
+    func unlinked(_ link: PeerLinkID, _ why: PeerEnd) {
+        guard let peer = linked.removeValue(forKey: link) else { return }
+        node.log.notice(
+            "a holder's link ended",
+            ["peer.name": String(decoding: peer.name, as: UTF8.self), "cause": "\(why)"]
+        )
+        let event = CacheEvent.unlinked(CacheLink(raw: link.raw))
+        step(event)
+        tellLoops(.cache(event))
+        node.deploys.step(.unlinked(peer.node))
+    }
+
+    func drained(_ link: PeerLinkID) {}
+
+    func datagram(from node: NodeID, _ bytes: Span<UInt8>) {}
+
+    func cloned(_ clone: PeerClone) {}
+
+    func stranger(from address: [UInt8], _ why: PeerEnd) {}
+
+    func failed(address: [UInt8], _ why: PeerEnd) {
+        switch why {
+        case .wrongKey, .otherCluster, .otherProtocol, .garbage, .forged, .malformed, .farewell:
+            node.log.notice(
+                "no link to a holder",
+                ["address": String(decoding: address, as: UTF8.self), "cause": "\(why)"]
+            )
+        // Dials of nodes that are down come back every second; they are no news.
+        default: break
+        }
+    }
+}
+
+extension PeerLinkID {
+    fileprivate init(_ link: CacheLink) { self.init(raw: link.raw) }
+}

@@ -1,0 +1,33 @@
+// Which QUELL_ variables mean something, so that a misspelled one is found.
+//
+// A node reads those that it knows and passes over all others, since Kubernetes adds some of its
+// own (QUELL_SERVICE_HOST) beside a service of that name. `quell doctor` looks at the rest.
+
+/// The names of variables.
+public enum Variables {
+    /// Read by other parts than the configuration (Docs/reference/configuration.md).
+    private static let others = [
+        "QUELL_URL", "QUELL_API_KEY", "QUELL_ADMIN_URL", "QUELL_ADMIN_KEY", "QUELL_DEPLOYER_KEY",
+        "QUELL_WASM_ENGINE", "QUELL_FUNCTION_KIT", Release.variable,
+    ]
+
+    /// Variables that nothing reads, each with the one that was probably meant.
+    public static func misspelled(
+        in environment: [String: String]
+    ) -> [(name: String, meant: String?)] {
+        let known = ConfigKey.allCases.map(\.variable) + others
+        return environment.keys.sorted().compactMap { name in
+            guard name.hasPrefix("QUELL_"), !known.contains(name),
+                !isOfKubernetes(name, environment[name] ?? "")
+            else { return nil }
+            let near = known.map { (name: $0, distance: editDistance($0, name)) }
+                .min { $0.distance < $1.distance }
+            return (name, near.flatMap { $0.distance <= 3 ? $0.name : nil })
+        }
+    }
+
+    private static func isOfKubernetes(_ name: String, _ text: String) -> Bool {
+        name.contains("_SERVICE_") || name.contains("_PORT_") || text.hasPrefix("tcp://")
+            || text.hasPrefix("udp://")
+    }
+}

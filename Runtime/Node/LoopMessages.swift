@@ -1,0 +1,158 @@
+// What the threads of a node say to each other, and the door through which they say it.
+//
+//     serving loop ── WriteMessage ──► node loop      one caller's write, fully prepared
+//     node loop ── show, vouch, catalog, acknowledged, refused ──► each serving loop, in this order
+//     storage threads ── StoreEvent ──► node loop, through a mailbox of its own, so that no caller
+//                                        can keep a report out
+//
+// Order is the whole point: marks are posted before the lease that vouches for them and before the
+// acknowledgment, to every loop, so an acknowledgment seen through one loop is a denial on all
+// (DESIGN 3). Both sides post at the end of their turn, the node loop first all marks and leases to
+// every loop and then the answers. A loop whose mailbox is full has missed marks; `missedThrough`
+// voids its lease until its own snapshot of the state has caught up with them.
+
+import Cluster
+import EventLoop
+import FunctionHost
+import FunctionKit
+import Mail
+import Servers
+import Storage
+import Suppression
+import Synchronization
+import Wire
+
+/// Which request of a serving loop waits.
+struct Caller: Hashable, Sendable {
+    /// The door it came through; each numbers its exchanges by itself.
+    enum Door: Hashable, Sendable {
+        case http, resp, imports, staged, lmtp
+        /// Handed over by the admin listener, which numbers them.
+        case admin
+        case mail(MailSpeech)
+    }
+
+    let door: Door
+    let exchange: Exchange
+    /// Which part of an import, or of what a function staged, or which recipient; 0 for all else.
+    var part: UInt32 = 0
+}
+
+/// To a serving loop.
+enum LoopMessage: Sendable {
+    /// A committed change, under its local sequence number.
+    case show(sequence: UInt64, Change)
+    /// The newest proof of freshness.
+    case vouch(Lease)
+    /// The registers changed.
+    case catalog(Catalog)
+    /// The gate said yes; a page may offer to take back these of the drafts. No dots where a cache
+    /// node owes the write and nobody has minted any.
+    case acknowledged(Caller, Durability, DotRange?, undoable: [Int])
+    /// The gate said no.
+    case refused(Caller, Refusal)
+    /// Every write before the question shows in the state from this local sequence number on.
+    case checkpointing(Caller, through: UInt64)
+    /// Other versions of functions serve from this turn on.
+    case functions(FunctionRuntime)
+    /// Ask the smoke requests of a function's active version, or of this one.
+    case probe(UInt64, function: String, digest: String?)
+    /// What a holder says to a cache node; boxed, so that other messages stay as small as they are.
+    indirect case cache(CacheEvent)
+    /// Begin anew with these links and promises: something found no room here.
+    indirect case resumeCache(Cache)
+    /// What came of a turn's questions to what functions keep.
+    case counted(UInt64, [StateVerdict])
+    /// What the log has committed, for a loop with readers of the feed.
+    indirect case feed(FeedNews)
+    /// Read what is shown of these people, for a cache node.
+    indirect case read(UInt64, [Person], RecentImports)
+    /// A mail was read; nil where it cannot be.
+    indirect case mailRead(Exchange, MailReading?)
+    /// A question about a person that came to the admin listener.
+    indirect case relayed(RelayedCall)
+    /// Finish what is in flight, accept nothing, then close.
+    case drain
+}
+
+/// A write that a serving loop has checked and prepared.
+struct WriteMessage: Sendable {
+    /// Which loop waits.
+    let loop: Int
+    /// Which of its requests.
+    let caller: Caller
+    /// What to write.
+    let drafts: [Draft]
+    /// What to answer past the deadline.
+    let policy: Policy
+    /// The idempotency key, when there was one.
+    let stamp: RequestStamp?
+    /// A recipient's own opt-out: shed last.
+    let isOptOut: Bool
+    /// The answer has room for an undo: what stood before must be known.
+    let offersUndo: Bool
+    /// Whose key asks, by the leading 64 bits of its hash; 0 for nobody's.
+    var actor: UInt64 = 0
+
+    /// Rows of a list: they wait first.
+    var isImport: Bool { drafts.contains(where: \.isImport) }
+}
+
+/// To the node loop.
+enum NodeMessage: Sendable {
+    /// A caller wants to write.
+    case write(WriteMessage)
+    /// A caller wants to read everything that was acknowledged so far from the state.
+    case checkpoint(loop: Int, Caller)
+    /// A serving loop has readers of the feed, or none any more.
+    case follow(loop: Int, Bool)
+    /// A serving loop has closed everything.
+    case drained(loop: Int)
+    /// A serving loop cannot go on, such as when its listener cannot be bound.
+    case broken(loop: Int, String)
+    /// A serving loop accepts connections.
+    case listening(loop: Int)
+    /// A serving loop has asked a function's smoke requests; nil where the built-in serves.
+    case probed(UInt64, digest: String?, isWell: Bool)
+    /// The functions' thread is done with something.
+    case function(FunctionResult)
+    /// The thread that makes a backup has something.
+    case backup(BackupRun, BackupNews)
+    /// A serving loop of a cache node asks a holder.
+    indirect case lookup(loop: Int, CacheLink, number: UInt64, [Person])
+    /// A serving loop has read for a cache node.
+    case found(UInt64, [PersonReading])
+    /// A serving loop has answered for the admin listener.
+    indirect case relayed(Exchange, RelayedAnswer)
+}
+
+/// One serving loop as the node loop sees it.
+final class LoopDoor: Sendable {
+    let mailbox: Mailbox<LoopMessage>
+    let metrics = LoopMetrics()
+    /// Highest local sequence number of a change that did not fit into the mailbox; 0 for none.
+    ///
+    /// Written by the node loop before the acknowledgment leaves, read by the serving loop after
+    /// the request's last byte, so the reader cannot miss what the caller already knows.
+    let missedThrough = Atomic<UInt64>(0)
+
+    init(mailbox: Mailbox<LoopMessage>) { self.mailbox = mailbox }
+
+    /// Shows what a turn of the node loop has to show, in order.
+    ///
+    /// What no longer fits voids the loop's lease until its snapshot has it; a newer lease behind
+    /// it does not arrive either, and the older one ends by itself.
+    ///
+    /// Marks alone wake nobody: every turn of a loop begins with its mailbox, so a check finds them
+    /// there, and a lease follows each tick. On a peer that takes in 20,000 opt-outs a second this
+    /// is a wake in 100 ms instead of one a frame.
+    func show(_ messages: [LoopMessage]) {
+        var hasLease = false
+        for case .vouch in messages { hasLease = true }
+        let taken = mailbox.post(contentsOf: messages, wakes: hasLease)
+        for case .show(let sequence, _) in messages[taken...] {
+            missedThrough.max(sequence, ordering: .acquiringAndReleasing)
+            metrics.missed.add()
+        }
+    }
+}

@@ -1,0 +1,174 @@
+// Both ends of the pipes to the process that reads mails.
+//
+//     child says first     length u32 | nothing, or why it cannot
+//     node                 length u32 | from nobody u8 | mail
+//     child                length u32 | reading (Mail's codec); nothing for what is no mail
+//
+// The node's end has a deadline for each mail, and begins another process after one that missed it,
+// ended, or has read some thousand.
+
+import EventLoop
+import Foundation
+import Glibc
+import Mail
+
+/// The process, as the thread that waits for it sees it.
+struct MailChild {
+    /// The hidden verb that is the other end.
+    static let verb = "mail-child"
+
+    /// Why it cannot read at all; nil while it can.
+    private(set) var complaint: String?
+    private var process: (pid: pid_t, toChild: Int32, fromChild: Int32)?
+    private var readCount = 0
+
+    /// What a mail means; nil if it cannot be read, now or ever.
+    mutating func read(_ mail: [UInt8], isFromNobody: Bool) -> MailReading? {
+        if readCount >= Limits.mailsPerChildCount { end() }
+        if process == nil { start() }
+        guard let process else { return nil }
+        readCount += 1
+        let frame = MailPipe.frame([isFromNobody ? 1 : 0] + mail)
+        let deadline = Clock.bootNanoseconds() + Limits.mailReadNanos
+        guard MailPipe.write(frame, to: process.toChild, until: deadline),
+            let answer = MailPipe.read(from: process.fromChild, until: deadline)
+        else {
+            end()
+            return nil
+        }
+        do { return try MailReading(decoding: answer.span) } catch { return nil }
+    }
+
+    private mutating func start() {
+        complaint = "no pipe is to be had"
+        var down: [Int32] = [0, 0]
+        var up: [Int32] = [0, 0]
+        guard unsafe pipe(&down) == 0 else { return }
+        guard unsafe pipe(&up) == 0 else { return down.forEach { close($0) } }
+        for file in down + up { _ = fcntl(file, F_SETFD, FD_CLOEXEC) }
+        var actions = unsafe posix_spawn_file_actions_t()
+        unsafe posix_spawn_file_actions_init(&actions)
+        unsafe posix_spawn_file_actions_adddup2(&actions, down[0], 0)
+        unsafe posix_spawn_file_actions_adddup2(&actions, up[1], 1)
+        unsafe posix_spawn_file_actions_addopen(&actions, 2, "/dev/null", O_WRONLY, 0)
+        let program = "/proc/self/exe"
+        var arguments: [UnsafeMutablePointer<CChar>?] = unsafe [
+            strdup("quell"), strdup(MailChild.verb), nil,
+        ]
+        var environment: [UnsafeMutablePointer<CChar>?] = unsafe [nil]
+        var pid: pid_t = 0
+        let code = unsafe posix_spawn(&pid, program, &actions, nil, &arguments, &environment)
+        for index in unsafe arguments.indices { unsafe free(arguments[index]) }
+        unsafe posix_spawn_file_actions_destroy(&actions)
+        close(down[0])
+        close(up[1])
+        guard code == 0 else {
+            close(down[1])
+            close(up[0])
+            complaint = "\(program) cannot be started again"
+            return
+        }
+        for file in [down[1], up[0]] { _ = fcntl(file, F_SETFL, O_NONBLOCK) }
+        process = (pid, down[1], up[0])
+        readCount = 0
+        let deadline = Clock.bootNanoseconds() + Limits.mailReadNanos
+        let first = MailPipe.read(from: up[0], until: deadline)
+        complaint = first.map { String(decoding: $0, as: UTF8.self) } ?? "its process ended"
+        if first?.isEmpty == true { complaint = nil } else { end() }
+    }
+
+    private mutating func end() {
+        guard let process else { return }
+        close(process.toChild)
+        close(process.fromChild)
+        kill(process.pid, SIGKILL)
+        var status: Int32 = 0
+        _ = unsafe waitpid(process.pid, &status, 0)
+        self.process = nil
+    }
+}
+
+/// What the hidden verb does, until its node closes the pipe.
+public enum MailWork {
+    /// Reads mails from standard input, and answers on standard output.
+    ///
+    /// - Returns: why it cannot; nil once nobody asks any more.
+    public static func run() -> String? {
+        // The node's sockets and files are none of ours; what is not open is not closed.
+        for descriptor in 3..<1_024 as Range<Int32> { close(descriptor) }
+        do throws(MailError) {
+            try LetterReader.open()
+        } catch {
+            switch error {
+            case .library(let why):
+                _ = MailPipe.write(MailPipe.frame(Array(why.utf8)), to: 1, until: .max)
+                return why
+            }
+        }
+        LetterReader.confine()
+        guard MailPipe.write(MailPipe.frame([]), to: 1, until: .max) else { return nil }
+        while let order = MailPipe.read(from: 0, until: .max), let first = order.first {
+            let letter = LetterReader.read(Array(order.dropFirst()))
+            let reading = letter.map { MailReading($0, isFromNobody: first == 1).encoded } ?? []
+            guard MailPipe.write(MailPipe.frame(reading), to: 1, until: .max) else { break }
+        }
+        return nil
+    }
+}
+
+/// Frames over a pipe.
+private enum MailPipe {
+    static func frame(_ bytes: [UInt8]) -> [UInt8] {
+        var frame: [UInt8] = []
+        for shift in [24, 16, 8, 0] {
+            frame.append(UInt8(truncatingIfNeeded: bytes.count >> shift))
+        }
+        return frame + bytes
+    }
+
+    /// False where the other end has gone, or takes too long.
+    static func write(_ bytes: [UInt8], to file: Int32, until deadline: UInt64) -> Bool {
+        var at = 0
+        while at < bytes.count {
+            guard wait(file, POLLOUT, until: deadline) else { return false }
+            let written = unsafe bytes.withUnsafeBytes { buffer in
+                unsafe Glibc.write(file, buffer.baseAddress?.advanced(by: at), bytes.count - at)
+            }
+            if written < 0, errno != EAGAIN, errno != EINTR { return false }
+            at += max(0, written)
+        }
+        return true
+    }
+
+    /// A frame; nil where none comes.
+    static func read(from file: Int32, until deadline: UInt64) -> [UInt8]? {
+        guard let head = read(4, from: file, until: deadline) else { return nil }
+        let count = head.reduce(0) { $0 << 8 | Int($1) }
+        guard count <= Limits.mailFrameBytes else { return nil }
+        return read(count, from: file, until: deadline)
+    }
+
+    private static func read(_ count: Int, from file: Int32, until deadline: UInt64) -> [UInt8]? {
+        var bytes = [UInt8](repeating: 0, count: count)
+        var at = 0
+        while at < count {
+            guard wait(file, POLLIN, until: deadline) else { return nil }
+            let came = unsafe bytes.withUnsafeMutableBytes { buffer in
+                unsafe Glibc.read(file, buffer.baseAddress?.advanced(by: at), count - at)
+            }
+            if came == 0 || came < 0 && errno != EAGAIN && errno != EINTR { return nil }
+            at += max(0, came)
+        }
+        return bytes
+    }
+
+    private static func wait(_ file: Int32, _ events: Int32, until deadline: UInt64) -> Bool {
+        guard deadline < .max else { return true }
+        let now = Clock.bootNanoseconds()
+        guard now < deadline else { return false }
+        var entry = pollfd(fd: file, events: Int16(events), revents: 0)
+        let millis = Int32(clamping: (deadline - now) / 1_000_000 + 1)
+        // Interrupted, it looks at the clock again.
+        return unsafe poll(&entry, 1, millis) != 0
+    }
+}

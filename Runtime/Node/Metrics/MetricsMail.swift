@@ -1,0 +1,28 @@
+// What came of mails over LMTP, by recipient.
+
+/// What became of a mail for one recipient.
+enum MailOutcome: Int, CaseIterable {
+    case optOut, complaint, bounce, nothing, unproven
+
+    /// The label.
+    var word: String {
+        switch self {
+        case .optOut: "opt_out"
+        case .complaint: "complaint"
+        case .bounce: "bounce"
+        case .nothing: "nothing"
+        case .unproven: "unproven"
+        }
+    }
+}
+
+extension MetricsPage {
+    /// One sample an outcome.
+    mutating func mails(_ loops: [LoopMetrics]) {
+        head(.mails, "counter")
+        for outcome in MailOutcome.allCases {
+            let total = loops.reduce(0) { $0 + $1.mails[outcome.rawValue].total }
+            sample(.mails, labels: "outcome=\"\(outcome.word)\"", "\(total)")
+        }
+    }
+}

@@ -1,0 +1,155 @@
+// `GET /v1/history?address=`: all that happened to a person, in order.
+//
+//     {"history":[{"at","event":"suppressed","stream","topic","reason","id","source",
+//                                                       "key","stands","lifted","until"},
+//                 {"at","event":"lifted","stream","topic","reason","id","evidence"}],
+//      "node","whole_since"}
+//
+// Three places tell it: the marks, with their newest suppressions; what the marks name no more
+// (Storage/History.swift); the proofs of consents. Each node tells what it saw. Rows of two nodes
+// are the same where `id` is, so whoever asks several can join them.
+
+import Address
+import Cluster
+import Servers
+import Storage
+import Suppression
+import Token
+import Wire
+
+/// One line of a history, before it is written.
+private struct Happening {
+    let key: MarkKey
+    let dot: Dot
+    let millis: UInt64
+    /// Nil for a consent.
+    var suppression: SuppressingDot?
+    var stands = false
+    var liftedMillis: UInt64 = 0
+    var proof: Proof?
+}
+
+extension ServingLoop {
+    func history(
+        _ call: Call,
+        by asker: RecognisedKey,
+        into answer: inout HTTPAnswer
+    ) throws {
+        try call.refuseRepeated("address")
+        guard let address = call.parameter("address") else {
+            throw Refused(.badRequest, "Pass ?address=ADDRESS.")
+        }
+        let tenant = asker.tenant
+        guard let recipient = recipient(address.span, tenant) else {
+            throw Refused(.badRequest, "`address` is no e-mail address.")
+        }
+        let person = Person(tenant: tenant.id, recipient: recipient)
+        let (all, fromMillis) = try happenings(of: person)
+        let proves = asker.key.scopes.contains(.consent)
+        answer.json { json in
+            json.beginObject()
+            json.key("history")
+            json.beginArray()
+            for one in all {
+                let name = one.suppression.flatMap { keyName($0.evidence, of: tenant) }
+                json.happening(one, tenant, by: name, proves: proves)
+            }
+            json.endArray()
+            json.field("node", config.name)
+            json.key("whole_since")
+            if let fromMillis { json.time(millis: fromMillis) } else { json.null() }
+            json.endObject()
+        }
+    }
+
+    /// Whose key a suppression came with, revoked ones too; nil for an admin's, and for none.
+    private func keyName(_ actor: UInt64, of tenant: KnownTenant) -> String? {
+        guard actor != 0 else { return nil }
+        return catalog.allKeys.first {
+            $0.tenant == tenant.id && CatalogBuilder.prefix($0.hash) == actor
+        }?.name
+    }
+
+    private func happenings(of person: Person) throws -> ([Happening], fromMillis: UInt64?) {
+        let seconds = now().wallMillis / 1_000
+        var (past, fromMillis) = try view.past(of: person)
+        var marks: [MarkKey: Mark] = [:]
+        try view.forEachMark(of: person) { key, mark in
+            // A damaged one has lost what it knew.
+            if mark == nil { fromMillis = nil }
+            marks[key] = mark
+        }
+        var all: [Happening] = []
+        for (key, mark) in marks {
+            for one in mark.suppressions {
+                var line = Happening(key: key, dot: one.dot, millis: one.time.wallMillis)
+                line.suppression = one
+                line.stands = one.isLive(atSeconds: seconds)
+                all.append(line)
+            }
+        }
+        for one in past {
+            let suppression = one.suppression
+            let dot = suppression.dot
+            // Between two looks a checkpoint may have moved it.
+            guard !all.contains(where: { $0.dot == dot && $0.key == one.key }) else { continue }
+            var line = Happening(key: one.key, dot: dot, millis: suppression.time.wallMillis)
+            line.suppression = suppression
+            // A consent that names a suppression lifts those before it of the same life as well.
+            line.liftedMillis =
+                past.filter { later in
+                    let next = later.suppression.dot
+                    return later.key == one.key && next.origin == dot.origin
+                        && next.sequence >= dot.sequence && later.liftedMillis > 0
+                }.map(\.liftedMillis).min() ?? 0
+            line.stands =
+                !(marks[one.key]?.covers(dot) ?? false) && suppression.isLive(atSeconds: seconds)
+            all.append(line)
+        }
+        for proof in try view.proofs(of: person) {
+            var line = Happening(key: proof.key, dot: proof.dot, millis: proof.millis)
+            line.proof = proof
+            all.append(line)
+        }
+        all.sort { ($0.millis, $0.dot, $0.key) < ($1.millis, $1.dot, $1.key) }
+        return (all, fromMillis)
+    }
+}
+
+extension JSONWriter {
+    fileprivate mutating func happening(
+        _ one: Happening,
+        _ tenant: KnownTenant,
+        by name: String?,
+        proves: Bool
+    ) {
+        let words = tenant.words(of: one.key.scope)
+        beginObject()
+        key("at")
+        if one.millis > 0 { time(millis: one.millis) } else { null() }
+        field("event", one.suppression == nil ? "lifted" : "suppressed")
+        field("stream", words.map { String(decoding: $0.stream, as: UTF8.self) })
+        field("topic", words.map { String(decoding: $0.topic, as: UTF8.self) })
+        field("reason", one.key.reason.name ?? "newer")
+        let origin = one.dot.origin
+        field("id", "\(hexText(origin.node.raw))-\(hexText(origin.epoch.raw))-\(one.dot.sequence)")
+        if let suppression = one.suppression {
+            field("source", suppression.source.name)
+            if let name { field("key", name) }
+            field("stands", one.stands)
+            if suppression.expiresSeconds > 0 {
+                key("until")
+                time(millis: suppression.expiresSeconds * 1_000)
+            }
+            // 1: at a time that this node did not see.
+            if one.liftedMillis > 1 {
+                key("lifted")
+                time(millis: one.liftedMillis)
+            }
+        } else if proves, let proof = one.proof {
+            key("evidence")
+            evidence(of: proof, tenant.ring)
+        }
+        endObject()
+    }
+}

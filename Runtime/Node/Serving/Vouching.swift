@@ -1,0 +1,255 @@
+// Who sends a request to a function that may stage suppressions, found out before it runs.
+//
+//     an API key      as `Bearer`, or as its manifest says: the password of Basic, a header
+//     a signature     of the service's own, under a secret that a tenant has set; the tenant whose
+//                     secret fits is the one whose people are suppressed
+//
+// Services do not send a tenant's name. Where several tenants have set the same secret, the first
+// whose key fits counts; with more than a few of them the URL must name one: `?tenant=acme`.
+// Whoever looks after the function hears in its log why a signature did not count.
+
+import Cluster
+import FunctionHost
+import FunctionKit
+import Servers
+import Suppression
+import Token
+import Wire
+
+/// Who asks a function, as the host has found out.
+struct FunctionCaller {
+    let tenant: KnownTenant
+    let sender: Sender
+}
+
+/// A signature that a request brings, and the secret that must fit.
+private struct Claim {
+    let secret: String
+    /// Whether this value of the secret fits.
+    let fits: (_ secret: [UInt8], _ tenant: KnownTenant) -> Bool
+    /// For the function's log when none does.
+    var advice = ""
+}
+
+extension ServingLoop {
+    /// The text of an API key that a request brings in one of the ways that a function takes.
+    func keyText(
+        _ proofs: [CallerProof],
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>
+    ) -> [UInt8]? {
+        if let text = head.bearer(in: bytes) { return text }
+        for proof in proofs {
+            switch proof {
+            case .basic: if let text = head.password(in: bytes) { return text }
+            case .header(let name): if let text = head.value(of: name, in: bytes) { return text }
+            case .mailgun, .sendgrid, .sns, .hmac: continue
+            }
+        }
+        return nil
+    }
+
+    /// Whose signature a request without a key brings.
+    ///
+    /// - Throws: 401 where there is none that fits.
+    func vouched(
+        _ name: [UInt8],
+        _ call: Call,
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>
+    ) throws(Refused) -> FunctionCaller {
+        let proofs = functions.proofs(name)
+        for proof in proofs {
+            guard let secret = proof.secret, isClaimed(proof, head, bytes) else { continue }
+            if holders(of: secret, call).isEmpty {
+                functions.note(name, "refused a request without a key; \(secret) is not set")
+                continue
+            }
+            guard let claim = claim(proof, call, head, bytes) else { continue }
+            for tenant in holders(of: claim.secret, call) {
+                guard let value = tenant.secrets[claim.secret], claim.fits(value, tenant) else {
+                    continue
+                }
+                let sender = Sender(service: claim.secret, of: tenant.id)
+                return FunctionCaller(tenant: tenant, sender: sender)
+            }
+            functions.note(
+                name,
+                "refused a signature that does not fit \(claim.secret)"
+                    + (claim.advice.isEmpty ? "" : "; \(claim.advice)")
+            )
+        }
+        throw .noProof(proofs)
+    }
+
+    /// How much of a body may be read for its signature; 0 where the head shows that none can fit.
+    ///
+    /// So a stranger has nothing read where no secret is set, or where a service would have sent
+    /// headers that are not there.
+    func signedBytes(
+        _ name: [UInt8],
+        _ call: Call,
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>
+    ) -> Int {
+        var most = 0
+        for proof in functions.proofs(name) {
+            guard let secret = proof.secret, isClaimed(proof, head, bytes),
+                !holders(of: secret, call).isEmpty
+            else { continue }
+            let own = proof.isOfOneMessage ? Limits.signedMessageBytes : .max
+            most = max(most, own)
+        }
+        return most
+    }
+
+    /// Whether a head has all that this signature needs of it.
+    private func isClaimed(
+        _ proof: CallerProof,
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>
+    ) -> Bool {
+        for header in proof.signingHeaders where head.value(of: header, in: bytes) == nil {
+            return false
+        }
+        return true
+    }
+
+    /// Tenants that have set a secret, or the one that the URL names.
+    private func holders(of secret: String, _ call: Call) -> [KnownTenant] {
+        let named = call.parameter("tenant")
+        return Array(
+            catalog.allTenants.lazy
+                .filter {
+                    !$0.isDeleted && $0.secrets[secret] != nil && (named == nil || $0.name == named)
+                }
+                .prefix(Limits.vouchingTenantsCount)
+        )
+    }
+
+    /// The signature of one kind; nil where the request has none of it.
+    private func claim(
+        _ proof: CallerProof,
+        _ call: Call,
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>
+    ) -> Claim? {
+        let body = call.body
+        switch proof {
+        case .basic, .header: return nil
+        case .sendgrid(let secret):
+            var said: [[UInt8]] = []
+            for header in proof.signingHeaders {
+                guard let value = head.value(of: header, in: bytes) else { return nil }
+                said.append(value)
+            }
+            return Claim(secret: secret) { key, _ in
+                ServiceSignature.isValid(said[0], over: said[1] + body, key: key)
+            }
+        case .hmac(let header, let secret):
+            guard let said = head.value(of: header, in: bytes) else { return nil }
+            return Claim(secret: secret) { key, _ in
+                ServiceSignature.hmac(of: body, key: key).isSaid(by: said)
+            }
+        case .mailgun(let secret):
+            guard body.count <= Limits.signedMessageBytes, let signature = MailgunSignature(body)
+            else { return nil }
+            let isFresh = signature.isFresh(nowMillis: now().wallMillis)
+            return Claim(secret: secret) { key, _ in
+                isFresh
+                    && ServiceSignature.hmac(of: signature.signedText, key: key)
+                        .isSaid(by: signature.said)
+            }
+        case .sns(let topics, let certificate):
+            guard body.count <= Limits.signedMessageBytes, let message = SNSMessage(body)
+            else { return nil }
+            let shared = catalog.sharedSecrets[certificate]
+            var claim = Claim(secret: topics) { known, tenant in
+                guard message.isOf(known), let pinned = tenant.secrets[certificate] ?? shared
+                else { return false }
+                return ServiceSignature.isCertified(
+                    message.signature,
+                    over: message.signedText,
+                    by: pinned,
+                    usesSHA256: message.usesSHA256
+                )
+            }
+            // Strangers can name what they like, but they do not know the topic.
+            let isKnown = holders(of: topics, call).contains {
+                $0.secrets[topics].map { message.isOf($0) } ?? false
+            }
+            if isKnown, let link = message.certificateLink {
+                claim.advice =
+                    "it names the certificate \(link): if it is new, "
+                    + "curl -s \(link) | quell fn secret set \(certificate)"
+            }
+            return claim
+        }
+    }
+
+    /// Answers Amazon's question whether a topic may report here.
+    ///
+    /// The node opens no link: whoever looks after the function finds it in the log, and opens it.
+    func confirm(_ name: [UInt8], _ call: Call, into answer: inout HTTPAnswer) {
+        guard let message = SNSMessage(call.body), let link = message.confirmLink else {
+            return answer.problem(.unprocessable, detail: "No confirmation of Amazon SNS.")
+        }
+        functions.note(name, "to let \(message.topic) report here, open \(link)")
+        answer.start(.ok)
+        answer.send("text/plain; charset=utf-8", "Noted; `quell fn logs` shows the link.\n")
+    }
+}
+
+/// What Mailgun puts into each body: it signs time and token, not the report.
+private struct MailgunSignature {
+    let signedText: [UInt8]
+    let said: [UInt8]
+    private let seconds: UInt64
+
+    init?(_ body: [UInt8]) {
+        let json: JSONValue
+        do { json = try JSONValue(parsing: body) } catch { return nil }
+        guard let signature = json["signature"], let token = signature["token"]?.string,
+            let said = signature["signature"]?.string, let time = signature["timestamp"],
+            let seconds = UInt64(time.string ?? time.integer.map { "\($0)" } ?? "")
+        else { return nil }
+        signedText = Array("\(seconds)\(token)".utf8)
+        self.said = Array(said.utf8)
+        self.seconds = seconds
+    }
+
+    /// Whether it is of the time in which Mailgun repeats a report.
+    func isFresh(nowMillis: UInt64) -> Bool {
+        let (now, most) = (nowMillis / 1_000, Limits.signatureSeconds)
+        return (seconds > now ? seconds - now : now - seconds) < most
+    }
+}
+
+extension [UInt8] {
+    /// Whether these are the bytes that somebody names in hexadecimal digits or in base64, maybe
+    /// behind `sha256=`.
+    fileprivate func isSaid(by text: [UInt8]) -> Bool {
+        let text = text.holds("sha256=", at: 0) ? Array(text.dropFirst(7)) : text
+        let lower = text.map(\.lowercasedASCII)
+        return constantTimeEqual(Array(hexText(self).utf8), lower)
+            || ServiceSignature.decoded(base64: text).map { constantTimeEqual(self, $0) } ?? false
+    }
+}
+
+extension Refused {
+    /// 401 that says how to prove who asks.
+    static func noProof(_ proofs: [CallerProof]) -> Refused {
+        Refused(
+            .unauthorized,
+            "Nothing here proves who sends this. Send an API key of scope suppress as "
+                + "`Authorization: Bearer KEY`, or what the function's manifest names."
+        ).challenging(proofs)
+    }
+
+    /// The same, and where the function takes Basic, the client is told to try that.
+    func challenging(_ proofs: [CallerProof]) -> Refused {
+        var refused = self
+        refused.asksForBasic = status == .unauthorized && proofs.contains(.basic)
+        return refused
+    }
+}

@@ -1,0 +1,277 @@
+// A connection of a server, whatever it speaks: everything but the meaning of its bytes.
+//
+//              bytes                 turn                answer
+//     reading -------> ready (listed) ---> serving --+--> reading (the next request, or idle)
+//        |                                           +--> waiting -- the answer --> reading
+//        | refused, or an answer that ends it
+//        v
+//     leaving: what is said leaves, our half closes, what still comes is dropped; then the end
+//
+// Answers of one turn leave in one write. Buffers belong to the server and are borrowed while there
+// is something in them, so an idle connection costs little.
+
+internal import EventLoop
+
+/// A connection of a `Server`; each protocol has its subclass.
+class Connection: StreamOwner {
+    enum Phase { case reading, ready, serving, waiting, leaving }
+
+    final let stream: Stream
+    private(set) final var place: Place
+
+    /// The beginning of a PROXY header; nil where none is due any more.
+    final var preface: [UInt8]?
+    /// What has come and is not served yet.
+    final var input: [UInt8] = []
+    /// What is said in this turn.
+    final var output: [UInt8] = []
+    final var phase = Phase.reading
+    /// The number of the current request.
+    final var request: UInt64 = 0
+    private(set) final var hasPeerFinished = false
+
+    private let home: Server
+    private var isListed = false
+    private var isDirty = false
+    private var hasShutDown = false
+    /// Bytes that came after the last answer, and the time in which they did.
+    private var dropped = 0
+    private var farewell = BodyClock(now: 0)
+    private var watch = StallWatch()
+    /// Bytes of an unfinished request that the server has counted, and on whose account.
+    private var kept = 0
+    private var payer: Payer?
+
+    /// Takes a seat; `answerBytes` is the most that one turn may add to a full queue of answers.
+    init(_ home: Server, _ place: Place, _ stream: Stream, answerBytes: Int) {
+        self.home = home
+        self.place = place
+        self.stream = stream
+        stream.writeCap = Limits.writeQueueBytes + answerBytes
+    }
+
+    // MARK: what a protocol says
+
+    /// Serves what is ready, up to the bound of a turn.
+    ///
+    /// - Returns: the words that it looked at, for a bound over all connections; 0 where the work
+    ///   of a turn is bounded otherwise.
+    func serveReady() -> Int { preconditionFailure("each protocol serves") }
+
+    /// Reads what has come into `input`.
+    ///
+    /// - Parameter isFirst: nothing had come since the last answer.
+    func readOn(isFirst: Bool) { preconditionFailure("each protocol reads") }
+
+    /// Ends what is over time; not for a connection that leaves.
+    func endOverdue() { preconditionFailure("each protocol has its times") }
+
+    /// True when no byte of a next request has come.
+    var isIdle: Bool { preconditionFailure("each protocol knows") }
+
+    /// True while the peer owes bytes: without them there is nothing to answer.
+    var isOwedBytes: Bool { phase == .reading }
+
+    /// Whom requests and faults are counted against; nil for nobody.
+    var client: PeerKey? { place.peer }
+
+    /// True while an answer goes on as soon as its reader takes more.
+    var isSending: Bool { false }
+
+    /// Nothing more will be answered: whoever was to do so is told.
+    func abandon() {}
+
+    // MARK: what every protocol does
+
+    /// The name of the current request.
+    final var exchange: Exchange {
+        Exchange(slot: place.slot, generation: place.generation, request: request)
+    }
+
+    /// True if this request is the one that waits for its answer.
+    final func awaits(_ exchange: Exchange) -> Bool {
+        phase == .waiting && request == exchange.request
+    }
+
+    /// Asks for a place in the next turn.
+    final func list() {
+        guard !isListed else { return }
+        isListed = true
+        home.list(self)
+    }
+
+    /// `serveReady`, or reading on; afterwards there is at most one entry in the list again.
+    final func takeTurn() -> Int {
+        isListed = false
+        guard phase == .leaving else { return serveReady() }
+        if !hasPeerFinished { stream.startReading() }
+        return 0
+    }
+
+    /// Asks to be flushed at the end of this turn.
+    final func markDirty() {
+        guard !isDirty else { return }
+        isDirty = true
+        home.dirty(self)
+    }
+
+    /// The answers that have not left yet, or an empty buffer.
+    final func takeOutput() -> [UInt8] {
+        var taken: [UInt8] = []
+        swap(&taken, &output)
+        return taken.capacity > 0 ? taken : home.takeBuffer()
+    }
+
+    /// Returns buffers that are empty, or not needed any more.
+    final func giveBack() {
+        if phase == .leaving { input.removeAll(keepingCapacity: true) }
+        home.giveBack(&output)
+        home.giveBack(&input)
+    }
+
+    /// Notes how many bytes an unfinished request keeps; everybody may keep a few.
+    ///
+    /// - Parameters:
+    ///   - bytes: all that it keeps now.
+    ///   - caller: who sends it, where the service knows that; else the peer's address counts, but
+    ///     for loopback, where proxies speak for everybody.
+    /// - Returns: false if that is more than there is room for; then nothing is noted.
+    final func keeps(_ bytes: Int, of caller: UInt64?) -> Bool {
+        let more = max(0, bytes - Limits.unfinishedFreeBytes)
+        if kept == 0, more > 0 {
+            let peer = client.flatMap { $0.isLoopback ? nil : $0 }
+            payer = caller.map(Payer.known) ?? peer.map(Payer.peer)
+        }
+        return home.keeps(more, insteadOf: &kept, of: payer)
+    }
+
+    /// The request is answered, or never will be.
+    final func keepNothing() {
+        if kept > 0 { _ = home.keeps(0, insteadOf: &kept, of: payer) }  // less is always possible
+    }
+
+    /// Sends all answers since the last flush in one write.
+    final func flush() {
+        isDirty = false
+        guard !stream.isClosing else { return giveBack() }
+        home.traffic.sentBytes += output.count
+        stream.write(output.span)
+        output.removeAll(keepingCapacity: true)
+        watch.wrote(queued: stream.queuedBytes, limit: home.after(Limits.stallMilliseconds))
+        if isSending, stream.queuedBytes < Limits.writeQueueBytes { list() }
+        if phase == .leaving, !hasShutDown {
+            hasShutDown = true
+            stream.shutdown()
+            closeIfDone()
+        }
+        giveBack()
+        if home.isDraining { drain() }
+    }
+
+    /// What is said leaves, then the end.
+    final func leave() {
+        phase = .leaving
+        farewell = BodyClock(now: home.now)
+        keepNothing()
+        markDirty()
+        if !hasPeerFinished { stream.startReading() }
+        abandon()
+    }
+
+    /// What was to come will not come any more; earlier answers still leave.
+    final func leaveUnread() {
+        if stream.queuedBytes == 0 { stream.close() } else { leave() }
+    }
+
+    /// Ends at the next chance: now if nothing is in flight, else with the next answer.
+    final func drain() {
+        if phase == .reading, isIdle, output.isEmpty, stream.queuedBytes == 0 { stream.close() }
+    }
+
+    /// Ends what is over time.
+    final func sweep() {
+        let queued = stream.queuedBytes
+        let limit = home.after(Limits.stallMilliseconds)
+        if watch.hasStalled(queued: queued, now: home.now, limit: limit) {
+            home.traffic.stalled += 1
+            return stream.close()
+        }
+        guard phase == .leaving else { return endOverdue() }
+        // The time to linger begins when the peer has all; until then it may stall.
+        if queued > 0 { farewell = BodyClock(now: home.now) }
+        let slack = home.after(Limits.lingerMilliseconds) - home.now
+        if farewell.isOver(now: home.now, bytes: dropped, slack: slack, silence: slack) {
+            stream.close()
+        }
+    }
+
+    private func closeIfDone() {
+        if hasPeerFinished, stream.queuedBytes == 0 { stream.close() }
+    }
+
+    // MARK: what the stream tells
+
+    final func stream(_ stream: Stream, received bytes: Span<UInt8>) {
+        guard preface == nil else { return readPreface(bytes) }
+        home.traffic.receivedBytes += bytes.count
+        if phase == .leaving {
+            dropped += bytes.count
+            farewell.came(now: home.now)
+            if dropped > Limits.lingerBytes { return stream.close() }
+        } else {
+            let isFirst = phase == .reading && isIdle
+            if input.capacity == 0 { input = home.takeBuffer() }
+            unsafe bytes.withUnsafeBufferPointer { unsafe input.append(contentsOf: $0) }
+            readOn(isFirst: isFirst)
+        }
+        // After a read that filled its buffer libuv reads on, 32 times: with some hundred senders
+        // of large bodies everybody else would wait for 2 MiB of each. The next turn goes on.
+        if bytes.count >= Limits.readBytesPerTurn {
+            stream.stopReading()
+            list()
+        }
+    }
+
+    /// Learns from the proxy who is behind it, and goes on with what follows.
+    private func readPreface(_ bytes: Span<UInt8>) {
+        var begun = preface ?? []
+        unsafe bytes.withUnsafeBufferPointer { unsafe begun.append(contentsOf: $0) }
+        switch ProxyHeader.read(begun.span) {
+        case .more: preface = begun
+        case .invalid:
+            home.traffic.unproxied += 1
+            stream.close()
+        case .client(let client, let length):
+            preface = nil
+            if let client, !home.adopt(client, for: &place) { return stream.close() }
+            guard begun.count > length else { return }
+            self.stream(stream, received: begun.span.extracting(length..<begun.count))
+        }
+    }
+
+    final func streamFinished(_ stream: Stream) {
+        hasPeerFinished = true
+        if phase == .leaving {
+            if hasShutDown { closeIfDone() }
+        } else if isOwedBytes {
+            leaveUnread()
+        }  // else it is a peer that only waits for its answer
+    }
+
+    final func streamDrained(_ stream: Stream) {
+        watch.drained()
+        if phase == .ready || isSending { list() }
+        if phase == .leaving, hasShutDown { closeIfDone() }
+        if home.isDraining { drain() }
+    }
+
+    final func streamEnded(_ stream: Stream, reason: EndReason) {
+        if reason == .overflow { home.traffic.stalled += 1 }
+        phase = .leaving
+        output.removeAll(keepingCapacity: true)
+        giveBack()
+        keepNothing()
+        home.forget(place)
+        abandon()
+    }
+}

@@ -1,0 +1,384 @@
+// A server on one loop, whatever it speaks: doors, seats, turns, times and ends.
+//
+//     accepted --admit--> place (slot, generation, peer) --> connection ... forget --> slot free
+//                 |
+//                 +--> turned away: the server is full, or this peer has its share
+//
+// A protocol adds a subclass of `Connection`, which reads and answers, and one of `Server`, which
+// makes it. The server owns no turn: its node calls `serveReady` and `flush` from the loop's turn,
+// in between whatever machines have to step, so that a request that came in this iteration is
+// answered in it and every connection is written to once.
+//
+// A slot is reused, its generation never within 2^32 tenants, so a number from an earlier tenant
+// names nobody. Deadlines are compared by one sweep twice a second instead of a timer a connection:
+// time is a number that the sweep sets, never read while parsing. Empty buffers are lent from one
+// stock.
+
+public import EventLoop
+
+/// How many may be connected to a server, and what they may keep there.
+public struct ServerBounds: Sendable {
+    /// Connections at once; more are closed as they come.
+    public var connections = Limits.connections
+    /// Connections at once of one IPv4 address or IPv6 /56; more are closed as they come.
+    ///
+    /// A server counts by itself, so K loops allow K times as many.
+    public var connectionsPerPeer = Limits.connectionsPerPeer
+    /// The same for loopback and `proxies`, which speak for many: no bound but `connections`.
+    public var connectionsFromLoopback = Int.max
+    /// Whose word on their clients is believed: X-Forwarded-For.
+    public var proxies = Networks.loopback
+    /// Whose connections begin with a PROXY header; they are closed if they do not.
+    public var proxyHeaders = Networks()
+    /// Bytes of unfinished requests that all connections may keep together, beyond 4 KiB each; the
+    /// request that would exceed it is refused, small ones go on.
+    public var unfinishedBytes = Limits.unfinishedBytes
+    /// Milliseconds between two looks at all deadlines; 0 leaves them to calls of `sweep`.
+    public var sweepMilliseconds = Limits.sweepMilliseconds
+
+    /// The defaults.
+    public init() {}
+}
+
+/// What a server has counted since its start, whatever it speaks; read it on its loop.
+public struct Traffic: Sendable {
+    /// Connections taken.
+    public internal(set) var accepted = 0
+    /// Connections closed at once because `ServerBounds.connections` were open.
+    public internal(set) var turnedAway = 0
+    /// Connections closed at once because their peer had its share.
+    public internal(set) var turnedAwayPeers = 0
+    /// Connections closed because they did not begin with the PROXY header that was due.
+    public internal(set) var unproxied = 0
+    /// Connections closed before anything was answered, for any of these causes.
+    public var turnedAwayInAll: Int { turnedAway + turnedAwayPeers + unproxied }
+    /// Connections open now.
+    public internal(set) var open = 0
+    /// Requests refused because all together would have kept more than
+    /// `ServerBounds.unfinishedBytes`.
+    public internal(set) var crowded = 0
+    /// Bytes read from peers.
+    public internal(set) var receivedBytes = 0
+    /// Bytes given to the kernel or queued for it.
+    public internal(set) var sentBytes = 0
+    /// Connections that ended because their reader stalled.
+    public internal(set) var stalled = 0
+}
+
+/// Whose room an unfinished request takes.
+enum Payer: Hashable {
+    /// A caller that the service knows, by the service's number.
+    case known(UInt64)
+    case peer(PeerKey)
+}
+
+/// A seat of a server; a plain value.
+struct Place {
+    let slot: UInt32
+    let generation: UInt32
+    /// Nil if the peer was gone before it could be asked.
+    var peer: PeerKey?
+    /// The peer's word on its clients is believed.
+    var isProxy = false
+}
+
+/// Names one request of one connection of one server; a plain value.
+public struct Exchange: Hashable, Sendable {
+    let slot: UInt32
+    /// Tells the slot's tenants apart; it never repeats within 2^32 connections of one slot.
+    let generation: UInt32
+    let request: UInt64
+}
+
+/// What servers have in common.
+public class Server: ListenerOwner {
+    /// What has been counted since the start.
+    public internal(set) final var traffic = Traffic()
+    /// True after `drain`.
+    public private(set) final var isDraining = false
+
+    final let loop: Loop
+    /// Milliseconds of the last sweep.
+    private(set) final var now = Clock.bootNanoseconds() / 1_000_000
+
+    private let bounds: ServerBounds
+    private var timer: Timer?
+    private var listeners: [Listener] = []
+    private var slots: [Connection?] = []
+    private var generations: [UInt32] = []
+    private var freeSlots: [UInt32] = []
+    private var peers: [PeerKey: Int] = [:]
+    private var ready: [Connection] = []
+    private var dirtied: [Connection] = []
+    private var spare: [[UInt8]] = []
+    private var unfinishedBytes = 0
+    private var unfinished: [Payer: Int] = [:]
+
+    /// Makes a server that listens nowhere yet; the loop keeps it until `close`.
+    init(_ loop: Loop, _ bounds: ServerBounds) throws(LoopError) {
+        self.loop = loop
+        self.bounds = bounds
+        guard bounds.sweepMilliseconds > 0 else { return }
+        timer = try Timer(
+            on: loop,
+            after: bounds.sweepMilliseconds,
+            every: bounds.sweepMilliseconds
+        ) { [self] in sweep(now: Clock.bootNanoseconds() / 1_000_000) }
+    }
+
+    /// Makes the connection that speaks the server's protocol.
+    func connection(at place: Place, _ stream: Stream) -> Connection {
+        preconditionFailure("each protocol makes its own")
+    }
+
+    // MARK: doors
+
+    /// Opens a door; may be called for several.
+    ///
+    /// With `sharePort` other loops listen on the same port (see `Listener`).
+    public final func listen(host: String, port: Int, sharePort: Bool = false) throws(LoopError) {
+        listeners.append(
+            try Listener(on: loop, host: host, port: port, sharePort: sharePort, owner: self)
+        )
+    }
+
+    /// The bound ports, in the order of `listen`.
+    public final var ports: [Int] { listeners.map(\.port) }
+
+    /// Gives an accepted stream a seat and begins to read, or closes it.
+    public final func listener(_ listener: Listener, accepted stream: Stream) {
+        guard traffic.open < bounds.connections, !isDraining else {
+            traffic.turnedAway += 1
+            return stream.close()
+        }
+        let address = IPAddress(stream.peer.span)
+        let peer = address.map { PeerKey($0) }
+        let isProxy = address.map(bounds.proxies.contains) ?? false
+        let isAnnounced = address.map(bounds.proxyHeaders.contains) ?? false
+        guard admits(peer, isProxy: isProxy || isAnnounced) else { return stream.close() }
+        traffic.accepted += 1
+        traffic.open += 1
+        let slot = freeSlots.popLast() ?? UInt32(slots.count)
+        if slot == slots.count {
+            slots.append(nil)
+            generations.append(0)
+        }
+        generations[Int(slot)] &+= 1
+        let place = Place(
+            slot: slot,
+            generation: generations[Int(slot)],
+            peer: peer,
+            isProxy: isProxy
+        )
+        let connection = connection(at: place, stream)
+        if isAnnounced { connection.preface = [] }
+        slots[Int(slot)] = connection
+        stream.owner = connection
+        stream.startReading()
+    }
+
+    /// Counts a connection of a peer, unless it has its share.
+    private func admits(_ peer: PeerKey?, isProxy: Bool) -> Bool {
+        guard let peer else { return true }
+        let count = peers[peer, default: 0]
+        let isShared = isProxy || peer.isLoopback
+        guard count < (isShared ? bounds.connectionsFromLoopback : bounds.connectionsPerPeer) else {
+            traffic.turnedAwayPeers += 1
+            return false
+        }
+        peers[peer] = count + 1
+        return true
+    }
+
+    private func discount(_ peer: PeerKey?) {
+        guard let peer, let count = peers[peer] else { return }
+        peers[peer] = count > 1 ? count - 1 : nil
+    }
+
+    /// The proxy has named its client: from now on the connection is the client's.
+    ///
+    /// - Returns: false if that client has its share.
+    final func adopt(_ client: IPAddress, for place: inout Place) -> Bool {
+        discount(place.peer)
+        place.peer = nil
+        place.isProxy = bounds.proxies.contains(client)
+        guard admits(PeerKey(client), isProxy: place.isProxy) else { return false }
+        place.peer = PeerKey(client)
+        return true
+    }
+
+    /// True once more than half of the seats are taken: nobody may then keep one for long.
+    final var isFilling: Bool { traffic.open > bounds.connections / 2 }
+
+    /// The address nearest to us that is none of `proxies`: the client, as they have noted it.
+    ///
+    /// - Parameter field: X-Forwarded-For, to which each proxy adds whom it was asked by.
+    /// - Returns: nil where no address stands last.
+    final func client(in field: Span<UInt8>) -> PeerKey? {
+        var found: PeerKey?
+        var end = field.count
+        while end > 0 {
+            var from = end
+            while from > 0, field[from - 1] != 0x2C { from -= 1 }
+            var (first, last) = (from, end)
+            while first < last, field[first] == 0x20 { first += 1 }
+            while first < last, field[last - 1] == 0x20 { last -= 1 }
+            // What is no address was written by nobody whom we believe.
+            guard let address = IPAddress(field.extracting(first..<last)) else { return found }
+            found = PeerKey(address)
+            if !bounds.proxies.contains(address) { return found }
+            end = from - 1
+        }
+        return found
+    }
+
+    // MARK: turns
+
+    /// Serves every connection that has something to serve, up to a bound of work; part of the
+    /// turn.
+    public final func serveReady() {
+        guard !ready.isEmpty else { return }
+        var serving: [Connection] = []
+        swap(&ready, &serving)
+        var words = 0
+        var served = 0
+        while served < serving.count, words < Limits.wordsPerServerTurn {
+            words += serving[served].takeTurn()
+            served += 1
+        }
+        // Those who had no turn now are first in the next; their place is not lost to the busy.
+        serving.removeFirst(served)
+        serving.append(contentsOf: ready)
+        swap(&ready, &serving)
+    }
+
+    /// Writes to every connection that has answers; the end of the turn.
+    public final func flush() {
+        if !dirtied.isEmpty {
+            var batch: [Connection] = []
+            swap(&dirtied, &batch)
+            for connection in batch { connection.flush() }
+            batch.removeAll(keepingCapacity: true)
+            if dirtied.isEmpty { swap(&dirtied, &batch) }
+        }
+        if !ready.isEmpty { loop.again() }
+    }
+
+    /// `serveReady` and `flush`, for a node that has nothing to do in between.
+    public final func turn() {
+        serveReady()
+        flush()
+    }
+
+    /// Ends connections that are over time; the server's own timer calls it twice a second.
+    ///
+    /// - Parameter milliseconds: CLOCK_BOOTTIME; an argument, so that tests pass time by numbers.
+    public final func sweep(now milliseconds: UInt64) {
+        now = milliseconds
+        for connection in slots { connection?.sweep() }
+    }
+
+    /// The peer's `address:port` as ASCII; nil if the connection is gone.
+    public final func peer(_ exchange: Exchange) -> [UInt8]? {
+        connection(of: exchange)?.stream.peer
+    }
+
+    // MARK: ends
+
+    /// Stops accepting, ends idle connections, and lets each other one end with its next answer.
+    public final func drain() {
+        isDraining = true
+        closeListeners()
+        for connection in slots { connection?.drain() }
+    }
+
+    /// True once `drain` has nothing left to wait for.
+    public final var isDrained: Bool { isDraining && traffic.open == 0 }
+
+    /// Ends everything now; the close callbacks run with the loop.
+    public final func close() {
+        isDraining = true
+        closeListeners()
+        timer?.close()
+        timer = nil
+        for connection in slots { connection?.stream.close() }
+        ready.removeAll()
+        dirtied.removeAll()
+        spare.removeAll()
+    }
+
+    private func closeListeners() {
+        for listener in listeners { listener.close() }
+        listeners.removeAll()
+    }
+}
+
+@available(*, unavailable) extension Server: Sendable {}
+
+/// What connections ask of their server.
+extension Server {
+    /// The time that lies this far ahead, seen from the last sweep, rounded up by one period.
+    final func after(_ milliseconds: UInt64) -> UInt64 {
+        now + milliseconds + bounds.sweepMilliseconds
+    }
+
+    /// Whose request this is; nil if that connection is gone.
+    final func connection(of exchange: Exchange) -> Connection? {
+        guard exchange.slot < slots.count, let connection = slots[Int(exchange.slot)],
+            connection.place.generation == exchange.generation
+        else { return nil }
+        return connection
+    }
+
+    /// Frees the seat of a connection that has ended.
+    final func forget(_ place: Place) {
+        traffic.open -= 1
+        slots[Int(place.slot)] = nil
+        freeSlots.append(place.slot)
+        discount(place.peer)
+    }
+
+    /// Notes that a connection has something to serve; once until its turn.
+    final func list(_ connection: Connection) { ready.append(connection) }
+
+    /// Has the loop come back for those who were listed outside of a turn.
+    final func wake() { if !ready.isEmpty { loop.again() } }
+
+    /// Notes that a connection has something to send; once until the next `flush`.
+    final func dirty(_ connection: Connection) { dirtied.append(connection) }
+
+    /// Counts what one connection keeps of an unfinished request.
+    ///
+    /// A payer may have more only while more is free than it has: alone it gets half of the room,
+    /// the next one half of the rest, and so on.
+    ///
+    /// - Parameters:
+    ///   - bytes: what it is to keep from now on.
+    ///   - kept: what it kept before; what it keeps now, if that is possible.
+    ///   - payer: the same in each call until it keeps nothing; nil for whom nothing bounds.
+    /// - Returns: false if all connections together, or this payer's, would keep too much.
+    final func keeps(_ bytes: Int, insteadOf kept: inout Int, of payer: Payer?) -> Bool {
+        let rest = unfinishedBytes - kept
+        let free = bounds.unfinishedBytes - rest
+        let own = payer.map { unfinished[$0, default: 0] - kept } ?? 0
+        guard bytes <= kept || own + bytes <= free else {
+            traffic.crowded += 1
+            return false
+        }
+        if let payer { unfinished[payer] = own + bytes > 0 ? own + bytes : nil }
+        unfinishedBytes = rest + bytes
+        kept = bytes
+        return true
+    }
+
+    /// An empty buffer.
+    final func takeBuffer() -> [UInt8] { spare.popLast() ?? [] }
+
+    /// Takes a buffer back once it is empty, and keeps it if it is worth keeping.
+    final func giveBack(_ buffer: inout [UInt8]) {
+        guard buffer.isEmpty, buffer.capacity > 0 else { return }
+        let isWorthIt = buffer.capacity <= Limits.spareBufferBytes
+        if isWorthIt, spare.count < Limits.spareBuffers, !isDraining { spare.append(buffer) }
+        buffer = []
+    }
+}

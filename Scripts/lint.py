@@ -1,0 +1,105 @@
+"""Lints what was added since the release; `make test` counts each file as a test.
+
+    Scripts/lint.py [RESULTS.xml]
+
+Swift files go through `swift format lint --strict`, Python through `ruff check`, shell scripts
+through `shellcheck`. Older files are left alone, renamed ones as well: reformatting them for its
+own sake would only hide who wrote which line and why.
+"""
+
+import subprocess
+import sys
+import time
+import xml.etree.ElementTree as ElementTree
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[1]
+# The commit of release 0.1.0: all that was there before it stays as it is.
+RELEASE = "7c32178"
+TOOLS = {
+    ".swift": ["swift", "format", "lint", "--strict"],
+    ".py": [str(ROOT / ".build" / "tools" / "bin" / "ruff"), "check", "--no-cache", "--quiet",
+            "--output-format", "concise"],
+    ".sh": ["shellcheck", "--external-sources", "--format", "gcc"],
+}
+# Above what the slowest tool takes for all files, and far below what anybody would wait.
+SECONDS = 120
+
+
+def run(command):
+    """Exit status and output of a command in the repository."""
+    try:
+        done = subprocess.run(
+            command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT, text=True, timeout=SECONDS, check=False)
+    except (OSError, subprocess.TimeoutExpired) as error:
+        return 127, f"{error}; `make setup` installs what is missing"
+    return done.returncode, done.stdout
+
+
+def added():
+    """The files added since the release; None where the history lacks it.
+
+    Renames are followed commit by commit: compared at once, an old file that was moved and then
+    much changed would look like another one.
+    """
+    if run(["git", "cat-file", "-e", RELEASE + "^{commit}"])[0] != 0:
+        return None
+    options = ["-M", "-l0", "--diff-filter=AR", "--name-status", "-z"]
+    status, past = run(
+        ["git", "log", "--reverse", "--topo-order", "--format=", *options, RELEASE + "..HEAD"])
+    failed, present = run(["git", "diff", *options, "HEAD"])
+    if status != 0 or failed != 0:
+        sys.exit(f"lint: git failed: {past}{present}")
+    names, words = set(), iter((past + present).split("\0"))
+    for word in words:
+        kind = word.strip()
+        if kind == "A":
+            names.add(next(words))
+        elif kind.startswith("R"):
+            before, after = next(words), next(words)
+            if before in names:
+                names.add(after)
+    return sorted(name for name in names if (ROOT / name).exists())
+
+
+def findings(suffix, files):
+    """What the tool says, by file; under the tool's own name what names no file."""
+    status, output = run([*TOOLS[suffix], *files])
+    found = {}
+    for line in output.splitlines():
+        name = line.split(":")[0].removeprefix(str(ROOT) + "/")
+        if name in files:
+            found.setdefault(name, []).append(line)
+    if status != 0 and not found:
+        found[Path(TOOLS[suffix][0]).name] = [output or f"exit status {status}"]
+    return found
+
+
+def main(results=None):
+    """Prints the findings and writes them as JUnit XML; answers the exit status."""
+    suite = ElementTree.Element("testsuite", name="lint")
+    names, is_clean, start = added(), True, time.monotonic()
+    if names is None:
+        case = ElementTree.SubElement(suite, "testcase", classname="lint", name="added files")
+        reason = f"this clone has no commit {RELEASE}, so nobody can tell which files are newer"
+        ElementTree.SubElement(case, "skipped", message=reason)
+        print(f"lint: skipped: {reason}")
+    for suffix in TOOLS if names is not None else ():
+        files = [name for name in names if name.endswith(suffix)]
+        found = findings(suffix, files) if files else {}
+        for name in sorted({*files, *found}):
+            case = ElementTree.SubElement(suite, "testcase", classname="lint", name=name)
+            if name in found:
+                is_clean = False
+                text = "\n".join(found[name])
+                ElementTree.SubElement(case, "failure", message=text)
+                print(text)
+    print(f"lint: {len(suite)} files in {time.monotonic() - start:.1f} s")
+    if results:
+        ElementTree.ElementTree(suite).write(results)
+    return 0 if is_clean else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

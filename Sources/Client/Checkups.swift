@@ -1,0 +1,23 @@
+// What `quell doctor` asks beside what others do: how long a certificate is good, and when a backup
+// was made.
+
+extension QuellClient {
+    /// Days for which the certificate at an `https://` address is still good; nil for another one.
+    ///
+    /// - Throws: where nobody answers, or the certificate is refused already.
+    public static func certificateDays(at address: String) throws(ClientError) -> Int? {
+        let endpoint = try Endpoint(address)
+        guard endpoint.isSecure else { return nil }
+        return try Connection(to: endpoint, deadline: Deadline(afterMillis: 5_000)).certificateDays
+    }
+
+    /// Seconds since a backup was made and proved; infinite without one, nil where the node does
+    /// not say.
+    public func backupSeconds() throws(ClientError) -> Double? {
+        let answer = try exchange(Request(.get, "/metrics"))
+        let name = "quell_backup_age_seconds "
+        let line = String(decoding: answer.body, as: UTF8.self).split(separator: "\n")
+            .first { $0.hasPrefix(name) }
+        return line.flatMap { Double($0.dropFirst(name.count)) }
+    }
+}

@@ -1,0 +1,39 @@
+// The feed of changes, as a program follows it, and posts to whoever is told of them.
+
+internal import Wire
+
+extension QuellClient {
+    /// Follows a tenant's changes for some time, as lines of JSON.
+    ///
+    /// The limits' `answerMillis` bounds a silence, so it must be above the wait. An empty cursor
+    /// means the present state first, `$` what comes from now on. `take` gets the bytes as they
+    /// come; lines may be cut anywhere.
+    /// - Throws: what the node or the network did.
+    public func changes(
+        after cursor: String,
+        stream: String?,
+        waitSeconds: Int,
+        _ take: @escaping ([UInt8]) -> Void
+    ) throws(ClientError) {
+        var query: [(StaticString, String)] = [("after", cursor), ("wait", "\(waitSeconds)s")]
+        if let stream { query.append(("stream", stream)) }
+        let answer = try exchange(Request(.get, "/v1/changes", query: query), streaming: take)
+        guard answer.status == 200 else { throw refusal(answer) }
+    }
+
+    /// Posts JSON to a server that need not be a node.
+    ///
+    /// `fields` stand in its head, beside the usual ones.
+    /// - Returns: the status of its answer.
+    /// - Throws: why there was none.
+    public func post(
+        _ body: [UInt8],
+        to path: String,
+        fields: [(name: String, value: String)]
+    ) throws(ClientError) -> Int {
+        var request = Request(.post, path)
+        request.body = body
+        request.fields = fields
+        return try exchange(request).status
+    }
+}

@@ -1,0 +1,101 @@
+// What happened to a person, as several nodes saw it.
+//
+// Each node tells the changes that came to it one by one. One that was away has the sum of what it
+// missed, so all are asked, and a change that two of them tell is one line.
+
+internal import Wire
+
+/// One change of a person's marks.
+public struct HistoryLine: Sendable {
+    /// When, RFC 3339; nil where no node knows.
+    public let at: String?
+    /// The same in milliseconds since 1970; 0 where no node knows.
+    public let millis: UInt64
+    /// A consent, and not a suppression.
+    public let isConsent: Bool
+    /// The stream, `*` for all; nil when the node knows its number but not its name.
+    public let stream: String?
+    /// The topic, `*` for all; nil as above.
+    public let topic: String?
+    /// Of the mark.
+    public let reason: String
+    /// Through which door a suppression came.
+    public let source: String?
+    /// It still suppresses.
+    public let stands: Bool
+    /// When it ends by itself, or did.
+    public let until: String?
+    /// When a consent lifted it; nil where it stands, and where no node knows.
+    public let lifted: String?
+    /// How the person agreed, as one line of JSON.
+    public let evidence: String?
+    /// The line as a node wrote it.
+    public let json: String
+    fileprivate let name: String
+
+    init?(_ json: JSONValue) {
+        guard let event = json["event"]?.string, let id = json["id"]?.string,
+            let reason = json["reason"]?.string
+        else { return nil }
+        self.reason = reason
+        at = json["at"]?.string
+        millis = at.flatMap { Timestamp.parse($0) } ?? 0
+        isConsent = event == "lifted"
+        stream = json["stream"]?.string
+        topic = json["topic"]?.string
+        source = json["source"]?.string
+        stands = json["stands"]?.bool ?? false
+        until = json["until"]?.string
+        lifted = json["lifted"]?.string
+        evidence = json["evidence"]?.text
+        self.json = json.text
+        name = "\(id) \(event) \(stream ?? "") \(topic ?? "") \(reason)"
+    }
+
+    /// Whether this says more than the same line of another node, which heard of a consent later or
+    /// not at all.
+    fileprivate func isFuller(than other: HistoryLine) -> Bool { fullness > other.fullness }
+
+    private var fullness: Int {
+        (lifted == nil ? 0 : 4) + (stands ? 0 : 2) + (evidence == nil ? 0 : 1)
+    }
+}
+
+/// All that is known of what happened to a person.
+public struct PersonHistory: Sendable {
+    /// In order of time.
+    public private(set) var lines: [HistoryLine] = []
+    /// From here on some node has seen every change; nil where none can say.
+    public private(set) var wholeSince: String?
+
+    /// Nothing yet.
+    public init() {}
+
+    fileprivate init(lines: [HistoryLine], wholeSince: String?) {
+        self.lines = lines
+        self.wholeSince = wholeSince
+    }
+
+    /// Adds what another node tells.
+    public mutating func join(_ other: PersonHistory) {
+        for line in other.lines {
+            guard let at = lines.firstIndex(where: { $0.name == line.name }) else {
+                lines.append(line)
+                continue
+            }
+            if line.isFuller(than: lines[at]) { lines[at] = line }
+        }
+        lines.sort { ($0.millis, $0.name) < ($1.millis, $1.name) }
+        // Both are RFC 3339 in UTC with the same digits.
+        wholeSince = [wholeSince, other.wholeSince].compactMap { $0 }.min()
+    }
+}
+
+extension QuellClient {
+    /// What this node has seen happen to a person.
+    public func history(address: String) throws(ClientError) -> PersonHistory {
+        let json = try ask(Request(.get, "/v1/history", query: [("address", address)]))
+        let lines = try listing(json, "history", HistoryLine.init).rows
+        return PersonHistory(lines: lines, wholeSince: json["whole_since"]?.string)
+    }
+}

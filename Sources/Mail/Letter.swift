@@ -1,0 +1,129 @@
+// A mail in pieces: what its MIME says, for whoever judges what it means.
+//
+//     fields    header of the mail itself          quotedFields    headers of mails inside it
+//     parts     its own texts and reports          quotedTexts     texts of those mails
+//
+// Names and types are in lower case, texts UTF-8, as GMime gives them. A letter says nothing about
+// its sender that a stranger could not write: only `author` and Authentication-Results count, and
+// those only by the word of a mail server that the operator names.
+
+/// A field of a header, or of a report.
+public struct LetterField: Equatable, Sendable {
+    /// In lower case.
+    public var name: String
+    /// On one line.
+    public var value: [UInt8]
+
+    /// Puts a field together.
+    public init(name: String, value: [UInt8]) {
+        self.name = name
+        self.value = value
+    }
+}
+
+/// A part of a mail.
+public struct LetterPart: Equatable, Sendable {
+    /// Such as `text/plain`.
+    public var type: String
+    /// Empty for what is neither a text nor a report.
+    public var text: [UInt8]
+
+    /// Puts a part together.
+    public init(type: String, text: [UInt8]) {
+        self.type = type
+        self.text = text
+    }
+}
+
+/// A mail after its MIME was read.
+public struct Letter: Equatable, Sendable {
+    /// The header of the mail itself.
+    public var fields: [LetterField] = []
+    /// The address in From where it names one person, else empty.
+    public var author: [UInt8] = []
+    /// The mail's own parts, in order.
+    public var parts: [LetterPart] = []
+    /// Headers of the mails that it contains.
+    public var quotedFields: [LetterField] = []
+    /// Texts of the mails that it contains.
+    public var quotedTexts: [[UInt8]] = []
+
+    /// An empty mail.
+    public init() {}
+
+    /// The first value of a field; empty without one.
+    func value(_ name: String) -> [UInt8] { fields.first { $0.name == name }?.value ?? [] }
+
+    /// What the mail itself says: its plain texts, or its HTML without the tags.
+    var ownText: [UInt8] {
+        var said: [UInt8] = []
+        for part in parts where part.type == "text/plain" { said += part.text + [0x0a] }
+        guard said.allSatisfy({ $0 <= 0x20 }) else { return said }
+        for part in parts where part.type == "text/html" { said += Letter.withoutTags(part.text) }
+        return said
+    }
+
+    /// A tag ends a line; what stands in `<style>` is nobody's word.
+    private static func withoutTags(_ text: [UInt8]) -> [UInt8] {
+        var kept: [UInt8] = []
+        var tag: [UInt8] = []
+        var isTag = false
+        var isStyle = false
+        for byte in text {
+            if isTag, byte == 0x3e {
+                isTag = false
+                let name = String(decoding: tag.prefix(6), as: UTF8.self).lowercased()
+                if name.hasPrefix("style") { isStyle = true }
+                if name == "/style" { isStyle = false }
+                kept.append(0x0a)
+                // What is quoted, as in plain text.
+                if name == "blockq" { kept.append(0x3e) }
+            } else if isTag {
+                if tag.count < 6 { tag.append(byte) }
+            } else if byte == 0x3c {
+                isTag = true
+                tag.removeAll(keepingCapacity: true)
+            } else if !isStyle {
+                kept.append(byte)
+            }
+        }
+        return kept
+    }
+}
+
+extension LetterField {
+    /// Reads the blocks of a report (RFC 3464, 2.1): fields, with an empty line behind each block.
+    ///
+    /// A quoted header without its mail is one block.
+    static func blocks(_ text: [UInt8]) -> [[LetterField]] {
+        var blocks: [[LetterField]] = []
+        var block: [LetterField] = []
+        for line in text.split(separator: 0x0a, omittingEmptySubsequences: false) {
+            let line = line.last == 0x0d ? line.dropLast() : line
+            let words = line.trimmed
+            if words.isEmpty {
+                if !block.isEmpty { blocks.append(block) }
+                block = []
+            } else if line.first == 0x20 || line.first == 0x09 {
+                guard !block.isEmpty else { continue }
+                block[block.count - 1].value.append(0x20)
+                block[block.count - 1].value.append(contentsOf: words)
+            } else if let colon = line.firstIndex(of: 0x3a) {
+                let name = String(decoding: line[..<colon].trimmed, as: UTF8.self).lowercased()
+                block.append(LetterField(name: name, value: Array(line[(colon + 1)...].trimmed)))
+            }
+        }
+        if !block.isEmpty { blocks.append(block) }
+        return blocks
+    }
+}
+
+extension ArraySlice<UInt8> {
+    /// Without blanks and control characters at its ends.
+    var trimmed: ArraySlice<UInt8> {
+        var rest = self
+        while let first = rest.first, first <= 0x20 { rest = rest.dropFirst() }
+        while let last = rest.last, last <= 0x20 { rest = rest.dropLast() }
+        return rest
+    }
+}

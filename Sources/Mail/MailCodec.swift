@@ -1,0 +1,42 @@
+// A reading as bytes, between the process that reads and its node; both are the same program.
+//
+//     kind u8 | author | count u8, links | count u8, vouchers        each text with a length u16
+
+public import Suppression
+
+extension MailReading {
+    /// As `init(decoding:)` reads it.
+    public var encoded: [UInt8] {
+        var bytes = [kind.rawValue]
+        bytes.append(field: author)
+        for list in [links, vouchers] {
+            bytes.append(UInt8(list.count))
+            for text in list { bytes.append(field: text) }
+        }
+        return bytes
+    }
+
+    /// Reads what `encoded` gives.
+    public init(decoding bytes: Span<UInt8>) throws(DecodeError) {
+        var cursor = ByteCursor()
+        guard let kind = MailKind(rawValue: try cursor.u8(bytes)) else { throw .malformed }
+        self.kind = kind
+        author = try cursor.field(bytes, limit: Limits.addressBytes)
+        links = try MailReading.list(bytes, &cursor, Limits.linksCount, Limits.linkCharacters)
+        vouchers = try MailReading.list(bytes, &cursor, Limits.vouchersCount, Limits.addressBytes)
+        guard cursor.remaining(bytes) == 0 else { throw .malformed }
+    }
+
+    private static func list(
+        _ bytes: Span<UInt8>,
+        _ cursor: inout ByteCursor,
+        _ most: Int,
+        _ longest: Int
+    ) throws(DecodeError) -> [[UInt8]] {
+        let count = Int(try cursor.u8(bytes))
+        guard count <= most else { throw .malformed }
+        var texts: [[UInt8]] = []
+        for _ in 0..<count { texts.append(try cursor.field(bytes, limit: longest)) }
+        return texts
+    }
+}

@@ -1,0 +1,62 @@
+// "Unsubscribe", as people and mail programs say it.
+//
+// The subject counts, and the first lines that a person wrote: short ones that ask for it. What is
+// quoted below says "unsubscribe" in most newsletters, and a long sentence with that word in it may
+// be about anything.
+
+enum StopWords {
+    /// A link's own token, as in `u1.TOKEN`.
+    static let tokenMark = Array("u1.".utf8)
+
+    /// Whether the subject asks to stop; `Re: unsubscribe` answers somebody who did.
+    static func isStop(subject: [UInt8]) -> Bool {
+        subject[...].trimmed.starts(with: tokenMark)
+            || isStop(subject[...], words: Limits.stopSubjectCount)
+    }
+
+    /// Whether one of the first lines asks to stop: there may be a greeting.
+    static func isStop(text: [UInt8]) -> Bool {
+        var left = Limits.stopLinesCount
+        for line in text.split(whereSeparator: { $0 == 0x0a || $0 == 0x0d }) {
+            let line = line.trimmed
+            guard !line.isEmpty else { continue }
+            // Quoted, or a line above what is: `-----Original Message-----`.
+            guard left > 0, line.first != 0x3e, !line.starts(with: [0x2d, 0x2d]) else { break }
+            if isStop(line, words: Limits.stopLineCount) { return true }
+            left -= 1
+        }
+        return false
+    }
+
+    private static func isStop(_ line: ArraySlice<UInt8>, words most: Int) -> Bool {
+        let words = Words(line)
+        if words.count <= most, words.say(requests), !words.say(denials) { return true }
+        guard line.count <= 100 else { return false }
+        // Other alphabets have no words of ASCII.
+        let text = String(decoding: line.trimmed, as: UTF8.self).lowercased()
+        return lines.contains(text.filter { !".!".contains($0) })
+    }
+
+    /// Letters with accents are blanks here, as in `Words`.
+    private static let requests: [Phrase] = [
+        " unsubscribe ", " opt out ", " optout ", " remove me ", " take me off ", " stop sending ",
+        " stop emailing ", " stop mailing ", " cancel my subscription ",
+        " abmelden ", " abbestellen ", " austragen ", " d sabonner ", " d sabonnement ",
+        " d sinscrire ", " d sinscription ", " darse de baja ", " dar de baja ", " darme de baja ",
+        " cancelar suscripci", " cancellami ", " disiscri", " cancelar inscri",
+        " cancelar subscri", " descadastrar ", " afmelden ", " uitschrijven ", " wypisz ",
+        " avregistrera ", " avprenumerera ",
+    ]
+
+    private static let denials: [Phrase] = [
+        " re ", " how ", " why did ", " not unsubscribe ", " don t unsubscribe ",
+        " didn t unsubscribe ", " never unsubscribe ", " want to unsubscribe my ",
+        " not want to unsubscribe ", " don t want to unsubscribe ", " nicht abmelden ",
+        " ne pas me d sabonner ",
+    ]
+
+    private static let lines: Set<String> = [
+        "stop", "please stop", "stop please", "stop, please", "baja", "отписаться",
+        "отпишите меня", "配信停止", "退订", "退訂", "수신거부",
+    ]
+}

@@ -1,0 +1,306 @@
+// Several nodes as if they were one, for Swift programs that send mail.
+//
+//     let quell = try Quell(nodes: ["http://n1:8100", "http://n2:8100"], key: "qk_...")
+//     for answer in quell.check(addresses, stream: "marketing", topic: "news") {
+//         switch answer.next {
+//         case .send: ...
+//         case .drop: ...
+//         case .keep: ...        // ask again later
+//         }
+//     }
+//
+// Each call blocks its thread and has a twin with `async`, whose work is done on a thread of its
+// own: those of the tasks are few, and so are Dispatch's. A check never throws: whatever a node or
+// a network does, each address gets an answer, and what nobody could say is `.keep`.
+
+internal import Client
+internal import Foundation
+
+/// An unsubscribe link, and the headers for the message to one address.
+public struct MessageLink: Sendable {
+    /// Whom the message goes to.
+    public let address: String
+    /// What a person opens.
+    public let url: String
+    /// `List-Unsubscribe` and `List-Unsubscribe-Post`.
+    public let headers: [(name: String, value: String)]
+}
+
+/// Asks the nodes of a cluster.
+public final class Quell: Sendable {
+    private let order: NodeOrder
+    private let key: String
+    private let deadline: Duration
+    private let hedgeAfter: Duration
+    private let freshFor: Duration
+
+    /// Names the nodes; the first call connects.
+    ///
+    /// - Parameters:
+    ///   - nodes: `http://HOST:PORT` of each public listener, or `https://` of the proxy before it.
+    ///   - key: an API key with the scopes `check`, `link`, `suppress` and `changes`, as used.
+    ///   - deadline: for a whole call; of a long list, for each 10,000 addresses.
+    ///   - hedgeAfter: without an answer for so long, the next node is asked as well.
+    ///   - freshFor: how long an answer may say that a message may be sent; a minute at most.
+    /// - Throws: `QuellError` for what is no address or no key.
+    public init(
+        nodes: [String],
+        key: String,
+        deadline: Duration = .seconds(5),
+        hedgeAfter: Duration = .milliseconds(250),
+        freshFor: Duration = .seconds(60)
+    ) throws(QuellError) {
+        guard !nodes.isEmpty else { throw QuellError(["no node is named"]) }
+        do throws(ClientError) {
+            for node in nodes { _ = try QuellClient(address: node, key: key) }
+        } catch { throw QuellError(["\(error)"]) }
+        order = NodeOrder(nodes)
+        self.key = key
+        self.deadline = deadline
+        self.hedgeAfter = hedgeAfter
+        self.freshFor = min(freshFor, .seconds(60))
+    }
+
+    /// Asks whether these people may get this message now.
+    ///
+    /// - Parameters:
+    ///   - addresses: any number.
+    ///   - stream: of the message.
+    ///   - topic: of the stream; `*` asks about any mail of it.
+    ///   - message: your name for it, where a function counts messages: asked again it counts once.
+    /// - Returns: an answer for each address, in their order.
+    public func check(
+        _ addresses: [String],
+        stream: String,
+        topic: String = "*",
+        message: String? = nil
+    ) -> [Answer] {
+        var answers: [Answer] = []
+        answers.reserveCapacity(addresses.count)
+        var rest = addresses[...]
+        while !rest.isEmpty {
+            let batch = Array(rest.prefix(ClientLimits.batchAddressesCount))
+            rest = rest.dropFirst(batch.count)
+            answers += checkBatch(batch, stream, topic, message)
+        }
+        return answers
+    }
+
+    /// The same without blocking a task.
+    public func check(
+        _ addresses: [String],
+        stream: String,
+        topic: String = "*",
+        message: String? = nil
+    ) async -> [Answer] {
+        await aside { self.check(addresses, stream: stream, topic: topic, message: message) }
+    }
+
+    /// Whom one node does not know, as it is cut off from the others, the next is asked about.
+    private func checkBatch(
+        _ addresses: [String],
+        _ stream: String,
+        _ topic: String,
+        _ message: String?
+    ) -> [Answer] {
+        let asked = ContinuousClock.now
+        var answers: [Answer?] = addresses.map { _ in nil }
+        var nodes = order.next()
+        var cause = "no node can vouch for what it knows now"
+        while !nodes.isEmpty {
+            let open = addresses.indices.filter { answers[$0] == nil }
+            if open.isEmpty { break }
+            let those = open.map { addresses[$0] }
+            let end = Race.run(
+                nodes,
+                order,
+                key: key,
+                patience: hedgeAfter + .microseconds(50) * those.count,
+                until: asked + deadline
+            ) { client throws(ClientError) in
+                let found = client.check(
+                    stream: stream,
+                    topic: topic,
+                    addresses: those,
+                    message: message
+                )
+                if let failure = found.failure { throw failure }
+                return found.results
+            }
+            guard case .answered(let results, let node) = end else {
+                if case .failed(let causes) = end { cause = causes.joined(separator: "; ") }
+                break
+            }
+            nodes.removeAll { $0 == node }
+            let left = freshFor - asked.duration(to: .now)
+            for (index, result) in zip(open, results) {
+                answers[index] = Answer(addresses[index], result, freshFor: left)
+            }
+        }
+        return answers.enumerated().map { index, answer in
+            answer ?? Answer(addresses[index], .keep(until: nil), cause: cause)
+        }
+    }
+
+    /// An unsubscribe link for each address, in their order.
+    ///
+    /// - Parameters:
+    ///   - addresses: any number.
+    ///   - stream: of the message.
+    ///   - topic: of the stream; `*` stops all of it.
+    ///   - refs: your own names for these people, told with each change; nil for none.
+    /// - Returns: a link for each.
+    /// - Throws: `QuellError` when no node made them.
+    public func links(
+        _ addresses: [String],
+        stream: String,
+        topic: String = "*",
+        refs: [String?]? = nil
+    ) throws(QuellError) -> [MessageLink] {
+        precondition(refs == nil || refs?.count == addresses.count)
+        var links: [MessageLink] = []
+        while links.count < addresses.count {
+            let end = min(addresses.count, links.count + ClientLimits.batchAddressesCount)
+            let part = links.count..<end
+            let batch = Array(addresses[part])
+            let names = refs.map { Array($0[part]) }
+            let made = try have { client throws(ClientError) in
+                try client.links(stream: stream, topic: topic, addresses: batch, refs: names).rows
+            }
+            links += zip(batch, made).map { address, link in
+                MessageLink(
+                    address: address,
+                    url: link.url,
+                    headers: [
+                        ("List-Unsubscribe", link.listUnsubscribe),
+                        ("List-Unsubscribe-Post", link.listUnsubscribePost),
+                    ]
+                )
+            }
+        }
+        return links
+    }
+
+    /// The same without blocking a task.
+    public func links(
+        _ addresses: [String],
+        stream: String,
+        topic: String = "*",
+        refs: [String?]? = nil
+    ) async throws(QuellError) -> [MessageLink] {
+        let end = await aside { () -> Result<[MessageLink], QuellError> in
+            do throws(QuellError) {
+                return .success(
+                    try self.links(addresses, stream: stream, topic: topic, refs: refs)
+                )
+            } catch { return .failure(error) }
+        }
+        return try end.get()
+    }
+
+    /// Stops mail to somebody; returns once that is durable.
+    ///
+    /// - Parameters:
+    ///   - address: whom.
+    ///   - stream: which mail; `*` is all of it.
+    ///   - topic: of the stream.
+    ///   - reason: `unsubscribe`, `complaint`, `hard_bounce`, ...; nil leaves it to the node.
+    ///   - ref: your own name for the person, told with each change.
+    ///   - idempotencyKey: of an error, to repeat the call.
+    /// - Throws: `QuellError`; the suppression may be stored all the same.
+    public func suppress(
+        _ address: String,
+        stream: String,
+        topic: String = "*",
+        reason: String? = nil,
+        ref: String? = nil,
+        idempotencyKey: String? = nil
+    ) throws(QuellError) {
+        let unique = idempotencyKey ?? UUID().uuidString
+        _ = try have(unique, patience: .milliseconds(2_500)) { client throws(ClientError) in
+            try client.suppress(
+                address: address,
+                stream: stream,
+                topic: topic,
+                reason: reason,
+                ref: ref,
+                idempotencyKey: unique
+            )
+        }
+    }
+
+    /// The same without blocking a task.
+    public func suppress(
+        _ address: String,
+        stream: String,
+        topic: String = "*",
+        reason: String? = nil,
+        ref: String? = nil,
+        idempotencyKey: String? = nil
+    ) async throws(QuellError) {
+        let end = await aside { () -> Result<Void, QuellError> in
+            do throws(QuellError) {
+                try self.suppress(
+                    address,
+                    stream: stream,
+                    topic: topic,
+                    reason: reason,
+                    ref: ref,
+                    idempotencyKey: idempotencyKey
+                )
+                return .success(())
+            } catch { return .failure(error) }
+        }
+        try end.get()
+    }
+
+    /// What changes, without an end, from whichever node is there.
+    ///
+    /// - Parameters:
+    ///   - cursor: of the last change that was dealt with; nil for the present state first.
+    ///   - stream: only what stops mail of this one.
+    /// - Returns: a sequence to walk once, on any thread.
+    public func changes(after cursor: String? = nil, stream: String? = nil) -> Changes {
+        Changes(order, key: key, after: cursor ?? "", stream: stream)
+    }
+
+    private func have<Value: Sendable>(
+        _ idempotencyKey: String? = nil,
+        patience: Duration? = nil,
+        _ call: @escaping Race<Value>.Call
+    ) throws(QuellError) -> Value {
+        let end = Race.run(
+            order.next(),
+            order,
+            key: key,
+            patience: patience ?? hedgeAfter,
+            until: .now + deadline,
+            call
+        )
+        switch end {
+        case .answered(let value, _): return value
+        case .failed(let causes): throw QuellError(causes, idempotencyKey: idempotencyKey)
+        }
+    }
+
+    /// Runs blocking work on a thread that no task waits for.
+    private func aside<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
+        await withCheckedContinuation { waiting in
+            Thread { waiting.resume(returning: work()) }.start()
+        }
+    }
+}
+
+extension Answer {
+    /// Reads a result; nil for one that another node may know.
+    fileprivate init?(_ address: String, _ result: CheckResult, freshFor: Duration) {
+        guard result.isKnown else { return nil }
+        if result.mayBeSent, result.notBefore == nil {
+            self.init(address, .send, freshFor: freshFor)
+        } else if let time = result.notBefore {
+            self.init(address, .keep(until: time))
+        } else {
+            self.init(address, .drop(reason: result.reason ?? "function"))
+        }
+    }
+}

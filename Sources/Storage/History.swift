@@ -1,0 +1,184 @@
+// What marks were: each suppression that its mark names no more.
+//
+//     key     mark key 33 B | dot of the suppression 24 B
+//     value   hybrid time u64 | source u8 | evidence u64 | expires u64
+//                 | when a consent lifted it u64, ms since 1970, 0 for not known or for not lifted
+//
+// A mark keeps the newest suppression of each life of a node, with its time and its door, until a
+// consent covers it. So the first opt-out of a person, which is nearly all there are, is its own
+// history and costs nothing here. Only where merging drops a suppression, because a later one or a
+// consent takes its place, it moves into this table, in the very transaction that drops it: nobody
+// who waits for an acknowledgment waits for that. With the proofs of consents (Proof.swift) this is
+// all that happened to a person, as far as this node saw it happen.
+//
+// What a pull or a repair brings is the sum and not its parts. `history_from` in the table `meta`
+// says since when this node has seen every change by itself.
+
+public import Suppression
+
+/// A suppression that its mark names no more.
+public struct PastSuppression: Equatable, Sendable {
+    /// The mark.
+    public let key: MarkKey
+    /// What it was.
+    public let suppression: SuppressingDot
+    /// When a consent lifted it, in milliseconds since 1970; 0 when not known, and for one that a
+    /// later suppression replaced.
+    public let liftedMillis: UInt64
+
+    static let keyBytes = MarkKey.encodedBytes + Dot.encodedBytes
+
+    init(key: MarkKey, suppression: SuppressingDot, liftedMillis: UInt64) {
+        self.key = key
+        self.suppression = suppression
+        self.liftedMillis = liftedMillis
+    }
+
+    /// What lies on the disk; nil when no version could have written it.
+    init?(_ buffer: Unsealed) {
+        do {
+            let span = buffer.bytes.span
+            var cursor = ByteCursor()
+            key = try MarkKey(span, at: &cursor)
+            let dot = try Dot(span, at: &cursor)
+            suppression = SuppressingDot(
+                dot: dot,
+                time: HybridTime(raw: try cursor.u64(span)),
+                source: Source(raw: try cursor.u8(span)),
+                evidence: try cursor.u64(span),
+                expiresSeconds: try cursor.u64(span)
+            )
+            liftedMillis = try cursor.u64(span)
+        } catch { return nil }
+    }
+
+    fileprivate func write(into record: inout Record) {
+        record.begin {
+            key.encode(into: &$0)
+            suppression.dot.encode(into: &$0)
+        }
+        record.seal {
+            $0.append(bigEndian: suppression.time.raw)
+            $0.append(suppression.source.raw)
+            $0.append(bigEndian: suppression.evidence)
+            $0.append(bigEndian: suppression.expiresSeconds)
+            $0.append(bigEndian: liftedMillis)
+        }
+    }
+}
+
+/// What happened to one mark in a checkpoint.
+struct MarkPassage {
+    let key: MarkKey
+    /// As it was stored; empty when it was not.
+    let before: Mark
+    /// What came for it, in order.
+    let arrivals: [(change: Change, nth: Int)]
+    /// As it is stored now.
+    let after: Mark
+
+    /// Suppressions that were there or came, and that the mark does not name now.
+    var dropped: [PastSuppression] {
+        var gone = before.suppressions
+        for (change, nth) in arrivals { gone += change.mark(nth).suppressions }
+        var seen: Set<Dot> = Set(after.suppressions.map(\.dot))
+        return gone.filter { one in
+            one.kind == SuppressingDot.currentKind && seen.insert(one.dot).inserted
+        }.map { one in
+            PastSuppression(key: key, suppression: one, liftedMillis: lifted(one.dot))
+        }.sorted { $0.suppression.time < $1.suppression.time }
+    }
+
+    /// Whether some of it came as a sum, with parts that this node has not seen.
+    var hasLearned: Bool {
+        var seen = before
+        var isAnySum = false
+        for (change, nth) in arrivals {
+            if case .merged = change.body { isAnySum = true } else { seen.merge(change.mark(nth)) }
+        }
+        return isAnySum && seen != after
+    }
+
+    private func lifted(_ dot: Dot) -> UInt64 {
+        for (change, _) in arrivals {
+            guard case .consent(_, let covers, _) = change.body else { continue }
+            if covers.contains(where: { $0.origin == dot.origin && $0.sequence >= dot.sequence }) {
+                return change.time.wallMillis
+            }
+        }
+        // Lifted, and this node did not see when; or replaced by another.
+        return after.covers(dot) ? 1 : 0
+    }
+}
+
+extension Checkpoint {
+    /// Keeps what a mark names no more, in the transaction that drops it.
+    ///
+    /// A replay drops the same again and finds it there. A list that is imported every night would
+    /// fill the disk: of its repeats, the first that stands is kept, and the mark has the last.
+    mutating func keepPast(
+        _ passage: MarkPassage,
+        _ transaction: borrowing WriteTransaction
+    ) throws(StorageError) {
+        let dropped = passage.dropped
+        guard !dropped.isEmpty else { return }
+        var (count, isImported) = try past(of: passage, transaction)
+        for one in dropped where count < Limits.pastOfMarkCount {
+            let stands =
+                one.suppression.source == .imported && !passage.after.covers(one.suppression.dot)
+            if stands, isImported { continue }
+            isImported = isImported || stands
+            one.write(into: &record)
+            try transaction.putIfAbsent(record, in: tables.history)
+            count += 1
+        }
+    }
+
+    /// How many are kept of a mark, and whether an imported one is among them that no consent has
+    /// lifted.
+    private func past(
+        of passage: MarkPassage,
+        _ transaction: borrowing WriteTransaction
+    ) throws(StorageError) -> (count: Int, isImported: Bool) {
+        var prefix: [UInt8] = []
+        passage.key.encode(into: &prefix)
+        var found = (count: 0, isImported: false)
+        var isOfMark = true
+        var buffer = Unsealed()
+        let take = { (key: Span<UInt8>, value: Span<UInt8>) in
+            isOfMark = key.count == PastSuppression.keyBytes
+            for i in prefix.indices where isOfMark { isOfMark = key[i] == prefix[i] }
+            guard isOfMark else { return }
+            found.count += 1
+            do { try buffer.open(key: key, value: value) } catch { return }
+            guard let one = PastSuppression(buffer)?.suppression else { return }
+            if one.source == .imported, !passage.after.covers(one.dot) { found.isImported = true }
+        }
+        let cursor = try transaction.cursor(tables.history)
+        var isThere = try cursor.seek(prefix, take)
+        while isThere, isOfMark { isThere = try cursor.next(take) }
+        return found
+    }
+}
+
+extension ReadTransaction {
+    /// What the marks of a person name no more, as far as this node saw it; damaged entries are
+    /// left out.
+    public func past(of person: Person) throws(StorageError) -> [PastSuppression] {
+        var prefix: [UInt8] = []
+        person.encode(into: &prefix)
+        var found: [PastSuppression] = []
+        var buffer = Unsealed()
+        _ = try walk(\.history, after: prefix) { key, value in
+            guard person.starts(key) else { return false }
+            do { try buffer.open(key: key, value: value) } catch { return true }
+            if let past = PastSuppression(buffer) { found.append(past) }
+            return true
+        }
+        return found
+    }
+
+    /// Since when this node has seen every change by itself, in milliseconds since 1970; nil before
+    /// the first.
+    public func historyFromMillis() throws(StorageError) -> UInt64? { try number(.historyFrom) }
+}

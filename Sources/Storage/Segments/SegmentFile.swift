@@ -1,0 +1,187 @@
+// A segment as a file: written with zeros once, then over and over, past the page cache.
+//
+// A write with O_DIRECT and O_DSYNC returns when the device has flushed it, and costs a third of an
+// LMDB commit. Zeros come first because blocks that a file system has only promised cost a commit
+// of its journal at their first write, and because kernels have skipped the flush for them.
+//
+// Reading goes past the cache as well: after a failed flush that shows what the disk never got.
+// Where the file system refuses O_DIRECT, O_DSYNC alone does it, and the cache is dropped first.
+
+internal import CLMDB
+internal import Glibc
+
+/// An open segment.
+final class SegmentFile: Sendable {
+    /// N of `N.log`.
+    let number: Int
+    let path: String
+    private let descriptor: Int32
+    private let isDirect: Bool
+
+    /// Opens a segment that exists.
+    init(_ directory: String, _ number: Int) throws(StorageError) {
+        self.number = number
+        path = SegmentFile.path(directory, number)
+        (descriptor, isDirect) = try SegmentFile.open(path, O_DSYNC)
+    }
+
+    deinit { close(descriptor) }
+
+    static func path(_ directory: String, _ number: Int) -> String {
+        "\(directory)/\(number).log"
+    }
+
+    /// Makes a segment of zeros; on a full disk nothing stays behind.
+    static func create(
+        _ directory: String,
+        _ number: Int,
+        byteCount: Int
+    ) throws(StorageError) -> SegmentFile {
+        let path = SegmentFile.path(directory, number)
+        do throws(StorageError) {
+            let (descriptor, _) = try open(path, O_CREAT | O_EXCL)
+            defer { close(descriptor) }
+            let zeros = [UInt8](repeating: 0, count: min(byteCount, 1 << 20))
+            for written in stride(from: 0, to: byteCount, by: zeros.count) {
+                let part = AlignedBytes(zeros[..<min(zeros.count, byteCount - written)])
+                try part.write(to: descriptor, at: written, path)
+            }
+            guard fsync(descriptor) == 0 else { throw systemError("fsync", path: path) }
+            try flush(directory: directory)
+            return try SegmentFile(directory, number)
+        } catch {
+            unsafe unlink(path)  // whether or not it came to be
+            throw error
+        }
+    }
+
+    private static func open(
+        _ path: String,
+        _ flags: Int32
+    ) throws(StorageError) -> (Int32, isDirect: Bool) {
+        let all = O_RDWR | O_CLOEXEC | flags
+        let direct = unsafe Glibc.open(path, all | quell_o_direct, 0o600)
+        if direct >= 0 { return (direct, true) }
+        guard errno == EINVAL else { throw systemError("open", path: path) }
+        // The refusal may have come after the file was made.
+        let buffered = unsafe Glibc.open(path, all & ~O_EXCL, 0o600)
+        guard buffered >= 0 else { throw systemError("open", path: path) }
+        return (buffered, false)
+    }
+
+    /// Writes whole blocks from a sector on; they are flushed when it returns.
+    func write(_ bytes: [UInt8], at place: Int) throws(StorageError) {
+        try AlignedBytes(bytes[...])
+            .write(to: descriptor, at: place * Sector.byteCount, path)
+    }
+
+    /// Bytes of the file.
+    func size() throws(StorageError) -> Int {
+        var about = stat()
+        guard unsafe fstat(descriptor, &about) == 0 else {
+            throw systemError("fstat", path: path)
+        }
+        return Int(about.st_size)
+    }
+
+    /// Reads the first bytes, or all; blocks that cannot be read come as damage.
+    func read(_ limit: Int = .max) throws(StorageError) -> AlignedBytes {
+        let count = min(try size(), limit)
+        if !isDirect { posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED) }  // only a wish
+        let bytes = AlignedBytes(count: count)
+        var at = 0
+        while at < count {
+            var step = min(count - at, 1 << 20)
+            var got = bytes.read(step, from: descriptor, at: at)
+            if got < 0, errno == EIO {
+                step = min(step, Sector.blockBytes)
+                got = bytes.read(step, from: descriptor, at: at)
+                if got < 0, errno == EIO {
+                    bytes.spoil(at..<(at + step))
+                    got = step
+                }
+            }
+            if got < 0, errno == EINTR { continue }
+            guard got > 0 else { throw systemError("pread", path: path) }
+            at += got
+        }
+        return bytes
+    }
+}
+
+/// Memory that a device can write from and read into.
+@safe struct AlignedBytes: ~Copyable {
+    private let buffer: UnsafeMutableRawBufferPointer
+
+    let count: Int
+
+    /// Zeros.
+    init(count: Int) {
+        // Whole blocks, because a direct read fills them.
+        let whole = (count + Sector.blockBytes - 1) / Sector.blockBytes * Sector.blockBytes
+        let room = UnsafeMutableRawBufferPointer.allocate(
+            byteCount: max(whole, Sector.blockBytes),
+            alignment: Sector.blockBytes
+        )
+        unsafe room.initializeMemory(as: UInt8.self, repeating: 0)
+        unsafe buffer = room
+        self.count = count
+    }
+
+    /// A copy.
+    init(_ bytes: ArraySlice<UInt8>) {
+        self.init(count: bytes.count)
+        unsafe bytes.withUnsafeBytes { unsafe buffer.copyMemory(from: $0) }
+    }
+
+    deinit { unsafe buffer.deallocate() }
+
+    /// Lends the bytes.
+    func withSpan<Result>(_ body: (Span<UInt8>) -> Result) -> Result {
+        let bytes = unsafe UnsafeBufferPointer(
+            start: buffer.baseAddress?.assumingMemoryBound(to: UInt8.self),
+            count: count
+        )
+        return body(unsafe bytes.span)
+    }
+
+    /// Writes all; one call unless the system cuts it short.
+    fileprivate func write(
+        to descriptor: Int32,
+        at offset: Int,
+        _ path: String
+    ) throws(StorageError) {
+        var written = 0
+        while written < count {
+            let step = unsafe pwrite(
+                descriptor,
+                buffer.baseAddress?.advanced(by: written),
+                count - written,
+                off_t(offset + written)
+            )
+            if step < 0, errno == EINTR { continue }
+            guard step > 0 else {
+                if step == 0 { throw .full }  // as LMDB reads it, see WriteTransaction.commit
+                throw systemError("pwrite", path: path)
+            }
+            written += step
+        }
+    }
+
+    /// Reads to where it came from; the system's answer.
+    fileprivate func read(_ count: Int, from descriptor: Int32, at offset: Int) -> Int {
+        let whole = (count + Sector.blockBytes - 1) / Sector.blockBytes * Sector.blockBytes
+        precondition(unsafe offset + whole <= buffer.count)
+        return unsafe pread(
+            descriptor,
+            buffer.baseAddress?.advanced(by: offset),
+            whole,
+            off_t(offset)
+        )
+    }
+
+    /// Makes bytes such that no sector of them proves or looks unwritten.
+    fileprivate func spoil(_ range: Range<Int>) {
+        unsafe buffer[range].initializeMemory(as: UInt8.self, repeating: 0xFF)
+    }
+}

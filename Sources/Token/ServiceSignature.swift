@@ -1,0 +1,75 @@
+// How e-mail services sign what they report: three ways, and nothing of a request in here.
+//
+//     Mailgun, many others    HMAC-SHA-256 under a shared key
+//     SendGrid                ECDSA on P-256 over SHA-256; the key is the service's public one
+//     Amazon SNS              RSA over SHA-1 or SHA-256; the key is in a certificate
+//
+// A certificate is one that somebody has pinned: nothing is fetched, and no chain is followed, so a
+// stolen authority helps nobody. When it changes, the new one is pinned beside the old one.
+
+internal import CCertificate
+internal import Crypto
+
+#if canImport(FoundationEssentials)
+    private import FoundationEssentials
+#else
+    private import Foundation
+#endif
+
+/// Signatures of e-mail services.
+public enum ServiceSignature {
+    /// HMAC-SHA-256 of a text, 32 bytes.
+    public static func hmac(of text: [UInt8], key: [UInt8]) -> [UInt8] {
+        Array(HMAC<SHA256>.authenticationCode(for: text, using: SymmetricKey(data: key)))
+    }
+
+    /// Whether a P-256 key has signed a text.
+    ///
+    /// The signature is DER in base64; the key SubjectPublicKeyInfo in base64, with the lines of
+    /// PEM or without.
+    public static func isValid(_ signature: [UInt8], over text: [UInt8], key: [UInt8]) -> Bool {
+        guard let signature = Data(base64Encoded: Data(signature)), let key = unarmoured(key) else {
+            return false
+        }
+        do {
+            let known = try P256.Signing.PublicKey(derRepresentation: key)
+            let said = try P256.Signing.ECDSASignature(derRepresentation: signature)
+            return known.isValidSignature(said, for: text)
+        } catch { return false }
+    }
+
+    /// Whether the RSA key of a pinned certificate has signed a text.
+    ///
+    /// The signature is in base64, the certificates are PEM, one or several. Amazon's first version
+    /// of signatures hashes with SHA-1.
+    public static func isCertified(
+        _ signature: [UInt8],
+        over text: [UInt8],
+        by certificates: [UInt8],
+        usesSHA256: Bool
+    ) -> Bool {
+        guard let signature = Data(base64Encoded: Data(signature)) else { return false }
+        return unsafe quell_is_certified(
+            certificates,
+            Int32(clamping: certificates.count),
+            usesSHA256 ? 1 : 0,
+            text,
+            text.count,
+            Array(signature),
+            signature.count
+        ) == 1
+    }
+
+    /// The bytes of a text in base64; nil for what is none.
+    public static func decoded(base64 text: [UInt8]) -> [UInt8]? {
+        Data(base64Encoded: Data(text)).map { Array($0) }
+    }
+
+    /// The bytes between the lines of PEM, or of base64 alone.
+    private static func unarmoured(_ text: [UInt8]) -> Data? {
+        var base64 = Data()
+        for line in text.split(whereSeparator: { $0 == 0x0a || $0 == 0x0d })
+        where line.first != 0x2d { base64.append(contentsOf: line.filter { $0 > 0x20 }) }
+        return Data(base64Encoded: base64)
+    }
+}

@@ -1,0 +1,247 @@
+// `quell check --file LIST`: an audience of any length, asked about piece by piece.
+//
+//     list ──► 10,000 people ──► a node ──► nobody can say? the next node ──► send, stop, ask again
+//                                  └── two pieces at a time, answered in the order of the list
+//
+// Who is not known is asked about at every node, and once more for some seconds: a node that lost
+// the others knows again by then. When that was in vain once, later pieces get one round, so that a
+// cluster that is gone costs a list seconds and not hours.
+
+import Client
+import Foundation
+import Synchronization
+
+/// What became of a piece: a result for each person.
+struct AudienceAnswer: Sendable {
+    var results: [CheckResult]
+    /// The oldest proof of freshness behind them.
+    var stalenessMillis: Int64?
+    /// Who answered last.
+    var node: String?
+    /// Why somebody is still unknown.
+    var obstacle: String?
+}
+
+/// Asks about the people of a list.
+final class AudienceAsker: Sendable {
+    private struct State {
+        /// When each node last did not answer.
+        var silent: [String: Date] = [:]
+        var hasWaited = false
+        var turn = 0
+    }
+
+    private static let patienceSeconds = 10.0
+    private static let pauseSeconds = 0.25
+    /// For so long a node that did not answer is asked last.
+    private static let silenceSeconds = 60.0
+
+    private let doors: Target.Doors
+    private let stream: String
+    private let topic: String
+    private let message: String?
+    private let state = Mutex(State())
+
+    init(_ doors: Target.Doors, stream: String, topic: String, message: String?) {
+        self.doors = doors
+        self.stream = stream
+        self.topic = topic
+        self.message = message
+    }
+
+    /// Asks until everybody is known, or nobody can say.
+    func ask(_ people: [AudienceMember], while isWanted: () -> Bool) throws(Failure)
+        -> AudienceAnswer
+    {
+        var answer = AudienceAnswer(results: [])
+        answer.results = people.map { $0.isStopped ? .stoppedInList : .unasked }
+        let began = Date()
+        while isWanted() {
+            for address in nodes() {
+                let open = people.indices.filter { !answer.results[$0].isKnown }
+                if open.isEmpty { return answer }
+                try ask(address, people, open, into: &answer)
+            }
+            if answer.results.allSatisfy(\.isKnown) { return answer }
+            let isLate = Date().timeIntervalSince(began) > AudienceAsker.patienceSeconds
+            let isOver = state.withLock { state in
+                if isLate { state.hasWaited = true }
+                return state.hasWaited
+            }
+            if isOver { return answer }
+            Thread.sleep(forTimeInterval: AudienceAsker.pauseSeconds)
+        }
+        return answer
+    }
+
+    private func ask(
+        _ address: String,
+        _ people: [AudienceMember],
+        _ open: [Int],
+        into answer: inout AudienceAnswer
+    ) throws(Failure) {
+        let found: CheckAnswer
+        do throws(ClientError) {
+            let client = try QuellClient(address: address, key: doors.key)
+            found = client.check(
+                stream: stream,
+                topic: topic,
+                addresses: open.flatMap { people[$0].spellings },
+                message: message
+            )
+        } catch { throw Failure(error) }
+        if let fault = found.failure {
+            let failure = Failure(fault)
+            guard failure.code == .unreachable else { throw failure }
+            answer.obstacle = failure.description
+            state.withLock { $0.silent[address] = Date() }
+        }
+        var next = 0
+        for person in open {
+            let count = people[person].spellings.count
+            answer.results[person] = .worst(of: found.results[next..<next + count])
+            next += count
+        }
+        answer.node = found.node ?? answer.node
+        if let age = found.stalenessMillis {
+            answer.stalenessMillis = max(answer.stalenessMillis ?? 0, age)
+        }
+    }
+
+    /// Each piece begins at another node; those that were silent lately come last.
+    private func nodes() -> [String] {
+        let now = Date()
+        let (turn, silent) = state.withLock { state in
+            state.turn += 1
+            return (state.turn, state.silent)
+        }
+        let all = doors.addresses
+        let turned = all.indices.map { all[($0 + turn) % all.count] }
+        func isSilent(_ address: String) -> Bool {
+            silent[address].map {
+                now.timeIntervalSince($0) < AudienceAsker.silenceSeconds
+            } ?? false
+        }
+        return turned.filter { !isSilent($0) } + turned.filter(isSilent)
+    }
+}
+
+/// The three files of a split, for their owner alone.
+///
+/// They get their names when the list is done: one that is not there was not finished, and what an
+/// earlier run left is gone from the start. The list itself may be one of those: it stays until
+/// then, but for `may-send.txt`, which somebody would take for the answer.
+struct AudienceFiles {
+    private static let names = ["may-send.txt", "must-not.txt", "ask-again.txt"]
+    private static let bufferBytes = 65_536
+    /// Above people with several addresses; who is asked about again needs all of them.
+    private static let header = "email,other emails\n"
+
+    private let folder: String
+    private var files: [FileHandle] = []
+    private var lines = [Data(), Data(), Data()]
+    /// Somebody in the last file has several addresses.
+    private var hasOthers = false
+
+    /// - Parameters:
+    ///   - folder: made if it is not there.
+    ///   - list: the file that is read.
+    /// - Throws: a folder that cannot be written, or would lose the list.
+    init(_ folder: String, from list: String) throws(Failure) {
+        self.folder = folder
+        let paths = AudienceFiles.names.map { "\(folder)/\($0)" }
+        for path in [paths[0]] + paths.map({ $0 + ".part" }) where Files.isSame(path, list) {
+            throw Failure(.usage, "\(list): --into would write over it; name another folder")
+        }
+        let disk = FileManager.default
+        do {
+            try disk.createDirectory(atPath: folder, withIntermediateDirectories: true)
+            for path in paths {
+                for old in [path, path + ".part"]
+                where disk.fileExists(atPath: old) && !Files.isSame(old, list) {
+                    try disk.removeItem(atPath: old)
+                }
+                let mode = [FileAttributeKey.posixPermissions: 0o600]
+                guard disk.createFile(atPath: path + ".part", contents: nil, attributes: mode),
+                    let file = FileHandle(forWritingAtPath: path + ".part")
+                else { throw CocoaError(.fileWriteNoPermission) }
+                files.append(file)
+            }
+        } catch { throw Failure(.configuration, "\(folder): cannot be written; check the folder") }
+    }
+
+    mutating func write(_ person: AudienceMember, _ result: CheckResult) throws(Failure) {
+        let place = result.mayBeSent ? 0 : result.isFinal ? 1 : 2
+        if place == 2 {
+            try writeAgain(person)
+        } else {
+            lines[place].append(contentsOf: person.spellings[0].utf8)
+        }
+        if place == 1, let reason = result.reason {
+            lines[place].append(0x09)
+            lines[place].append(contentsOf: reason.utf8)
+        }
+        lines[place].append(0x0A)
+        if lines[place].count >= AudienceFiles.bufferBytes { try flush(place) }
+    }
+
+    /// A row of a list, so that the next run asks about the same addresses.
+    private mutating func writeAgain(_ person: AudienceMember) throws(Failure) {
+        let others = person.spellings.dropFirst()
+        if !others.isEmpty, !hasOthers { try nameColumns() }
+        lines[2].append(contentsOf: AudienceFiles.field(person.spellings[0]).utf8)
+        guard !others.isEmpty else { return }
+        lines[2].append(0x2C)
+        lines[2].append(contentsOf: AudienceFiles.field(others.joined(separator: ", ")).utf8)
+    }
+
+    /// Puts the header above those who were written without one, as most lists need none.
+    private mutating func nameColumns() throws(Failure) {
+        hasOthers = true
+        let path = "\(folder)/\(AudienceFiles.names[2]).part"
+        try flush(2)
+        do {
+            guard let before = FileHandle(forReadingAtPath: path) else {
+                throw CocoaError(.fileReadUnknown)
+            }
+            try FileManager.default.removeItem(atPath: path)
+            let mode = [FileAttributeKey.posixPermissions: 0o600]
+            let begin = Data(AudienceFiles.header.utf8)
+            guard FileManager.default.createFile(atPath: path, contents: begin, attributes: mode),
+                let file = FileHandle(forWritingAtPath: path)
+            else { throw CocoaError(.fileWriteNoPermission) }
+            try file.seekToEnd()
+            while let some = try before.read(upToCount: AudienceFiles.bufferBytes), !some.isEmpty {
+                try file.write(contentsOf: some)
+            }
+            try files[2].close()
+            files[2] = file
+        } catch { throw Failure(.configuration, "\(folder): cannot be written; is the disk full?") }
+    }
+
+    /// A field of a CSV, in quotes where it needs them.
+    private static func field(_ text: String) -> String {
+        guard text.utf8.contains(where: { [0x22, 0x2C, 0x3B].contains($0) }) else { return text }
+        let parts = text.split(separator: "\"", omittingEmptySubsequences: false)
+        return "\"\(parts.joined(separator: "\"\""))\""
+    }
+
+    private mutating func flush(_ place: Int) throws(Failure) {
+        do {
+            try files[place].write(contentsOf: lines[place])
+            lines[place].removeAll(keepingCapacity: true)
+        } catch { throw Failure(.configuration, "\(folder): cannot be written; is the disk full?") }
+    }
+
+    /// Gives the files their names.
+    mutating func finish() throws(Failure) {
+        for place in files.indices { try flush(place) }
+        do {
+            for (name, file) in zip(AudienceFiles.names, files) {
+                try file.synchronize()
+                try file.close()
+                try Files.move("\(folder)/\(name).part", to: "\(folder)/\(name)")
+            }
+        } catch { throw Failure(.configuration, "\(folder): cannot be written; is the disk full?") }
+    }
+}

@@ -1,0 +1,192 @@
+// `quell audit --sent LOG`: mail that went out after an opt-out. The number should be 0.
+
+import ArgumentParser
+import Client
+import Foundation
+
+struct Audit: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "List mail that was sent after an opt-out.",
+        discussion: """
+            The log is CSV whose first line names the columns address and sent, and where it has \
+            them stream and topic; or one JSON object a line with these names. Times are RFC 3339 \
+            or seconds since 1970. The key needs the scopes link, export and suppress.
+
+            Exit code 0: nothing was sent that should not have been; 1: something was; 2: nothing \
+            was found, and not every message could be judged.
+
+            EXAMPLE
+              quell audit --sent sent.csv --stream marketing --topic news
+              quell audit --sent sent.ndjson --transactional receipts --grace 10d
+            """
+    )
+
+    /// Messages that are compared with one export: 300 MB of memory.
+    private static let windowCount = 1_000_000
+    private static let pieceBytes = 1 << 20
+
+    @Option(name: .long, help: "The log; - reads standard input.")
+    var sent: String
+    @Option(name: .long, help: "Stream of messages whose row names none.")
+    var stream: String?
+    @Option(name: .long, help: "Topic of messages whose row names none. (default: any)")
+    var topic: String?
+    @Option(name: .long, help: "A stream of receipts and the like; repeatable.")
+    var transactional: [String] = []
+    @Option(name: .long, help: "How long after an opt-out mail may still go out, as 60s or 10d.")
+    var grace = "60s"
+    @OptionGroup var target: Target
+    @Flag(name: .long, help: "One JSON object a finding, and one at the end.")
+    var json = false
+
+    /// What all windows add up to.
+    private struct Total {
+        var messages = 0
+        var findings = 0
+        var invalid = 0
+        var unknown = 0
+        /// Somebody whose history says since when nodes know everything.
+        var somebody: String?
+    }
+
+    func run() throws {
+        var rules = AuditRules()
+        rules.stream = stream
+        rules.topic = topic
+        rules.transactional = Set(transactional)
+        rules.graceMillis = try graceMillis()
+        let doors = try target.publicDoors()
+        let nodes = try EveryNode(doors)
+        let input = try open()
+        var log = SentLog()
+        var total = Total()
+        var isEnd = false
+        while !isEnd {
+            var audit = SentAudit(rules)
+            var fault: ClientError?
+            let take = { (message: SentMessage) in
+                do throws(ClientError) { try audit.add(message) } catch { fault = fault ?? error }
+            }
+            do throws(ClientError) {
+                while !isEnd, audit.count < Audit.windowCount, fault == nil {
+                    let piece = input.readData(ofLength: Audit.pieceBytes)
+                    isEnd = piece.isEmpty
+                    if isEnd { try log.finish(take) } else { try log.take(Array(piece), take) }
+                }
+                if let fault { throw fault }
+            } catch { throw Failure(.rejectedRows, "\(sent): \(error)") }
+            if audit.count > 0 { try judge(&audit, doors, nodes, &total) }
+        }
+        try end(log, total, nodes)
+    }
+
+    private func judge(
+        _ audit: inout SentAudit,
+        _ doors: Target.Doors,
+        _ nodes: EveryNode,
+        _ total: inout Total
+    ) throws {
+        var limits = ClientLimits()
+        limits.answerMillis = 120_000  // behind a large import a node catches up first
+        var open = audit
+        try doors.call(limits: limits) { client throws(ClientError) in
+            // Begun anew at each node, or an export that broke off would count twice.
+            open = audit
+            try open.identify(client)
+            var line: [UInt8] = []
+            var fault: ClientError?
+            try client.export { bytes in
+                guard fault == nil else { return }
+                var start = 0
+                while let end = bytes[start...].firstIndex(of: 0x0a) {
+                    line += bytes[start..<end]
+                    do throws(ClientError) { try open.compare(line) } catch {
+                        fault = error
+                        return
+                    }
+                    line.removeAll(keepingCapacity: true)
+                    start = end + 1
+                }
+                line += bytes[start...]
+            }
+            if let fault { throw fault }
+        }
+        audit = open
+        total.somebody = total.somebody ?? audit.somebody
+        for (address, messages) in audit.undecided() {
+            let history = try nodes.history(of: address)
+            let before = audit.findings.count
+            let unknown = audit.judge(messages, by: history)
+            let found = audit.findings.count - before
+            // What a node knows that was not reached may be the opt-out.
+            total.unknown += nodes.unreached.isEmpty ? unknown : messages.count - found
+        }
+        for finding in audit.findings.sorted(by: { $0.message.line < $1.message.line }) {
+            write(finding)
+        }
+        total.messages += audit.count
+        total.findings += audit.findings.count
+        total.invalid += audit.invalidCount
+    }
+
+    private func write(_ finding: AuditFinding) {
+        let message = finding.message
+        guard json else {
+            let why = "\(finding.reason) since \(finding.since)"
+            print("line \(message.line)\tsent \(message.time)\t\(why)")
+            return
+        }
+        print(
+            JSONText.object([
+                ("line", .number(Int64(message.line))), ("sent", .text(message.time)),
+                ("reason", .text(finding.reason)), ("since", .text(finding.since)),
+            ])
+        )
+    }
+
+    private func end(_ log: SentLog, _ total: Total, _ nodes: EveryNode) throws {
+        for fault in log.faults { note("line \(fault.line): \(fault.why)") }
+        var wholeSince: String?
+        if let address = total.somebody {
+            wholeSince = try nodes.history(of: address).wholeSince
+        }
+        let unjudged = total.unknown + log.faultsCount
+        if json {
+            print(
+                JSONText.object([
+                    ("messages", .number(Int64(total.messages))),
+                    ("violations", .number(Int64(total.findings))),
+                    ("unjudged", .number(Int64(unjudged))),
+                    ("invalid", .number(Int64(total.invalid))),
+                    ("whole_since", .maybe(wholeSince)),
+                ])
+            )
+        } else {
+            print("\(total.messages) messages, \(total.findings) after an opt-out")
+            if unjudged > 0 { print("\(unjudged) could not be judged") }
+            if let wholeSince {
+                print("opt-outs that were lifted or repeated are known since \(wholeSince)")
+            }
+        }
+        if total.findings > 0 { finish(.no) }
+        if unjudged > 0 { finish(.unknown) }
+    }
+
+    private func open() throws(Failure) -> FileHandle {
+        if sent == "-" { return .standardInput }
+        guard let handle = FileHandle(forReadingAtPath: sent) else {
+            throw Failure(.configuration, "\(sent): cannot be read; check the path")
+        }
+        return handle
+    }
+
+    private func graceMillis() throws(Failure) -> UInt64 {
+        let units: [Character: UInt64] = [
+            "s": 1_000, "m": 60_000, "h": 3_600_000, "d": 86_400_000,
+        ]
+        guard let unit = grace.last.flatMap({ units[$0] }), let number = UInt64(grace.dropLast()),
+            number <= 3_650
+        else { throw Failure(.usage, "--grace \(grace): write 60s, 10m, 24h or 10d") }
+        return number * unit
+    }
+}

@@ -1,0 +1,193 @@
+// Clusters by name, for whoever works with them from elsewhere: `quell context`.
+//
+//     ~/.config/quell/contexts.json, mode 0600
+//     {"current": "prod", "contexts": {"prod": {"nodes": ["n1:8100", "n2:8100"], "key": "@/..."}}}
+//
+// A key stands there as text, or as `@FILE`, which is read at each use: a key that is changed in
+// its file is changed for every context.
+
+import ArgumentParser
+import Foundation
+
+/// One cluster, as somebody reaches it.
+struct Context: Codable, Equatable, Sendable {
+    var nodes: [String] = []
+    var key: String?
+    var adminNodes: [String] = []
+    var adminKey: String?
+    var tenant: String?
+
+    enum CodingKeys: String, CodingKey {
+        case nodes, key, tenant
+        case adminNodes = "admin_nodes"
+        case adminKey = "admin_key"
+    }
+}
+
+/// The file with all of them.
+struct ContextFile: Codable, Equatable, Sendable {
+    var current: String?
+    var contexts: [String: Context] = [:]
+
+    /// Where it is, by XDG's rule; nil for a user without a home.
+    static var path: String? {
+        let environment = ProcessInfo.processInfo.environment
+        if let folder = environment["XDG_CONFIG_HOME"], folder.hasPrefix("/") {
+            return folder + "/quell/contexts.json"
+        }
+        return environment["HOME"].map { $0 + "/.config/quell/contexts.json" }
+    }
+
+    /// Reads it; empty where there is none.
+    static func read() throws(Failure) -> ContextFile {
+        guard let path, FileManager.default.fileExists(atPath: path) else { return ContextFile() }
+        let bytes = try Files.read(path, limitBytes: 1_048_576)
+        do { return try JSONDecoder().decode(ContextFile.self, from: Data(bytes)) } catch {
+            throw Failure(.configuration, "\(path): cannot be read as contexts; mend or remove it")
+        }
+    }
+
+    func write() throws(Failure) {
+        guard let path = ContextFile.path else {
+            throw Failure(.configuration, "HOME is not set, so there is no place for contexts")
+        }
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        let text: Data
+        do {
+            try FileManager.default.createDirectory(
+                atPath: (path as NSString).deletingLastPathComponent,
+                withIntermediateDirectories: true,
+                attributes: [.posixPermissions: 0o700]
+            )
+            text = try encoder.encode(self)
+        } catch { throw Failure(.configuration, "\(path): cannot be written: \(error)") }
+        try Files.replace(path, Array(text) + [0x0A], mode: 0o600)
+    }
+
+    /// A context by its name.
+    func named(_ name: String) throws(Failure) -> Context {
+        guard let context = contexts[name] else {
+            let known = contexts.keys.sorted().joined(separator: ", ")
+            let all = known.isEmpty ? "there is none yet" : "there are: \(known)"
+            throw Failure(.configuration, "no context `\(name)`; \(all)")
+        }
+        return context
+    }
+}
+
+struct ContextVerb: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "context",
+        abstract: "Name clusters, so that every verb finds them.",
+        discussion: """
+            EXAMPLE
+              quell context add prod --url n1:8100,n2:8100 --key @worker.key
+              quell check ada@example.com --stream marketing
+            """,
+        subcommands: [ContextAdd.self, ContextUse.self, ContextList.self, ContextRemove.self]
+    )
+}
+
+struct ContextAdd: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "add",
+        abstract: "Add a cluster, or replace it; from then on it is the current one."
+    )
+
+    @Argument(help: "Its name here.") var name: String
+    @Option(name: .long, help: "Public listeners of its nodes, n1:8100,n2:8100.")
+    var url: String?
+    @Option(name: .long, help: "File with the API key, @FILE; - reads standard input.")
+    var key: String?
+    @Option(name: .long, help: "Admin listeners of its nodes, 127.0.0.1:8101.")
+    var adminURL: String?
+    @Option(name: .long, help: "File with the admin key, @FILE; - reads standard input.")
+    var adminKey: String?
+    @Option(name: .long, help: "Tenant of verbs that need one.")
+    var tenant: String?
+
+    func run() throws {
+        let context = Context(
+            nodes: Target.addresses(url),
+            key: try key.map { try kept($0, "--key") },
+            adminNodes: Target.addresses(adminURL),
+            adminKey: try adminKey.map { try kept($0, "--admin-key") },
+            tenant: tenant
+        )
+        guard !context.nodes.isEmpty || !context.adminNodes.isEmpty else {
+            throw Failure(.usage, "name the nodes with --url, with --admin-url, or with both")
+        }
+        for (nodes, key, flags) in [
+            (context.nodes, context.key, "--url and --key"),
+            (context.adminNodes, context.adminKey, "--admin-url and --admin-key"),
+        ] where nodes.isEmpty != (key == nil) {
+            throw Failure(.usage, "\(flags) belong together; pass both or neither")
+        }
+        var file = try ContextFile.read()
+        file.contexts[name] = context
+        file.current = name
+        try file.write()
+        print("\(name) is the current context")
+    }
+
+    /// The file's absolute path, or the key from standard input; never a key from the command line.
+    private func kept(_ word: String, _ flag: String) throws(Failure) -> String {
+        if word == "-" { return try Given.key(word, in: flag) }
+        let path = word.hasPrefix("@") ? String(word.dropFirst()) : word
+        let whole =
+            path.hasPrefix("/") ? path : FileManager.default.currentDirectoryPath + "/" + path
+        _ = try Given.key("@" + whole, in: flag)
+        return "@" + whole
+    }
+}
+
+struct ContextUse: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "use",
+        abstract: "Make a context the current one."
+    )
+
+    @Argument(help: "Its name.") var name: String
+
+    func run() throws {
+        var file = try ContextFile.read()
+        _ = try file.named(name)
+        file.current = name
+        try file.write()
+        print("\(name) is the current context")
+    }
+}
+
+struct ContextList: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list",
+        abstract: "Show all contexts; * marks the current one."
+    )
+
+    func run() throws {
+        let file = try ContextFile.read()
+        for (name, context) in file.contexts.sorted(by: { $0.key < $1.key }) {
+            let nodes = context.nodes + context.adminNodes
+            print("\(name == file.current ? "*" : " ") \(name)\t\(nodes.joined(separator: ","))")
+        }
+    }
+}
+
+struct ContextRemove: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rm",
+        abstract: "Forget a context; nothing changes in its cluster."
+    )
+
+    @Argument(help: "Its name.") var name: String
+
+    func run() throws {
+        var file = try ContextFile.read()
+        _ = try file.named(name)
+        file.contexts[name] = nil
+        if file.current == name { file.current = nil }
+        try file.write()
+        print("\(name) is forgotten")
+    }
+}

@@ -1,0 +1,190 @@
+// Where `quell forward` carries changes: webhooks, a Redis stream, a NATS subject.
+
+import Client
+import Foundation
+import Token
+
+/// What became of a batch.
+enum Delivery {
+    /// It is there.
+    case taken
+    /// Not now, and why: it is sent again.
+    case later(String)
+    /// Never, and why: it lies in a file.
+    case buried(String)
+}
+
+/// Takes batches of changes.
+protocol Destination: AnyObject {
+    /// Changes of one batch.
+    var marksCount: Int { get }
+    /// Whether it keeps the place behind each batch.
+    var keepsPlace: Bool { get }
+    /// Where the last batch ended, if it keeps that; nil before the first.
+    func place() throws(ClientError) -> String?
+    /// Takes a batch; the same one may come again.
+    ///
+    /// - Parameters:
+    ///   - marks: lines of JSON; none where the place alone has moved.
+    ///   - place: behind them.
+    /// - Returns: what became of it.
+    /// - Throws: what no repetition mends.
+    func deliver(_ marks: [[UInt8]], place: String) throws -> Delivery
+    /// The next batch is another one.
+    func settled()
+}
+
+extension Destination {
+    var keepsPlace: Bool { false }
+    func place() throws(ClientError) -> String? { nil }
+    func settled() {}
+}
+
+/// Entries of a Redis stream.
+final class RedisDestination: Destination {
+    private let stream: RedisStream
+
+    let marksCount = 500
+    let keepsPlace = true
+
+    init(stream: RedisStream) { self.stream = stream }
+
+    func place() throws(ClientError) -> String? { try stream.place() }
+
+    func deliver(_ marks: [[UInt8]], place: String) throws -> Delivery {
+        do throws(ClientError) { try stream.append(marks, place: place) } catch {
+            return .later("\(error)")
+        }
+        return .taken
+    }
+}
+
+/// The same for the same words.
+private func wordsID(_ words: [UInt8]) -> String {
+    let number = words.reduce(0xCBF2_9CE4_8422_2325 as UInt64) {
+        ($0 ^ UInt64($1)) &* 0x100_0000_01B3
+    }
+    return String(number, radix: 16)
+}
+
+/// Messages of a NATS subject.
+final class NATSDestination: Destination {
+    private let subject: NATSSubject
+
+    let marksCount = 500
+
+    init(subject: NATSSubject) { self.subject = subject }
+
+    func deliver(_ marks: [[UInt8]], place: String) throws -> Delivery {
+        if marks.isEmpty { return .taken }
+        // The same for the same words, however batches are cut after a start.
+        let ids = marks.map(wordsID)
+        do throws(ClientError) { try subject.publish(marks, ids: ids) } catch {
+            return .later("\(error)")
+        }
+        return .taken
+    }
+}
+
+/// A server that is posted to.
+final class Webhook: Destination {
+    private let client: QuellClient
+    private let path: String
+    private let key: [UInt8]
+    private let attempts: Int
+    private let dead: String
+    private var refusals = 0
+    private var body: [UInt8] = []
+
+    /// 30 KB, and a receiver does its work within the seconds that it has.
+    let marksCount = 100
+
+    /// - Parameters:
+    ///   - url: where to post.
+    ///   - key: signs each message.
+    ///   - attempts: how often one may be refused.
+    ///   - dead: the file of those that were.
+    /// - Throws: for what is no such URL.
+    init(url: String, key: [UInt8], attempts: Int, dead: String) throws {
+        let scheme = url.firstRange(of: "://")
+        let host = url[(scheme?.upperBound ?? url.startIndex)...]
+        guard scheme != nil, let slash = host.firstIndex(of: "/"),
+            url.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F })
+        else { throw Failure(.usage, "--to takes http://HOST/PATH or https://HOST/PATH") }
+        path = String(url[slash...])
+        self.key = key
+        self.attempts = attempts
+        self.dead = dead
+        do throws(ClientError) {
+            client = try QuellClient(address: String(url[..<slash]), key: "")
+        } catch { throw Failure(error) }
+    }
+
+    /// The bytes of a secret as Standard Webhooks write it; nil for what is none.
+    static func key(_ text: String) -> [UInt8]? {
+        guard text.hasPrefix("whsec_"), let bytes = Data(base64Encoded: String(text.dropFirst(6))),
+            (24...64).contains(bytes.count)
+        else { return nil }
+        return Array(bytes)
+    }
+
+    func settled() {
+        refusals = 0
+        body = []
+    }
+
+    func deliver(_ marks: [[UInt8]], place: String) throws -> Delivery {
+        if marks.isEmpty { return .taken }
+        if body.isEmpty {
+            let time = ISO8601DateFormatter().string(from: Date())
+            let head = #"{"type":"marks.changed","timestamp":"\#(time)","data":{"marks":["#
+            body = Array(head.utf8) + marks.joined(separator: [UInt8(ascii: ",")])
+            body += Array("]}}".utf8)
+        }
+        let cause: String
+        do throws(ClientError) {
+            let id = Webhook.id(of: marks, place: place)
+            let status = try post(body, id: id, seconds: Int(Date().timeIntervalSince1970))
+            if (200...299).contains(status) { return .taken }
+            cause = "status \(status)"
+            if ![408, 425, 429, 502, 503, 504].contains(status) { refusals += 1 }
+        } catch { cause = "\(error)" }
+        guard refusals >= attempts else { return .later(cause) }
+        try bury(body)
+        return .buried("\(cause); \(marks.count) marks up to \(place) now lie in \(dead)")
+    }
+
+    /// The same for each repetition, and for no other message: several may end at one place, when
+    /// opt-outs are told ahead of an import.
+    static func id(of marks: [[UInt8]], place: String) -> String {
+        "\(place)-\(wordsID(Array(marks.joined())))"
+    }
+
+    /// Posts a message once.
+    private func post(_ body: [UInt8], id: String, seconds: Int) throws(ClientError) -> Int {
+        let signed = Array("\(id).\(seconds).".utf8) + body
+        let code = Data(ServiceSignature.hmac(of: signed, key: key)).base64EncodedString()
+        return try client.post(
+            body,
+            to: path,
+            fields: [
+                ("webhook-id", id), ("webhook-timestamp", "\(seconds)"),
+                ("webhook-signature", "v1,\(code)"),
+            ]
+        )
+    }
+
+    /// Keeps what was refused for good, one message a line.
+    private func bury(_ body: [UInt8]) throws {
+        if !FileManager.default.fileExists(atPath: dead) {
+            try Files.create(dead, [], mode: 0o600)
+        }
+        guard let file = FileHandle(forWritingAtPath: dead) else {
+            throw Failure(.configuration, "\(dead): cannot be written; check the directory")
+        }
+        try file.seekToEnd()
+        try file.write(contentsOf: Data(body + [0x0A]))
+        try file.synchronize()
+        try file.close()
+    }
+}

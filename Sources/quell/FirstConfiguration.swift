@@ -1,0 +1,217 @@
+// `quell init` without a folder: the configuration of one node, and keys beside it.
+//
+//     quell init                                          one node that founds a cluster
+//     quell init --name n2 --voters n1=10.0.0.1,n2=...    one of several; the same words on each
+//     quell init --name n4 --host 10.0.0.4 --join n1,n2   one more, for a cluster that runs
+//
+// Where the package has made /etc/quell, root writes there, which is what the unit reads; everybody
+// else writes into the current folder. What is written has been read by `quell serve`'s own reader
+// before, so that it starts.
+
+import ArgumentParser
+import Foundation
+import Glibc
+import Node
+
+struct FirstConfiguration: ParsableArguments {
+    @Option(name: .long, help: "The node's name. (default: the first voter, or n1)")
+    var name: String?
+    @Option(name: .long, help: "Every voter with its host, n1=10.0.0.1,n2=...; 1, 3 or 5.")
+    var voters: String?
+    @Option(name: .long, help: "Nodes of a cluster that runs, to join it: n1.example.com,...")
+    var join: String?
+    @Option(name: .long, help: "Where other nodes reach this one. (default: by nobody)")
+    var host: String?
+    @Flag(name: .long, help: "With --join: keep no copy, ask the others (a cache node).")
+    var cache = false
+    @Option(name: .long, help: "What fails together with this node. (default: z1)")
+    var zone: String?
+    @Option(name: .long, help: "Base of unsubscribe links, such as https://u.example.com.")
+    var publicURL: String?
+    @Option(name: .long, help: "File to write. (default: /etc/quell/quell.yaml or ./quell.yaml)")
+    var config: String?
+
+    /// Writes the keys, where there are none, and the configuration; says how to start.
+    func write() throws(Failure) {
+        let hosts = try hostsByName()
+        try checkJoining()
+        let own = name ?? hosts.first?.name ?? "n1"
+        if !hosts.isEmpty, !hosts.contains(where: { $0.name == own }) {
+            throw Failure(.usage, "--name: \(own) is none of the voters; name it in --voters")
+        }
+        let place = absolute(config ?? defaultPath)
+        let folder = (place as NSString).deletingLastPathComponent
+        let isPackage = folder == InstalledNode.folder
+        let keys = folder + "/keys"
+        let settings = settings(
+            own,
+            hosts,
+            directory: isPackage ? InstalledNode.dataDirectory : folder + "/quell-data",
+            clusterKey: keys + "/cluster.key"
+        )
+        do {
+            _ = try Config(
+                file: nil,
+                environment: [:],
+                flags: Dictionary(uniqueKeysWithValues: settings)
+            )
+        } catch { throw Failure(.usage, error.description) }
+        guard !FileManager.default.fileExists(atPath: place) else {
+            throw Failure(
+                .configuration,
+                "\(place): exists; remove it, or write another with --config FILE"
+            )
+        }
+        let founder = join.flatMap { Target.addresses($0).first } ?? hosts.first?.name ?? own
+        try makeKeys(in: keys, founder: founder, own)
+        let lines = settings.map { "\($0.rawValue): \(FirstConfiguration.yaml($1))" }
+        let text = (FirstConfiguration.head + lines).joined(separator: "\n") + "\n"
+        try Files.create(place, Array(text.utf8), mode: 0o644)
+        // The mask of root's shell must not hide it from the node's own user.
+        guard unsafe chmod(place, 0o644) == 0 else {
+            throw Failure(.configuration, "\(place): its mode cannot be set; check the directory")
+        }
+        print("\(place)  is this node's configuration; \(keys) has its keys")
+        if FileManager.default.fileExists(atPath: keys + "/recovery.key") {
+            print("\(keys)/recovery.key opens backups; move it away from every node, now")
+        }
+        for other in hosts where other.name != own && own == hosts.first?.name {
+            let name = other.name
+            print("copy \(keys)/cluster.key to \(name), then the same with --name \(name)")
+        }
+        let hasUnit = isPackage && FileManager.default.fileExists(atPath: "/run/systemd/system")
+        print(hasUnit ? "systemctl enable --now quell" : "quell serve --config \(place)")
+    }
+
+    private var defaultPath: String {
+        let isThere = FileManager.default.fileExists(atPath: InstalledNode.folder)
+        return geteuid() == 0 && isThere
+            ? InstalledNode.folder + "/quell.yaml" : "quell.yaml"
+    }
+
+    private static let head = [
+        "# One Quell node, written by `quell init`. Every other key has its default, which",
+        "# quell.example.yaml explains.",
+    ]
+
+    /// `n1=10.0.0.1,n2=10.0.0.2`, in its order.
+    private func hostsByName() throws(Failure) -> [(name: String, host: String)] {
+        var found: [(name: String, host: String)] = []
+        for item in (voters ?? "").split(separator: ",") {
+            let parts = item.split(separator: "=", maxSplits: 1).map {
+                $0.trimmingCharacters(in: .whitespaces)
+            }
+            guard parts.count == 2, parts.allSatisfy({ !$0.isEmpty }) else {
+                throw Failure(.usage, "--voters: `\(item)` is no voter; write n1=10.0.0.1,n2=...")
+            }
+            found.append((parts[0], parts[1]))
+        }
+        return found
+    }
+
+    /// What differs from the defaults, in the order of the file.
+    private func settings(
+        _ own: String,
+        _ hosts: [(name: String, host: String)],
+        directory: String,
+        clusterKey: String
+    ) -> [(ConfigKey, String)] {
+        var settings: [(ConfigKey, String)] = [
+            (.name, own), (.zone, zone ?? "z1"), (.dataDirectory, directory),
+            (.clusterKey, clusterKey),
+        ]
+        var others = hosts.filter { $0.name != own }.map(\.host)
+        if let join {
+            others = Target.addresses(join)
+            if cache { settings.append((.holds, "cache")) }
+        } else {
+            settings.append((.bootstrap, "true"))
+        }
+        if !hosts.isEmpty {
+            settings.append((.voters, hosts.map(\.name).joined(separator: ",")))
+        }
+        if !others.isEmpty {
+            let links = others.map(FirstConfiguration.link)
+            settings.append((.join, links.joined(separator: ",")))
+        }
+        if let host = host ?? hosts.first(where: { $0.name == own })?.host {
+            settings += doors(at: host)
+        }
+        if let publicURL { settings.append((.publicURL, publicURL)) }
+        return settings
+    }
+
+    /// Where the node listens, and what others dial.
+    private func doors(at host: String) -> [(ConfigKey, String)] {
+        // A name is dialed and not bound: the node then listens at every address.
+        let isName = !host.contains(":") && host.contains { !$0.isNumber && $0 != "." }
+        var doors: [(ConfigKey, String)] = [(.listen, isName ? "0.0.0.0" : host)]
+        if isName { doors.append((.advertise, host)) }
+        // Several nodes on one machine have an address of 127.0.0.0/8 each, for all ports.
+        if !host.hasPrefix("127."), host != "::1" {
+            doors += [(.adminListen, "127.0.0.1"), (.insecureListen, "true")]
+        }
+        return doors
+    }
+
+    /// Where a node takes links: its host with the usual port, unless one is written.
+    private static func link(_ host: String) -> String {
+        let colons = host.count { $0 == ":" }
+        if host.hasPrefix("[") || colons == 1 { return host }
+        return colons == 0 ? "\(host):8103" : "[\(host)]:8103"
+    }
+
+    /// What `--join` needs, and what makes no sense without it.
+    private func checkJoining() throws(Failure) {
+        guard join != nil else {
+            guard !cache else { throw Failure(.usage, "--cache: name nodes to ask with --join") }
+            guard host == nil || voters == nil else {
+                throw Failure(.usage, "--voters names this node's host already; leave out --host")
+            }
+            return
+        }
+        guard voters == nil else {
+            throw Failure(
+                .usage,
+                "--voters founds a cluster and --join joins one that runs; leave out either"
+            )
+        }
+        guard name != nil else {
+            throw Failure(.usage, "--name: a node that joins needs a name that no other has")
+        }
+        guard host != nil || cache else {
+            throw Failure(.usage, "--host: name where the others reach this node")
+        }
+    }
+
+    /// One cluster key for all: only the first voter makes it.
+    private func makeKeys(in folder: String, founder: String, _ own: String) throws(Failure) {
+        if FileManager.default.fileExists(atPath: folder + "/cluster.key") { return }
+        guard own == founder else {
+            throw Failure(
+                .configuration,
+                "\(folder)/cluster.key: is not there; copy it from \(founder), as all nodes have "
+                    + "the same"
+            )
+        }
+        try KeyFiles.create(in: folder)
+    }
+
+    /// A list as YAML has it; anything else that YAML may take for something in quotes.
+    private static func yaml(_ text: String) -> String {
+        let plain = text.utf8.allSatisfy {
+            ($0 | 0x20) >= 0x61 && ($0 | 0x20) <= 0x7a || (0x2d...0x3a).contains($0) || $0 == 0x5f
+        }
+        if plain, !text.hasPrefix("-"), !text.hasSuffix(":") { return text }
+        if text.contains(","), !text.contains("\"") {
+            let items = text.split(separator: ",").map { yaml(String($0)) }
+            return "[\(items.joined(separator: ", "))]"
+        }
+        let escaped = text.map { $0 == "\"" || $0 == "\\" ? "\\\($0)" : String($0) }
+        return "\"\(escaped.joined())\""
+    }
+
+    private func absolute(_ path: String) -> String {
+        path.hasPrefix("/") ? path : FileManager.default.currentDirectoryPath + "/" + path
+    }
+}

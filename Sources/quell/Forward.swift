@@ -1,0 +1,95 @@
+// `quell forward`: tells another system of each change: by signed webhooks, in a Redis stream, or
+// by a NATS subject.
+//
+//     nodes ──lines──► batch ──► destination ──► taken ──► cursor ──► FILE, or beside the stream
+//                                    │ not now: again, without an end
+//                                    └ refused by a webhook: again, some times, then a dead letter
+//
+// The cursor is written behind what was delivered, so whatever ends this program, its next start
+// repeats a batch at most and leaves nobody out.
+
+import ArgumentParser
+import Client
+import Foundation
+import Token
+
+struct Forward: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Tell another system of each change.",
+        discussion: """
+            Runs until it is ended, beside the nodes or anywhere else, with an API key of scope \
+            `changes`. --to says how:
+
+              https://HOST/PATH   a POST of up to 100 marks, signed as Standard Webhooks say, \
+            repeated until it is answered with 2xx. --secret is whsec_...
+              redis://HOST/KEY    an entry for each mark in the stream KEY; KEY:place remembers \
+            where it is. rediss:// is TLS. --secret is PASSWORD or USER:PASSWORD
+              nats://HOST/SUBJECT a message for each mark, once a JetStream stream has stored it. \
+            --secret is TOKEN or USER:PASSWORD
+
+            EXAMPLE
+              quell forward --to https://crm.example.com/hooks/quell --secret @hook.secret \\
+                --state /var/lib/quell-forward/crm
+              quell forward --to redis://127.0.0.1/quell
+            """
+    )
+
+    @Option(name: .long, help: "Where to: http, https, redis, rediss or nats.")
+    var to: String
+    @Option(name: .long, help: "File with the secret that both sides know, @FILE.")
+    var secret: String?
+    @Option(
+        name: .long,
+        help: "File that remembers where it is; dead letters go beside it. Redis needs none."
+    )
+    var state: String?
+    @Option(name: .long, help: "Only what stops mail of this stream.")
+    var stream: String?
+    @Flag(name: .long, help: "Begin with what comes from now on, not with the present state.")
+    var fromNow = false
+    @Option(name: .long, help: "How often a batch may be refused before it is a dead letter.")
+    var attempts = 8
+    @Option(name: .long, help: "File for Prometheus's node exporter, NAME.prom, written anew.")
+    var metrics: String?
+    @OptionGroup var target: Target
+
+    func validate() throws {
+        guard attempts > 0 else { throw ValidationError("--attempts takes a number from 1.") }
+        guard state != nil || to.hasPrefix("redis") else {
+            throw ValidationError("--state FILE is missing: where it is must outlive this program.")
+        }
+    }
+
+    func run() throws {
+        let forwarder = try Forwarder(
+            to: try destination(),
+            state: state,
+            begin: fromNow ? "$" : "",
+            metrics: metrics
+        )
+        try forwarder.run(try target.publicDoors(), stream: stream)
+    }
+
+    private func destination() throws -> any Destination {
+        let text = try secret.map { secret throws(Failure) in
+            // A service always has the file: an empty one says that nobody wants a password.
+            let file = secret.hasPrefix("@") ? String(secret.dropFirst()) : ""
+            if FileManager.default.contents(atPath: file)?.isEmpty == true { return "" }
+            return try Given.key(secret, in: "--secret")
+        }
+        do throws(ClientError) {
+            if to.hasPrefix("redis") {
+                return RedisDestination(
+                    stream: try RedisStream(url: to, password: text ?? "")
+                )
+            }
+            if to.hasPrefix("nats:") {
+                return NATSDestination(subject: try NATSSubject(url: to, secret: text ?? ""))
+            }
+        } catch { throw Failure(error) }
+        guard let key = Webhook.key(text ?? "") else {
+            throw Failure(.configuration, "--secret: is no `whsec_` and 24 to 64 bytes in base64")
+        }
+        return try Webhook(url: to, key: key, attempts: attempts, dead: (state ?? "") + ".dead")
+    }
+}

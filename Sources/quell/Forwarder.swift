@@ -1,0 +1,176 @@
+// From the feed to another system: lines in, batches out, and the place between them kept.
+
+import Client
+import Foundation
+
+/// Carries changes from the nodes to one destination.
+final class Forwarder {
+    /// Seconds for which one answer of a node is followed.
+    private static let waitSeconds = 30
+    /// Seconds between two repetitions at most.
+    private static let longestPause = 60.0
+
+    private let destination: any Destination
+    private let state: String?
+    private let metrics: String?
+    private var cursor: String
+    private var line: [UInt8] = []
+    private var marks: [[UInt8]] = []
+    private var failure: (any Error)?
+    private var delivered = 0
+    private var repeated = 0
+    private var dead = 0
+
+    /// Goes on where the destination or `state` says, or at `begin` where neither does yet.
+    /// - Throws: a file that cannot be read or written, a destination that refuses.
+    init(
+        to destination: any Destination,
+        state: String?,
+        begin: String,
+        metrics: String?
+    ) throws {
+        self.destination = destination
+        self.state = destination.keepsPlace ? nil : state
+        self.metrics = metrics
+        cursor = begin
+        if let state = self.state, FileManager.default.fileExists(atPath: state) {
+            let bytes = try Files.read(state, limitBytes: 256)
+            cursor = String(decoding: bytes, as: UTF8.self).trimmingCharacters(in: .newlines)
+        }
+        try count()
+        if destination.keepsPlace { cursor = try askPlace() ?? begin }
+    }
+
+    /// Waits for a destination that is not there yet.
+    private func askPlace() throws(Failure) -> String? {
+        while true {
+            do throws(ClientError) { return try destination.place() } catch {
+                guard case .unreachable = error else { throw Failure(error) }
+                note("quell: \(error); again in 1 s")
+                Thread.sleep(forTimeInterval: 1)
+            }
+        }
+    }
+
+    /// Follows one node after the other, for ever.
+    func run(_ doors: Target.Doors, stream: String?) throws -> Never {
+        var limits = ClientLimits()
+        limits.answerMillis = (Forwarder.waitSeconds + 15) * 1_000
+        var at = 0
+        while true {
+            do throws(ClientError) {
+                let address = doors.addresses[at % doors.addresses.count]
+                let node = try QuellClient(address: address, key: doors.key, limits: limits)
+                line = []
+                while failure == nil {
+                    // The first answer ends at once: it has the place from which "now" counts.
+                    let hasPlace = !cursor.isEmpty && cursor != "$"
+                    try node.changes(
+                        after: cursor,
+                        stream: stream,
+                        waitSeconds: hasPlace ? Forwarder.waitSeconds : 0
+                    ) { self.take($0) }
+                }
+            } catch {
+                if failure == nil {
+                    guard error.isPassing else { throw Failure(error) }
+                    note("quell: \(error); asking the next node")
+                    at += 1
+                    if at % doors.addresses.count == 0 { Thread.sleep(forTimeInterval: 1) }
+                }
+            }
+            if let failure { throw failure }
+        }
+    }
+
+    /// Bytes of an answer; what is whole leaves before more is read.
+    private func take(_ bytes: [UInt8]) {
+        guard failure == nil else { return }
+        do {
+            for byte in bytes {
+                guard byte == 0x0A else {
+                    line.append(byte)
+                    continue
+                }
+                marks.append(line)
+                line = []
+                if marks.count == destination.marksCount { try deliver() }
+            }
+            try deliver()
+        } catch { failure = error }
+    }
+
+    /// Sends what was gathered, and writes down the place behind it.
+    private func deliver() throws {
+        guard let last = marks.last else { return }
+        guard let place = try JSONDecoder().decode(Place.self, from: Data(last)).cursor else {
+            throw Failure(.internal, "a line of the feed has no cursor")
+        }
+        // The last line of an answer is about a place alone.
+        let told = marks.filter { $0.starts(with: Array(#"{"cursor":"#.utf8)) && isMark($0) }
+        marks = []
+        if !told.isEmpty || destination.keepsPlace && place != cursor { try send(told, place) }
+        if place != cursor {
+            cursor = place
+            if let state { try Files.replace(state, Array((place + "\n").utf8), mode: 0o600) }
+        }
+        try count()
+    }
+
+    private struct Place: Decodable {
+        let cursor: String?
+    }
+
+    private func isMark(_ line: [UInt8]) -> Bool {
+        String(decoding: line, as: UTF8.self).contains(#","person":""#)
+    }
+
+    private func send(_ told: [[UInt8]], _ place: String) throws {
+        var pause = 0.5
+        defer { destination.settled() }
+        while true {
+            switch try destination.deliver(told, place: place) {
+            case .taken:
+                delivered += told.count
+                return
+            case .buried(let cause):
+                dead += told.count
+                return note("quell: \(cause)")
+            case .later(let cause):
+                note("quell: not delivered, \(cause); again in \(pause) s")
+                repeated += 1
+                try count()
+                Thread.sleep(forTimeInterval: pause)
+                pause = min(pause * 2, Forwarder.longestPause)
+            }
+        }
+    }
+
+    /// Writes the counts down, for a node exporter.
+    private func count() throws {
+        guard let metrics else { return }
+        let text = """
+            # TYPE quell_forward_delivered_total counter
+            quell_forward_delivered_total \(delivered)
+            # TYPE quell_forward_repeated_total counter
+            quell_forward_repeated_total \(repeated)
+            # TYPE quell_forward_dead_total counter
+            quell_forward_dead_total \(dead)
+            # TYPE quell_forward_written_seconds gauge
+            quell_forward_written_seconds \(Int(Date().timeIntervalSince1970))
+
+            """
+        try Files.replace(metrics, Array(text.utf8), mode: 0o644)
+    }
+}
+
+extension ClientError {
+    /// Another node, or the same one later, may answer; a proxy says so before one that starts.
+    var isPassing: Bool {
+        switch self {
+        case .unreachable, .malformedAnswer: true
+        case .refused(let status, _, _): status >= 500 || status == 408 || status == 429
+        case .invalidAddress, .notPermitted: false
+        }
+    }
+}

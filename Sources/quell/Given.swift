@@ -1,0 +1,117 @@
+// Keys and addresses without the command line, which the process list shows and the shell
+// remembers.
+//
+//     addresses    `-` for standard input, `--file FILE`: one a line
+//     keys         `-` for standard input, `@FILE`, or the text in a variable
+//
+// An address has no `@FILE`: scripts pass on what strangers have typed, and `@/etc/passwd` would
+// print it. What came from elsewhere is not repeated on the terminal, whose words end up in logs:
+// an address is called by its line there.
+
+import ArgumentParser
+import Foundation
+import Node
+
+/// An address, and how to speak of it.
+struct GivenAddress {
+    let text: String
+    /// The text where it stood on the command line, else its line.
+    let name: String
+}
+
+/// The address of a verb about one person, or a file of them.
+struct AddressArgument: ParsableArguments {
+    @Argument(help: "The address; - reads standard input, one a line.") var address: String?
+    @Option(name: .long, help: Given.fileHelp) var file: String?
+
+    private var words: [String] { address.map { [$0] } ?? [] }
+
+    func validate() throws { try Given.validate(words, file: file) }
+
+    func all() throws(Failure) -> [GivenAddress] { try Given.addresses(words, file: file) }
+
+    func one() throws(Failure) -> GivenAddress {
+        let found = try all()
+        guard found.count == 1 else {
+            throw Failure(.usage, "this verb takes one address, not \(found.count)")
+        }
+        return found[0]
+    }
+}
+
+enum Given {
+    static let fileHelp: ArgumentHelp = "A file with addresses, one a line, in place of ADDRESS."
+
+    /// Addresses come from one place.
+    static func validate(_ words: [String], file: String?) throws {
+        guard words.isEmpty != (file == nil) else {
+            throw ValidationError("Pass an address, or --file FILE.")
+        }
+    }
+
+    /// The addresses behind the words of a command line, in order, or those of a file.
+    static func addresses(
+        _ words: [String],
+        file: String?
+    ) throws(Failure) -> [GivenAddress] {
+        if let file { return try named(lines(of: file), in: file) }
+        var found: [GivenAddress] = []
+        for word in words {
+            if word == "-" {
+                var lines: [String] = []
+                while let line = readLine() { lines.append(line) }
+                found += try named(lines, in: "standard input")
+            } else {
+                found.append(GivenAddress(text: word, name: word))
+            }
+        }
+        return found
+    }
+
+    private static func named(
+        _ lines: [String],
+        in place: String
+    ) throws(Failure) -> [GivenAddress] {
+        let found = lines.enumerated().filter { !$0.element.isEmpty }.map {
+            GivenAddress(text: $0.element, name: "the address in line \($0.offset + 1)")
+        }
+        guard !found.isEmpty else {
+            throw Failure(.usage, "\(place) holds no address; write one a line")
+        }
+        return found
+    }
+
+    private static func lines(of path: String) throws(Failure) -> [String] {
+        guard let bytes = FileManager.default.contents(atPath: path) else {
+            throw Failure(.configuration, "\(path): cannot be read; check the path and permissions")
+        }
+        return bytes.split(separator: 0x0a, omittingEmptySubsequences: false).map { line in
+            String(decoding: line.last == 0x0d ? line.dropLast() : line, as: UTF8.self)
+        }
+    }
+
+    /// The text of a key that a variable holds or points to.
+    static func key(_ value: String, in variable: String) throws(Failure) -> String {
+        guard value == "-" || value.hasPrefix("@") else { return value }
+        let bytes = try keyFile(value, in: variable)
+        return String(decoding: bytes, as: UTF8.self)
+            .trimmingCharacters(in: .whitespacesAndNewlines)
+    }
+
+    /// The bytes of a key's file; no error repeats a key that was given in the place of its file.
+    static func keyFile(_ word: String, in place: String) throws(Failure) -> [UInt8] {
+        let path = KeyFile.path(word)
+        guard let bytes = KeyFile.read(path) else {
+            throw Failure(
+                .configuration,
+                "\(place): \(KeyFile.spoken(path)) holds no readable key; name the key's file"
+            )
+        }
+        return bytes
+    }
+
+    /// A line for the terminal without the keys that somebody has typed into it.
+    static func withoutKeys(_ line: String) -> String {
+        line.replacing(/q[akr]_[A-Za-z0-9_-]+/) { "\($0.output.prefix(3))..." }
+    }
+}

@@ -1,0 +1,100 @@
+// `quell show --history`: what happened to somebody, joined from every node that answers.
+
+import Client
+
+/// Asks all nodes, and prints what they know together.
+struct HistoryReport {
+    private let doors: Target.Doors
+    private let isJSON: Bool
+
+    init(_ doors: Target.Doors, isJSON: Bool) {
+        self.doors = doors
+        self.isJSON = isJSON
+    }
+
+    /// Prints the history of each address; exit code 2 when a node was not reached, whose part may
+    /// be missing.
+    func write(_ addresses: [GivenAddress]) throws {
+        let nodes = try EveryNode(doors)
+        for address in addresses {
+            let history = try nodes.history(of: address.text)
+            if isJSON {
+                print(
+                    JSONText.object([
+                        ("history", .list(history.lines.map(\.json))),
+                        ("whole_since", .maybe(history.wholeSince)),
+                        ("unreached", .list(nodes.unreached.map(JSONText.quoted))),
+                    ])
+                )
+                continue
+            }
+            if addresses.count > 1 { print("\(address.name):") }
+            if history.lines.isEmpty { print("nothing is known of \(address.name)") }
+            for line in history.lines { print(text(of: line)) }
+            if let since = history.wholeSince { print("every change since \(since) is here") }
+        }
+        guard nodes.unreached.isEmpty else {
+            note("not reached: \(nodes.unreached.joined(separator: ", ")); ask again later")
+            finish(.unknown)
+        }
+    }
+
+    private func text(of line: HistoryLine) -> String {
+        let place = "\(line.stream ?? "?"):\(line.topic ?? "?")"
+        let time = line.at ?? "at an unknown time"
+        if line.isConsent {
+            return "\(time)\tlifted\t\(place)\t\(line.reason)\t\(line.evidence ?? "")"
+        }
+        let end =
+            if line.stands {
+                line.until.map { "until \($0)" } ?? "stands"
+            } else if let lifted = line.lifted {
+                "lifted \(lifted)"
+            } else {
+                line.until.map { "ended \($0)" } ?? "lifted"
+            }
+        let source = line.source.map { "by \($0)" } ?? ""
+        return "\(time)\tsuppressed\t\(place)\t\(line.reason)\t\(source)\t\(end)"
+    }
+}
+
+/// Every node of a cluster, each on a connection that stays.
+final class EveryNode {
+    private var clients: [(address: String, client: QuellClient)] = []
+    /// Who was not reached; asked no more, as each question would wait for it.
+    private(set) var unreached: [String] = []
+    private var last: Failure?
+
+    init(_ doors: Target.Doors) throws(Failure) {
+        for address in doors.addresses {
+            do throws(ClientError) {
+                clients.append((address, try QuellClient(address: address, key: doors.key)))
+            } catch { throw Failure(error) }
+        }
+    }
+
+    /// What those who answer know together.
+    func history(of address: String) throws(Failure) -> PersonHistory {
+        var history = PersonHistory()
+        for (node, client) in clients where !unreached.contains(node) {
+            do throws(ClientError) {
+                history.join(try client.history(address: address))
+            } catch {
+                let failure = Failure(error)
+                // A cache node saw no change, so nothing of it is missing.
+                if case .refused(503, _, let why) = error,
+                    why.hasPrefix("This node holds a cache")
+                {
+                    clients.removeAll { $0.address == node }
+                    last = failure
+                    continue
+                }
+                guard failure.code == .unreachable else { throw failure }
+                unreached.append(node)
+                last = failure
+            }
+        }
+        if unreached.count == clients.count, let last { throw last }
+        return history
+    }
+}

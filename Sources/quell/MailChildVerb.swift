@@ -1,0 +1,19 @@
+// What a node runs itself for: the MIME of mails that it takes over LMTP.
+//
+// Hidden: no person has a use for it. The work itself stands in Runtime/Node/Mail/MailChild.swift.
+
+import ArgumentParser
+import Node
+
+struct MailChildVerb: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "mail-child",
+        abstract: "Read mails for a node in a process of its own.",
+        discussion: "EXAMPLE\n  quell mail-child",
+        shouldDisplay: false
+    )
+
+    func run() throws {
+        if let why = MailWork.run() { throw Failure(.internal, why) }
+    }
+}

@@ -1,0 +1,144 @@
+"""Row n: checks at a cache node, beside those at the node that it asks."""
+
+import itertools
+import os
+import random
+import urllib.parse
+
+import cluster
+import people
+from drivers import redis_benchmark, write_requests, wrk
+from processes import Failed, metrics
+from reading import decisions
+from rounds import alternate
+from session import Row, middle, paired
+
+FEW = 500
+"""Marks among the people whom everybody asks about: twice as many people, always in memory."""
+
+MANY = 100_000
+"""Questions about as many people: two seconds are over before one comes again."""
+
+CROWD = 100_000
+"""People who are asked for by Zipf's law: the second half as often as the first, and so on."""
+
+
+class Asked:
+    """A cache node and its holder: what one stretch of questions came to."""
+
+    def __init__(self, cache, holder):
+        self.cache, self.holder = cache, holder
+        self.before = self.now()
+
+    def now(self):
+        """Hits, misses, unknown answers at the cache node; the holder's processor time."""
+        found = metrics(self.cache)
+        with open(f"/proc/{self.holder.pid}/stat", encoding="ascii", errors="replace") as stat:
+            ticks = sum(map(int, stat.read().rpartition(")")[2].split()[11:13]))
+        return {
+            "hits": found["quell_cache_hits_total"], "misses": found["quell_cache_misses_total"],
+            "unknown": decisions(self.cache)["unknown"],
+            "seconds": ticks / os.sysconf("SC_CLK_TCK")}
+
+    def since(self):
+        """The same since the beginning, and the share of hits; nobody may be unknown."""
+        now = self.now()
+        spent = {name: now[name] - self.before[name] for name in now}
+        if spent["unknown"]:
+            raise Failed(f"unknown answers: {spent}")
+        spent["share"] = spent["hits"] / max(spent["hits"] + spent["misses"], 1)
+        return spent
+
+
+def checks(session, node, name, persons):
+    """A file of checks for wrk."""
+    def path(person):
+        return "/v1/check?" + urllib.parse.urlencode({
+            "stream": "marketing", "topic": "news", "address": person.decode()}, safe="@")
+    return write_requests(
+        session.dir / f"{name}.txt", map(path, persons),
+        header=f"Authorization: Bearer {node.cluster.api_key}")
+
+
+def zipf(count, asked, seed=7):
+    """So many questions about so many people, the n-th of them 1/n as often as the first."""
+    weights = list(itertools.accumulate(1 / n for n in range(1, count + 1)))
+    numbers = random.Random(seed).choices(range(count), cum_weights=weights, k=asked)
+    return map(people.address, numbers)
+
+
+def resp_rows(session, holder, cache):
+    """SISMEMBER at depth 64: people in memory, and people who are not."""
+    rates, rows = {}, []
+
+    def timed(node, marks):
+        requests = int(rates.get((node, marks), 100_000) * session.seconds)
+        port, login = cluster.split(node.resp)[1], people.login(node)
+        rates[node, marks] = redis_benchmark(port, marks, requests, session.seconds, login)
+        return rates[node, marks]
+    for name, marks, goal in (("hits", FEW, 0.9), ("misses", session.marks, None)):
+        timed(holder, marks)
+        timed(cache, marks)
+        asked = Asked(cache, holder)
+        measured = alternate(
+            lambda marks=marks: timed(holder, marks), lambda marks=marks: timed(cache, marks),
+            session.rounds, session.say)
+        spent = asked.since()
+        rows.append(paired(
+            "n", f"RESP SISMEMBER, depth 64, {spent['share']:.1%} hits, cache node | its holder",
+            measured, "M/s", f">= {goal}" if goal else "-",
+            lambda ratio, goal=goal: ratio >= goal if goal else None, scale=1e-6, **spent))
+        session.say(f"{name}: {rows[-1].ratio}")
+    return rows
+
+
+def http_rows(session, holder, cache):
+    """GET check: the same two, with 50 connections by rate and with one by latency."""
+    rows = []
+    for name, persons, goal in (
+            ("hits", [people.address(n) for n in range(2 * FEW)], 0.9),
+            ("misses", people.sample(session.marks, MANY), None)):
+        requests = checks(session, cache, name, persons)
+
+        def runs(node, connections, requests=requests):
+            return wrk(cluster.split(node.http)[1], requests, connections, session.seconds)
+        runs(holder, 50)
+        runs(cache, 50)
+        asked = Asked(cache, holder)
+        measured = alternate(
+            lambda: runs(holder, 50).rate, lambda: runs(cache, 50).rate, session.rounds,
+            session.say)
+        rows.append(paired(
+            "n", f"HTTP GET check, 50 connections, {asked.since()['share']:.1%} hits, cache node | "
+            "its holder", measured, "k/s", f">= {goal}" if goal else "-",
+            lambda ratio, goal=goal: ratio >= goal if goal else None, scale=1e-3))
+        alone = {node: [runs(node, 1) for _ in range(session.rounds)] for node in (holder, cache)}
+        said = [
+            f"p50 {middle([one.p50 for one in alone[node]]):.3f} "
+            f"p99 {middle([one.p99 for one in alone[node]]):.3f} ms" for node in (cache, holder)]
+        rows.append(Row("n", f"HTTP GET check, 1 connection, {name}", *said))
+    return rows
+
+
+def crowd_row(session, holder, cache):
+    """What a cache node asks its holder when some people are asked for far more than others."""
+    requests = checks(session, cache, "zipf", zipf(CROWD, MANY))
+    port, length = cluster.split(cache.http)[1], session.rounds * session.seconds
+    wrk(port, requests, 50, session.seconds)
+    asked = Asked(cache, holder)
+    rate = wrk(port, requests, 50, length).rate
+    spent = asked.since()
+    return Row(
+        "n", f"HTTP GET check, {CROWD:,} people by Zipf's law",
+        f"{rate / 1e3:,.1f} k/s, {spent['share']:.1%} hits",
+        f"{spent['misses'] / length:,.0f} people/s, {spent['seconds'] / length:.1%} of a core",
+        figures={"rate": rate, **spent})
+
+
+def cache_rows(session):
+    """n: checks at a cache node of one loop beside its holder: hits, misses, Zipf's law."""
+    with session.nodes(1, "--loops", "1", caches=1) as (holder, cache):
+        people.load(holder, session.csv(session.marks), people.suppressed(session.marks))
+        return [
+            *resp_rows(session, holder, cache), *http_rows(session, holder, cache),
+            crowd_row(session, holder, cache)]

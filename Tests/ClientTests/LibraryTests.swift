@@ -1,0 +1,66 @@
+// The library for senders' programs, where it could take the program with it or starve itself.
+
+import Foundation
+import QuellClient
+import Testing
+
+private let allowed = answer(#"{"results":[{"decision":"allow"}],"staleness_ms":7,"node":"n1"}"#)
+
+@Suite struct LibraryTests {
+    private func quell(_ nodes: Conversations...) throws -> Quell {
+        try Quell(nodes: nodes.map { "http://127.0.0.1:\($0.port)" }, key: "qk_test")
+    }
+
+    @Test("a program may leave its loop over changes: it goes on, and nobody asks any more")
+    func left() throws {
+        let changes = (1...10).map { number in
+            #"{"cursor":"1-\#(number)","person":"00","reason":"unsubscribe","suppressed":true}"#
+                + "\n"
+        }
+        let quiet = Line.say(answer(#"{"cursor":"1-10","staleness_ms":1}"# + "\n"))
+        let first = Line.say(answer(changes.joined()))
+        let node = try Conversations([[first] + [Line](repeating: quiet, count: 100_000)])
+        defer { node.end() }
+        var found: [String] = []
+        for change in try quell(node).changes() {
+            found.append(change.cursor)
+            if found.count == 2 { break }
+        }
+        #expect(found == ["1-1", "1-2"])
+        #expect(node.waitForClose())
+        #expect(node.requests.count < 100_000)
+    }
+
+    @Test("many checks at once wait for the node, and not for each other")
+    func many() async throws {
+        let count = 40
+        let node = try Conversations([[Line]](repeating: [.last(allowed)], count: count))
+        defer { node.end() }
+        let quell = try quell(node)
+        let sent = await withTaskGroup(of: Bool.self) { group in
+            for _ in 0..<count {
+                group.addTask { await quell.check(["a@b.c"], stream: "s").allSatisfy(\.maySend) }
+            }
+            return await group.reduce(0) { $0 + ($1 ? 1 : 0) }
+        }
+        #expect(sent == count)
+    }
+
+    @Test("a silent node is waited for once, and asked last from then on")
+    func silent() throws {
+        let silent = try Conversations([[Line]](repeating: [.silence], count: 4))
+        let good = try Conversations([[Line]](repeating: [.last(allowed)], count: 8))
+        defer {
+            silent.end()
+            good.end()
+        }
+        let quell = try quell(good, silent)
+        let began = ContinuousClock.now
+        for _ in 0..<8 {
+            let answer = quell.check(["a@b.c"], stream: "s")[0]
+            #expect(answer.maySend, "\(answer.cause)")
+        }
+        #expect(began.duration(to: .now) < .seconds(2))
+        #expect(silent.requests.count == 1)
+    }
+}

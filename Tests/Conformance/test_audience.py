@@ -1,0 +1,125 @@
+"""`quell check --file`: a list of any length, split into whom to write to and whom not."""
+
+import json
+import threading
+import time
+
+import pytest
+
+from api import Api
+from cluster import Cluster, address, eventually, quell
+
+NAMES = ("may-send.txt", "must-not.txt", "ask-again.txt")
+
+
+def split(cluster, file, into, *flags, **named):
+    """Runs the verb; its end and the three lists."""
+    done = quell("check", "--file", file, "--stream", "marketing", "--topic", "news",
+                 "--into", into, *flags, "--cluster", cluster.file, **named)
+    return done, [(into / name).read_text().splitlines() if (into / name).exists() else None
+                  for name in NAMES]
+
+
+def test_an_audience_is_split(api, tmp_path):
+    """Read as an import is; who left by the list's own word must not be written to either."""
+    people = [address("crowd") for _ in range(12_000)]
+    stopped = {people[n] for n in range(0, 12_000, 1_000)}
+    for who in stopped:
+        api.suppress(who)
+    rows = [f'"{who}";Name;{"unsubscribed" if n == 5 else "active"}'
+            for n, who in enumerate(people)]
+    file, into = tmp_path / "crowd.csv", tmp_path / "split"
+    file.write_text("\n".join(["E-Mail;Name;Status", *rows, "nobody;Name;active"]) + "\n")
+    done, (send, stop, again) = split(api.node.cluster, file, into, "--json")
+    assert done.returncode == 65 and f"{file}:12002: " in done.stderr, done
+    assert {line.split("\t")[0] for line in stop} == {*stopped, people[5]}
+    assert f"{people[5]}\tlist" in stop and f"{people[0]}\tunsubscribe" in stop
+    assert send == [who for who in people if who not in stopped | {people[5]}] and not again
+    told = json.loads(done.stdout)
+    assert (told["may_send"], told["must_not"], told["ask_again"], told["rejected"]) == (
+        11_987, 13, 0, 1)
+    again, _ = split(api.node.cluster, into / NAMES[0], tmp_path / "once more")
+    assert again.returncode == 0 and again.stdout.startswith("11987 may be sent, 0 must not")
+    lines = quell("check", "--file", into / NAMES[1], "--stream", "marketing", "--topic", "news",
+                  "--cluster", api.node.cluster.file)
+    assert lines.returncode == 1 and f"deny\t{people[0]}\tlist" in lines.stdout
+
+
+def test_what_was_left_is_not_taken_for_the_answer(api, tmp_path):
+    """A run that fails leaves no list that looks whole, also not that of an earlier run."""
+    file = tmp_path / "list"
+    file.write_text(address() + "\n")
+    done, lists = split(api.node.cluster, file, tmp_path)
+    assert done.returncode == 0 and len(lists[0]) == 1
+    env = {"QUELL_URL": api.node.http, "QUELL_API_KEY": "qk_" + "x" * 43}
+    done = quell("check", "--file", file, "--stream", "marketing", "--into", tmp_path, env=env)
+    assert done.returncode == 77 and not (tmp_path / NAMES[0]).exists()
+
+
+def test_from_a_pipe(api):
+    """A list that another program writes, with people who left by no column for a state."""
+    stays, left = address(), address()
+    done = quell("check", "--file", "/dev/stdin", "--stream", "marketing",
+                 "--cluster", api.node.cluster.file,
+                 stdin=f"email,unsubscribed_at\n{stays},\n{left},2024-05-01\n")
+    assert (done.returncode, done.stdout) == (1, f"allow\t{stays}\ndeny\t{left}\tlist\n"), done
+
+
+def test_who_is_asked_about_again(fresh, tmp_path):
+    """With all their addresses, from the very file that the first run left."""
+    cluster, into = fresh(), tmp_path / "split"
+    one, two, other, three = (address("again") for _ in range(4))
+    Api(cluster.node).suppress(other)
+    file = tmp_path / "list.csv"
+    file.write_text(f"email,email 2\n{one},\n{two},{other}\n{three},\n")
+    cluster.node.stop()
+    done, (_, _, again) = split(cluster, file, into)
+    assert done.returncode == 2, done
+    assert again == ["email,other emails", one, f"{two},{other}", three]
+    cluster.node.run()
+    env = {"QUELL_URL": cluster.node.http, "QUELL_API_KEY": "qk_" + "x" * 43}
+    file = into / NAMES[2]
+    done = quell("check", "--file", file, "--stream", "marketing", "--into", into, env=env)
+    assert done.returncode == 77 and len(file.read_text().splitlines()) == 4, done
+    done, lists = split(cluster, file, into)
+    assert done.returncode == 1 and lists == [[one, three], [f"{two}\tunsubscribe"], []], done
+    done, lists = split(cluster, into / NAMES[0], into)
+    assert done.returncode == 64 and lists[0] == [one, three], done
+
+
+@pytest.fixture(scope="module")
+def three(tmp_path_factory):
+    """Three nodes that tests of this module may end."""
+    folder = tmp_path_factory.mktemp("audience") / "dev"
+    with Cluster(folder, "--staleness-bound", "5s", nodes=3) as made:
+        yield made
+
+
+def test_it_goes_on_at_other_nodes(three, tmp_path):
+    """One killed, one frozen, and without a majority nobody may be written to."""
+    people = [f"crowd{n}@people.example" for n in range(200_000)]
+    file = tmp_path / "crowd.txt"
+    file.write_text("\n".join(people) + "\n")
+    stopped = people[150_000]
+    Api(three.node).suppress(stopped)
+
+    def disturb():
+        time.sleep(0.3)
+        three.nodes[1].kill()
+
+    killer = threading.Thread(target=disturb)
+    killer.start()
+    done, (send, stop, again) = split(three, file, tmp_path / "one")
+    killer.join()
+    assert done.returncode == 1 and stop == [f"{stopped}\tunsubscribe"] and not again, done
+    assert len(send) == len(people) - 1
+    three.nodes[1].run()
+    three.nodes[2].pause()
+    done, (send, stop, again) = split(three, file, tmp_path / "two", timeout=120)
+    assert done.returncode == 1 and len(send) == len(people) - 1 and not again, done
+    three.nodes[1].kill()
+    file.write_text("\n".join(people[149_000:151_000]) + "\n")
+    eventually(lambda: not three.nodes[0].is_ready(), "the lease ends", seconds=90)
+    done, (send, stop, again) = split(three, file, tmp_path / "three")
+    assert done.returncode == 2 and not send and stop == [f"{stopped}\tunsubscribe"], done
+    assert len(again) == 1_999 and "some are not known" in done.stderr

@@ -1,0 +1,289 @@
+"""The console: what it shows and does is what the API does, for whom the key of the log-in allows.
+
+`QUELL_PICTURES=FOLDER` keeps a picture of each page at 1,280 and 390 pixels.
+"""
+
+import json
+import re
+import urllib.parse
+
+import pytest
+from selenium.webdriver.common.keys import Keys
+
+from api import Api, problem
+from browser import Browser
+from cluster import Cluster, address, call, eventually, quell
+from fn import deploy, edit, greet
+from planted import delete, linked
+
+PAGES = ["Health", "Person", "Functions", "Lists", "Voters and repair"]
+
+
+@pytest.fixture(scope="module")
+def three(tmp_path_factory):
+    """Three voters that compare only when told."""
+    with Cluster(tmp_path_factory.mktemp("console") / "dev", "--loops", "1",
+                 "--staleness-bound", "5s", "--repair-interval", "0", nodes=3) as made:
+        yield made
+
+
+@pytest.fixture(scope="module")
+def browser(tmp_path_factory):
+    """One browser for all of this file; each test logs in anew."""
+    made = Browser(tmp_path_factory.mktemp("chromium"))
+    yield made
+    made.close()
+
+
+def bearer(key):
+    """The header of a program."""
+    return {"Authorization": f"Bearer {key}"}
+
+
+def log_in(node, key, **headers):
+    """A log-in as the page does it: its cookie, and its headers for what follows."""
+    answer = call(node.admin, "POST", "/v1/session", headers={**bearer(key), **headers})
+    assert answer.status == 200, answer
+    cookie = answer.header("set-cookie")
+    return cookie, {
+        "Cookie": cookie.split(";")[0], "Quell-Session": answer.json()["proof"],
+        "Host": node.admin}
+
+
+def ask(node, headers, path="/v1/status", method="GET", body=None, **query):
+    """One request on the admin port."""
+    if body is not None:
+        headers = {**headers, "Content-Type": "application/json"}
+    text = urllib.parse.urlencode(query, quote_via=urllib.parse.quote)
+    return call(node.admin, method, f"{path}?{text}" if text else path,
+                None if body is None else json.dumps(body), headers)
+
+
+def enter(browser, node, key):
+    """Opens the console of a node and logs in."""
+    browser.driver.get(f"http://{node.admin}/")
+    browser.driver.execute_script("localStorage.clear()")
+    browser.driver.get(f"http://{node.admin}/")
+    browser.write("Admin key, or an API key of scope view", key + Keys.ENTER)
+    browser.named("button", "Log out")
+
+
+def go(browser, page):
+    """Follows a link of the head, without a mouse, and waits for the page."""
+    browser.named("nav a", page).send_keys(Keys.ENTER)
+    eventually(lambda: browser.driver.title == f"{page} - Quell", page)
+    eventually(lambda: "One moment." not in browser.text(), f"{page} is filled")
+
+
+def test_files_need_nothing_from_outside(node):
+    """Three files, without a key; nothing in them is fetched elsewhere or runs inside the page."""
+    for path, kind in (("/", "text/html"), ("/console.css", "text/css"),
+                       ("/console.js", "text/javascript")):
+        answer = call(node.admin, "GET", path)
+        assert answer.status == 200 and answer.media_type == kind
+        policy = answer.header("content-security-policy")
+        assert "default-src 'none'" in policy and "unsafe" not in policy
+        assert "frame-ancestors 'none'" in policy
+        assert not re.search(r"https?://|innerHTML|\bon\w+=|style=", answer.text)
+        assert call(node.http, "GET", path).status == 404, "not on the public port"
+
+
+def test_log_in_needs_both_halves(three):
+    """The cookie alone, which other ports of the host get, opens nothing; nor does the proof."""
+    node, other = three.nodes[:2]
+    cookie, headers = log_in(node, three.admin_key)
+    for word in ("HttpOnly", "SameSite=Strict", "Path=/v1/", "Max-Age=28800"):
+        assert word in cookie
+    assert three.admin_key not in cookie and "Secure" not in cookie
+    assert "Secure" in log_in(node, three.admin_key, Origin="https://quell.example")[0]
+    assert ask(node, headers).status == 200
+    assert ask(other, headers).status == 200, "no node remembers it, and each knows it"
+    for missing in ("Cookie", "Quell-Session"):
+        problem(ask(node, {name: value for name, value in headers.items() if name != missing}), 401)
+    _, again = log_in(node, three.admin_key)
+    problem(ask(node, {**headers, "Quell-Session": again["Quell-Session"]}), 401)
+    ended = ask(node, headers, "/v1/session", "DELETE")
+    assert ended.status == 200 and "Max-Age=0" in ended.header("set-cookie")
+
+
+def test_log_in_ends_with_its_key(three):
+    """A key that is revoked opens nothing any more, whatever cookie it is in."""
+    done = quell("key", "add", "guest", "--scopes", "view", "--cluster", three.file, "--json")
+    _, headers = log_in(three.node, json.loads(done.stdout)["key"])
+    assert ask(three.node, headers, "/v1/session").json() == {"role": "view", "tenant": "demo"}
+    assert quell("key", "rm", "guest", "--cluster", three.file).returncode == 0
+    problem(ask(three.node, headers), 401)
+
+
+def test_team_looks_at_its_own_tenant(three):
+    """Scope `view`: the cluster's state, own people and lists; nothing else, and no change."""
+    node, headers = three.node, bearer(three.add_key("view"))
+    reader = address()
+    Api(node).suppress(reader)
+    assert quell("tenant", "add", "rival", "--cluster", three.file).returncode == 0
+    for path in ("/v1/status", "/v1/members", "/v1/voters", "/v1/repair"):
+        assert ask(node, headers, path).status == 200, path
+    for path in ("/v1/streams", "/v1/topics"):
+        assert ask(node, headers, path, tenant="demo").status == 200, path
+    for path in ("/v1/streams", "/v1/topics", "/v1/suppressions", "/v1/check"):
+        problem(ask(node, headers, path, tenant="rival", address=reader, stream="marketing"), 403)
+    marks = ask(node, headers, "/v1/suppressions", tenant="demo", address=reader).json()["marks"]
+    assert [mark["suppressed"] for mark in marks] == [True]
+    place = {"address": reader, "stream": "marketing", "topic": "news", "reason": "unsubscribe"}
+    for path, body in (("/v1/suppressions", place), ("/v1/repair", {}), ("/v1/consents", {
+            **place, "observed": marks[0]["ids"], "evidence": {"method": "phone"}})):
+        problem(ask(node, headers, path, "POST", body, tenant="demo"), 403)
+    assert Api(node).decision(reader) == "deny"
+
+
+def test_admin_port_answers_as_the_public_one(three):
+    """A person's check, marks and consent: one answer at both ports, with the same refusals."""
+    node, api, reader = three.node, Api(three.node), address()
+    headers, place = bearer(three.admin_key), {"stream": "marketing", "topic": "news"}
+    stop = {"address": reader, **place, "reason": "manual"}
+    assert ask(node, headers, "/v1/suppressions", "POST", stop, tenant="demo").status == 200
+    asked = ask(node, headers, "/v1/check", tenant="demo", address=reader, **place)
+    assert asked.json()["results"] == [api.check(reader)]
+    marks = ask(node, headers, "/v1/suppressions", tenant="demo", address=reader).json()["marks"]
+    assert marks == api.marks(reader) and marks[0]["suppressed"]
+    lift = {**stop, "evidence": {"method": "phone"}}
+    unnamed = ask(node, headers, "/v1/consents", "POST", lift, tenant="demo")
+    assert problem(unnamed, 409)["ids"] == marks[0]["ids"]
+    named = {**lift, "observed": marks[0]["ids"]}
+    unproved = {**named, "evidence": {}}
+    problem(ask(node, headers, "/v1/consents", "POST", unproved, tenant="demo"), 400)
+    lifted = ask(node, headers, "/v1/consents", "POST", named, tenant="demo")
+    assert lifted.json() == {"covered": 1, "left": []}
+    eventually(lambda: api.decision(reader) == "allow", "lifted")
+    problem(ask(node, headers, "/v1/check", address=reader, **place), 400)
+    problem(ask(node, headers, "/v1/check", tenant="nobody", address=reader, **place), 404)
+
+
+@pytest.mark.parametrize("width", [1280, 390])
+def test_every_page_is_accessible(browser, three, width):
+    """axe-core finds nothing on any page, nobody scrolls sideways, the browser refuses nothing."""
+    browser.resize(width)
+    browser.driver.get(f"http://{three.node.admin}/")
+    browser.driver.execute_script("localStorage.clear()")
+    browser.driver.get(f"http://{three.node.admin}/")
+    browser.named("button", "Log in")
+    browser.keep_picture(f"log-in-{width}")
+    assert browser.findings() == []
+    enter(browser, three.node, three.admin_key)
+    browser.complaints()
+    for page in PAGES:
+        go(browser, page)
+        if page == "Person":
+            reader = address()
+            Api(three.node).suppress(reader)
+            browser.write("Address", reader + Keys.ENTER)
+            browser.reads("What is stored", "suppressed")
+        browser.keep_picture(f"{page.split()[0].lower()}-{width}")
+        assert not browser.overflows(), page
+        assert browser.complaints() == [], page
+        assert browser.findings() == [], page
+    # The rules are at work: a button without a name is one that they know.
+    browser.driver.execute_script(
+        "document.querySelector('main').append(document.createElement('button'))")
+    assert any(one.startswith("button-name") for one in browser.findings())
+
+
+def test_health_names_what_is_wrong(browser, three):
+    """Who is missing is said at the top, within seconds and by itself."""
+    browser.resize(390)
+    enter(browser, three.node, three.admin_key)
+    browser.reads("There is no backup.", "n1", "n2", "n3")
+    assert "unreachable" not in browser.text()
+    three.nodes[1].stop()
+    try:
+        browser.reads("Voter n2 is not linked.")
+    finally:
+        three.nodes[1].run()
+    eventually(lambda: "not linked" not in browser.text(), "well again, and the page says so")
+
+
+def test_lift_a_person_with_evidence(browser, three):
+    """Ask, look, lift with evidence; what people wrote stays text."""
+    reader, api = address(), Api(three.node)
+    api.suppress(reader)
+    enter(browser, three.node, three.admin_key)
+    go(browser, "Person")
+    browser.write("Address", reader + Keys.ENTER)
+    browser.reads("deny", "unsubscribe", "marketing:news")
+    browser.press("Lift marketing:news unsubscribe")
+    browser.press("Cancel")
+    assert api.decision(reader) == "deny"
+    browser.press("Lift marketing:news unsubscribe")
+    browser.write("Where that is recorded", "<img src=x onerror=alert(1)>")
+    browser.press("Lift")
+    browser.reads("Lifted: marketing:news, unsubscribe.")
+    eventually(lambda: api.decision(reader) == "allow", "lifted")
+    eventually(lambda: api.marks(reader)[0].get("consents"), "the evidence is there")
+    browser.write("Address", reader + Keys.ENTER)
+    browser.reads("<img src=x onerror=alert(1)>", "double-opt-in", "What happened")
+    assert browser.driver.execute_script("return document.images.length") == 0
+
+
+def test_team_finds_no_button_that_changes(browser, three):
+    """A log-in of scope `view` sees its people, and nothing that it may not press."""
+    reader = address()
+    Api(three.node).suppress(reader)
+    enter(browser, three.node, three.add_key("view"))
+    for page in PAGES:
+        go(browser, page)
+        if page == "Person":
+            browser.write("Address", reader + Keys.ENTER)
+            browser.reads("suppressed")
+        buttons = browser.driver.execute_script(
+            "return [...document.querySelectorAll('button')].map(one => one.textContent)")
+        assert set(buttons) <= {"Log out", "Ask"}, (page, buttons)
+    browser.press("Log out")
+    browser.reads("You are logged out.")
+
+
+def test_roll_a_function_back(browser, three, tmp_path):
+    """The version before serves again."""
+    folder = greet(tmp_path)
+    first = deploy(three, folder)["digest"]
+    edit(folder, "Sources/Greet.swift", '"Hello, "', '"Welcome, "')
+    edit(folder, "fixtures/hello.txt", "Hello,", "Welcome,")
+    edit(folder, "fixtures/nobody.txt", "Hello,", "Welcome,")
+    second = deploy(three, folder)["digest"]
+    assert first != second
+    enter(browser, three.node, three.admin_key)
+    go(browser, "Functions")
+    browser.reads(second[:12], "greet")
+    browser.press("Roll back greet")
+    browser.press("Roll back")
+    browser.reads(f"greet serves {first[:12]} again.")
+    eventually(lambda: call(three.node.http, "GET", "/f/greet/Ada").text.startswith("Hello"),
+               "the first version answers")
+
+
+def test_repair_with_its_differences(browser, three, tmp_path):
+    """Marks that are missing on one node are counted, then mended."""
+    victim = three.nodes[2]
+    fill_more(three, 300, tmp_path)
+    victim.stop()
+    planted = delete(victim, every=10)
+    victim.run(wait=False)
+    linked(victim)
+    assert planted >= 30
+    enter(browser, three.node, three.admin_key)
+    go(browser, "Voters and repair")
+    browser.press("Compare")
+    browser.reads(f"{planted} marks differ.", "n3")
+    browser.press("Compare and mend")
+    browser.reads(f"{planted} marks differed and are mended.")
+    browser.press("Compare")
+    browser.reads("All nodes are equal.")
+    eventually(victim.is_ready, "n3 trusts itself again")
+
+
+def fill_more(cluster, count, tmp_path):
+    """Imports people beside those that earlier tests have left."""
+    file = tmp_path / "list.csv"
+    file.write_text("\n".join(f"list.{n}@people.example" for n in range(count)))
+    done = quell("import", str(file), "--cluster", str(cluster.file), "--stream", "marketing")
+    assert done.returncode == 0, done.stderr
+    cluster.settle()

@@ -1,0 +1,42 @@
+"""Tests/dealt.py: of runs side by side each test is run by one, and none waits for the other."""
+
+import subprocess
+import xml.etree.ElementTree as ElementTree
+
+from cluster import ROOT
+
+# The first one to begin ends last: whoever has it takes no other file.
+FILES = {
+    "test_a": "assert eventually(lambda: all(Path(name).exists() for name in 'bcd'), 'the others')",
+    "test_b": "Path('b').touch()", "test_c": "Path('c').touch()", "test_d": "Path('d').touch()"}
+TEST = """from pathlib import Path
+
+from cluster import eventually
+
+
+def test_it():
+    {}
+"""
+
+
+def test_each_file_is_for_one_run(tmp_path):
+    """A new file needs no list, and what is marked `each_run` is for both."""
+    for name, line in FILES.items():
+        (tmp_path / f"{name}.py").write_text(TEST.format(line))
+    (tmp_path / "test_e.py").write_text(
+        "import pytest\n\n\n@pytest.mark.each_run\ndef test_it():\n    pass\n")
+    (tmp_path / "conftest.py").write_text((ROOT / "Tests" / "conftest.py").read_text())
+    (tmp_path / "pytest.ini").write_text(
+        f"[pytest]\npythonpath = {ROOT / 'Tests'}\nmarkers =\n    each_run\n")
+    (tmp_path / "deal").mkdir()
+    command = ["/usr/bin/python3", "-m", "pytest", "-q", "--deal=deal", "--junitxml"]
+    runs = [
+        subprocess.Popen(
+            [*command, f"{run}.xml"], cwd=tmp_path, stdout=subprocess.PIPE, text=True)
+        for run in "12"]
+    said = [run.communicate(timeout=60)[0] for run in runs]
+    assert [run.returncode for run in runs] == [0, 0], said
+    taken = sorted(
+        [case.get("classname") for case in ElementTree.parse(tmp_path / f"{run}.xml").iter(
+            "testcase")] for run in "12")
+    assert taken == [["test_a", "test_e"], ["test_b", "test_c", "test_d", "test_e"]], said

@@ -1,0 +1,90 @@
+"""The feed of changes for Redis clients: redis-py as it comes."""
+
+import subprocess
+import threading
+import time
+
+import pytest
+import redis
+
+from cluster import BINARY, address, eventually, split
+
+
+@pytest.fixture
+def reader(node, cluster):
+    """A client of the shared node."""
+    host, port = split(node.resp)
+    with redis.Redis(host=host, port=port, password=cluster.api_key, decode_responses=True,
+                     socket_timeout=30) as client:
+        yield client
+
+
+def entries(reply):
+    """The entries of the one stream."""
+    return reply[0][1] if reply else []
+
+
+def test_a_blocked_reader_hears_at_once(reader, api):
+    """And goes on behind the last id; without a change it gets nothing, in its time."""
+    heard = []
+    waiting = threading.Thread(
+        target=lambda: heard.extend(entries(reader.xread({"changes": "$"}, block=20_000))))
+    waiting.start()
+    eventually(lambda: api.suppress(address()) and not waiting.is_alive(), "it hears", every=0.5)
+    place, change = heard[0]
+    assert change["suppressed"] == "1" and change["stream"] == "marketing"
+    assert len(change["person"]) == 32 and change["ref"] == change["until"] == ""
+    behind = entries(reader.xread({"changes": place}, block=100))
+    while behind:
+        place = behind[-1][0]
+        behind = entries(reader.xread({"changes": place}, block=100))
+    began = time.monotonic()
+    assert not entries(reader.xread({"changes": place}, block=300))
+    assert 0.25 < time.monotonic() - began < 10
+
+
+def test_ranges(reader, api):
+    """From the start in pieces, each once; an entry itself, and what is behind it."""
+    for _ in range(3):
+        api.suppress(address())
+    first = reader.xrange("changes", "-", "+", count=2)
+    assert len(first) == 2
+    rest = reader.xrange("changes", f"({first[1][0]}", "+", count=1)
+    assert rest[0][0] not in {place for place, _ in first}
+    assert reader.xrange("changes", first[1][0], "+", count=1) == [first[1]]
+
+
+def test_what_is_no_question(reader):
+    """Other streams, ranges and groups are refused, and the connection stays."""
+    for command in ("XREAD STREAMS other 0", "XREAD COUNT 0 STREAMS changes 0",
+                    "XRANGE changes - 5-5", "XREAD STREAMS changes x", "XLEN changes"):
+        with pytest.raises(redis.ResponseError):
+            reader.execute_command(*command.split())
+    assert reader.ping()
+
+
+def test_the_newer_protocol(node, cluster, api):
+    """RESP3 has the stream as a map."""
+    api.suppress(address())
+    done = subprocess.run(
+        ["redis-cli", "-3", "-p", str(split(node.resp)[1]), "XREAD", "COUNT", "1", "STREAMS",
+         "changes", "0"], env={"REDISCLI_AUTH": cluster.api_key, "PATH": "/usr/bin:/bin"},
+        capture_output=True, text=True, timeout=30, check=True)
+    words = done.stdout.split()
+    assert words[0] == "changes" and "person" in words and "suppressed" in words
+
+
+def test_a_reader_beside_a_large_import(reader, cluster, api, tmp_path):
+    """While the marks are on their way to the disk nothing has come, which is no error."""
+    place = "$"
+    people = tmp_path / "people.csv"
+    people.write_text("".join(f"beside{n}@people.example\n" for n in range(500_000)))
+    running = subprocess.Popen(
+        [BINARY, "import", people, "--stream", "marketing", "--cluster", cluster.file],
+        stdout=subprocess.DEVNULL)
+    until = time.monotonic() + 12
+    while running.poll() is None or time.monotonic() < until:
+        place = next((entry[0] for entry in reversed(entries(
+            reader.xread({"changes": place}, block=100)))), place)
+        assert api.decision(address()) == "allow"
+    assert running.returncode == 0

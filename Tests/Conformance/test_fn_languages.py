@@ -1,0 +1,72 @@
+"""Functions in ordinary Swift, and in other languages as Docs/reference/abi.md builds them."""
+
+import re
+import shlex
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from cluster import ROOT, Cluster, eventually
+from fn import deploy, edit, fn, greet, greets
+
+PAGE = ROOT / "Docs" / "reference" / "abi.md"
+WASM = Path("/usr/lib/rustlib/wasm32-unknown-unknown")
+
+
+@pytest.fixture(scope="module")
+def one(tmp_path_factory):
+    """One node."""
+    with Cluster(tmp_path_factory.mktemp("languages") / "dev", "--loops", "1") as cluster:
+        yield cluster
+
+
+def blocks(kind):
+    """What the page shows of one kind."""
+    return re.findall(rf"^```{kind}\n(.*?)^```$", PAGE.read_text(), re.MULTILINE | re.DOTALL)
+
+
+@pytest.mark.parametrize("source, compiler", [("hello.c", "clang"), ("hello.rs", "rustc")])
+def test_the_page_builds(one, tmp_path, source, compiler):
+    """The manifest, the source and the command of the page, typed as they stand."""
+    [text] = blocks(source.split(".")[1].replace("rs", "rust"))
+    [command] = [line[2:] for block in blocks("console") for line in block.splitlines()
+                 if line.startswith(f"$ {compiler} ")]
+    words = shlex.split(command)
+    if compiler == "rustc":
+        if not WASM.exists() or not shutil.which("wasm-ld-14"):
+            pytest.skip("apt-get install rustc libstd-rust-dev-wasm32 lld-14")
+        words[0] = "/usr/bin/rustc"
+    folder = tmp_path / "hello"
+    (folder / "fixtures").mkdir(parents=True)
+    (folder / "fixtures" / "ada.http").write_text("GET /f/hello/Ada\n")
+    (folder / source).write_text(text)
+    [manifest] = blocks("yaml")
+    (folder / "function.yaml").write_text(manifest.replace("1.0.0", f"1.0.{len(compiler)}"))
+    subprocess.run(words, cwd=folder, check=True, timeout=60)
+    assert "passed" in fn(None, "test", str(folder))
+    deploy(one, folder)
+    eventually(lambda: greets(one.node, "Hello, Eve!\n", "/f/hello/Eve"), "it serves", 5)
+    assert greets(one.node, "Hello, !\n", "/f/hello/")
+
+
+PLAIN = """let text = String(decoding: request.path, as: UTF8.self)
+            let seen: Set<String> = ["Eve", text]
+            print("\\(seen.count) seen")
+            if text == "Ada", UInt64(body.count) * UInt64(seen.count) == 20 { body.append("?") }
+            body.append("!\\n")"""
+
+
+def test_ordinary_swift(one, tmp_path):
+    """`print`, `String ==`, `Set`, 64-bit products; what has no room is named."""
+    folder = greet(tmp_path)
+    edit(folder, "Sources/Greet.swift", 'body.append("!\\n")', PLAIN)
+    edit(folder, "fixtures/hello.txt", "Ada!", "Ada?!")
+    edit(folder, "function.yaml", "artifact_bytes: 16384", "artifact_bytes: 131072")
+    edit(folder, "function.yaml", "failure:", "capabilities: {log: true}\nfailure:")
+    assert "limits.memory_pages: is 1 and" in fn(None, "test", str(folder), code=78)
+    edit(folder, "function.yaml", "memory_pages: 1", "memory_pages: 2")
+    deploy(one, folder)
+    eventually(lambda: greets(one.node, "Hello, Ada?!\n"), "it serves", 5)
+    assert "note 2 seen" in fn(one, "logs", "greet")

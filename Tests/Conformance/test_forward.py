@@ -1,0 +1,321 @@
+"""`quell forward`: each change reaches another system, by webhooks that their own library verifies,
+in a Redis stream, or by NATS.
+"""
+
+import base64
+import contextlib
+import http.server
+import json
+import os
+import select
+import socket
+import socketserver
+import subprocess
+import sys
+import threading
+
+import pytest
+import redis
+
+from cluster import BINARY, ROOT, address, eventually, free_block
+
+sys.path.append(str(ROOT / ".build" / "python"))
+from standardwebhooks.webhooks import Webhook, WebhookVerificationError  # noqa: E402
+
+SECRET, OTHER = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", "whsec_" + "A" * 32
+
+
+class Receiver(http.server.ThreadingHTTPServer):
+    """A server that takes webhooks, and refuses as a test wants."""
+
+    daemon_threads = True
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), Delivery)
+        self.refusals, self.marks, self.ids = [], [], []
+        self.url = f"http://127.0.0.1:{self.server_address[1]}"
+        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+    def stopped(self):
+        """Who must not be written to any more."""
+        return {mark["person"] for mark in self.marks if mark["suppressed"]}
+
+
+class Delivery(http.server.BaseHTTPRequestHandler):
+    """One message, judged by the library that receivers use."""
+
+    def do_POST(self):
+        """Verifies it, then answers as the test wants."""
+        body = self.rfile.read(int(self.headers["content-length"]))
+        message = Webhook(SECRET).verify(body, dict(self.headers))
+        with pytest.raises(WebhookVerificationError):
+            Webhook(OTHER).verify(body, dict(self.headers))
+        assert message["type"] == "marks.changed" and self.path == "/hook"
+        self.server.ids.append(self.headers["webhook-id"])
+        status = self.server.refusals.pop(0) if self.server.refusals else 204
+        if status == 204:
+            self.server.marks += message["data"]["marks"]
+        self.send_response(status)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+    def log_message(self, *_):
+        """Says nothing."""
+
+
+@pytest.fixture
+def forward(cluster, tmp_path):
+    """Starts the program; it ends with the test."""
+    (tmp_path / "secret").write_text(SECRET)
+    with contextlib.ExitStack() as stack:
+        def start(url, *flags):
+            started = subprocess.Popen(
+                [BINARY, "forward", "--to", f"{url}/hook", "--secret", f"@{tmp_path}/secret",
+                 "--state", tmp_path / "place", "--metrics", tmp_path / "forward.prom",
+                 "--cluster", cluster.file, *flags],
+                stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+            stack.callback(started.wait)
+            stack.callback(started.kill)
+            return started
+        yield start
+
+
+def test_each_change_is_delivered(forward, api, node, tmp_path):
+    """Repeated when refused for a while, once when all is well, and on from there after an end."""
+    with Receiver() as receiver:
+        first = address()
+        receiver.refusals = [503]
+        running = forward(receiver.url, "--from-now")
+        eventually((tmp_path / "place").exists, "it has its place before anything changes", 10)
+        eventually(lambda: api.suppress(first) and receiver.stopped(), "an opt-out", every=0.3)
+        assert receiver.ids[0] == receiver.ids[1], "a repetition has the same id"
+        running.kill()
+        running.wait()
+        second = address()
+        api.suppress(second)
+        before = len(receiver.marks)
+        forward(receiver.url)
+        eventually(lambda: len(receiver.marks) > before, "what came while it was down")
+        people = api.send("POST", "/v1/people", {"addresses": [first, second]}).json()["people"]
+        assert set(people) <= receiver.stopped()
+        assert "quell_forward_delivered_total" in (tmp_path / "forward.prom").read_text()
+
+
+def test_a_proxy_without_its_node(cluster, api, tmp_path):
+    """While nodes start, a proxy answers with its own errors: the program goes on."""
+    class Proxy(http.server.BaseHTTPRequestHandler):
+        asked = 0
+
+        def do_GET(self):
+            """As nginx does without a backend."""
+            Proxy.asked += 1
+            self.send_error((502, 504)[Proxy.asked % 2])
+
+        def log_message(self, *_):
+            """Says nothing."""
+
+    (tmp_path / "secret").write_text(SECRET)
+    with Receiver() as receiver, contextlib.ExitStack() as stack:
+        proxy = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy)
+        stack.callback(proxy.server_close)
+        stack.callback(proxy.shutdown)
+        threading.Thread(target=proxy.serve_forever, args=(0.01,), daemon=True).start()
+        urls = f"http://127.0.0.1:{proxy.server_address[1]},{cluster.node.http}"
+        running = subprocess.Popen(
+            [BINARY, "forward", "--to", f"{receiver.url}/hook", "--secret", f"@{tmp_path}/secret",
+             "--state", tmp_path / "place", "--from-now"],
+            env={**os.environ, "QUELL_URL": urls, "QUELL_API_KEY": cluster.api_key},
+            cwd=tmp_path, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        stack.callback(running.wait)
+        stack.callback(running.kill)
+        eventually(lambda: api.suppress(address()) and receiver.marks, "a change", every=0.3)
+        assert Proxy.asked and running.poll() is None
+
+
+def test_what_is_refused_for_good(forward, api, tmp_path):
+    """It lies in a file, and what comes behind it is delivered."""
+    with Receiver() as receiver:
+        receiver.refusals = [400, 400]
+        forward(receiver.url, "--from-now", "--attempts", "2")
+        eventually((tmp_path / "forward.prom").exists, "it runs")
+        dead = tmp_path / "place.dead"
+        eventually(lambda: api.suppress(address()) and dead.exists(), "a dead letter", every=0.3)
+        message, = dead.read_text().splitlines()
+        assert json.loads(message)["data"]["marks"]
+        eventually(lambda: api.suppress(address()) and receiver.marks, "the next", every=0.3)
+
+
+def program(cluster, stack, *flags):
+    """`quell forward` with these flags; it ends with the stack."""
+    started = subprocess.Popen(
+        [BINARY, "forward", "--cluster", cluster.file, *flags],
+        stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+    stack.callback(started.wait)
+    stack.callback(started.kill)
+    return started
+
+
+def server(stack, *command):
+    """A server of another system, which ends with the stack."""
+    started = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+    stack.callback(started.wait)
+    stack.callback(started.kill)
+    return started
+
+
+def test_into_a_redis_stream(cluster, api, tmp_path):
+    """Each change once, whatever ends the program; the place lies beside the stream."""
+    port = free_block()
+    (tmp_path / "secret").write_text("secret")
+    flags = ("--to", f"redis://127.0.0.1:{port}/quell", "--secret", f"@{tmp_path}/secret",
+             "--from-now")
+    with contextlib.ExitStack() as stack:
+        running = program(cluster, stack, *flags)
+        server(stack, "redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "",
+               "--requirepass", "secret", "--dir", str(tmp_path))
+        client = redis.Redis(port=port, password="secret", decode_responses=True)
+
+        def entries():
+            with contextlib.suppress(redis.ConnectionError):
+                return [entry for _, entry in client.xrange("quell")]
+            return []
+
+        def place():
+            with contextlib.suppress(redis.ConnectionError):
+                return client.get("quell:place")
+            return None
+
+        eventually(place, "it has begun")
+        people = [address("streamed") for _ in range(30)]
+        for n, who in enumerate(people):
+            api.suppress(who)
+            if n % 10 == 5:
+                running.kill()
+                running = program(cluster, stack, *flags)
+        digests = api.send("POST", "/v1/people", {"addresses": people}).json()["people"]
+        eventually(lambda: len(entries()) >= len(people), "all of them")
+        found = [entry["person"] for entry in entries()]
+        assert sorted(found) == sorted(digests), "one entry for each"
+        assert entries()[0]["suppressed"] == "1" and entries()[0]["until"] == ""
+
+
+class Forgetful(socketserver.ThreadingTCPServer):
+    """A way to a server on which the first reply to a change is lost."""
+
+    allow_reuse_address = daemon_threads = True
+    lost = 0
+
+    def __init__(self, port):
+        self.to = port
+        super().__init__(("127.0.0.1", 0), Relayed)
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+
+class Relayed(socketserver.BaseRequestHandler):
+    """One connection: a request, its reply, and so on."""
+
+    def handle(self):
+        """Carries bytes until either side ends."""
+        with socket.create_connection(("127.0.0.1", self.server.to)) as there:
+            told = False
+            while True:
+                for link in select.select([self.request, there], [], [])[0]:
+                    data = link.recv(1 << 20)
+                    if not data:
+                        return
+                    if link is self.request:
+                        told = told or b"unsubscribe" in data
+                        there.sendall(data)
+                    elif told and not self.server.lost:
+                        self.server.lost += 1
+                        return
+                    else:
+                        self.request.sendall(data)
+
+
+def test_redis_fails_in_between(cluster, api, tmp_path):
+    """Nothing is left out where the key is another's, and nothing comes twice for a lost reply."""
+    port = free_block()
+    with contextlib.ExitStack() as stack:
+        server(stack, "redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "",
+               "--dir", str(tmp_path))
+        client = redis.Redis(port=port, decode_responses=True)
+        eventually(lambda: reachable(port), "the server answers")
+        client.set("quell", "of somebody else")
+        way = stack.enter_context(Forgetful(port))
+        stack.callback(way.shutdown)
+        (tmp_path / "none").touch()
+        place = f"redis://127.0.0.1:{way.server_address[1]}/quell"
+        running = program(cluster, stack, "--to", place,
+                          "--secret", f"@{tmp_path}/none", "--from-now")
+        eventually(lambda: client.get("quell:place"), "it has begun")
+        people = [address("between") for _ in range(5)]
+        for who in people:
+            api.suppress(who)
+        digests = api.send("POST", "/v1/people", {"addresses": people}).json()["people"]
+        eventually(lambda: "WRONGTYPE" in nonblocking(running), "it says why it waits")
+        way.lost = 0
+        client.delete("quell")
+        eventually(lambda: client.xlen("quell") >= len(people) and way.lost, "all of them")
+        api.suppress(last := address("between"))
+        digests += api.send("POST", "/v1/people", {"addresses": [last]}).json()["people"]
+        eventually(lambda: client.xrevrange("quell", count=1)[0][1]["person"] == digests[-1], "on")
+        found = [entry["person"] for _, entry in client.xrange("quell")]
+        assert sorted(found) == sorted(digests), "one entry for each"
+
+
+def test_by_nats(cluster, api, tmp_path):
+    """Nothing is taken for delivered before a stream has stored it, and none is stored twice."""
+    port, flags = free_block(), ("--state", str(tmp_path / "place"), "--from-now")
+    with contextlib.ExitStack() as stack:
+        server(stack, "nats-server", "-a", "127.0.0.1", "-p", str(port), "-js", "-sd",
+               str(tmp_path / "store"))
+        eventually(lambda: reachable(port), "the server answers")
+        running = program(cluster, stack, "--to", f"nats://127.0.0.1:{port}/quell.changes", *flags)
+        who = address("published")
+        link = stack.enter_context(socket.create_connection(("127.0.0.1", port), timeout=10))
+        lines = stack.enter_context(link.makefile("rb"))
+        lines.readline()
+
+        def ask(subject, **body):
+            text = json.dumps(body)
+            link.sendall(f"PUB $JS.API.{subject} answer {len(text)}\r\n{text}\r\n".encode())
+            while not lines.readline().startswith(b"MSG"):
+                pass
+            return json.loads(lines.readline())
+
+        link.sendall(b'CONNECT {"verbose":false}\r\nSUB answer 1\r\n')
+        eventually(lambda: "no stream takes" in nonblocking(running) or api.suppress(who) is None,
+                   "it says why it waits", every=0.2)
+        assert "error" not in ask("STREAM.CREATE.QUELL", name="QUELL", subjects=["quell.*"],
+                                  storage="memory", retention="limits", max_msgs=-1)
+        digest, = api.send("POST", "/v1/people", {"addresses": [who]}).json()["people"]
+
+        def stored():
+            return ask("STREAM.INFO.QUELL")["state"]["messages"]
+
+        count = eventually(stored, "what waited is there")
+        last = ask("STREAM.MSG.GET.QUELL", last_by_subj="quell.changes")["message"]
+        assert json.loads(base64.b64decode(last["data"]))["person"] == digest
+        running.kill()
+        (tmp_path / "place").unlink()
+        program(cluster, stack, "--to", f"nats://127.0.0.1:{port}/quell.changes", *flags)
+        eventually(lambda: api.suppress(address()) and stored() > count, "it goes on", every=0.5)
+
+
+def reachable(port):
+    """Whether somebody listens there."""
+    with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)):
+        return True
+    return False
+
+
+def nonblocking(process):
+    """What it has said so far on standard error."""
+    os.set_blocking(process.stderr.fileno(), False)
+    process.said = getattr(process, "said", "") + (process.stderr.read() or b"").decode()
+    return process.said

@@ -1,0 +1,80 @@
+"""What happened to a person: every change, in order, whichever node saw it."""
+
+import json
+
+import pytest
+
+from api import Api, one_click, problem
+from cluster import Cluster, address, eventually, quell
+
+
+@pytest.fixture(scope="module")
+def three(tmp_path_factory):
+    """Three voters."""
+    with Cluster(tmp_path_factory.mktemp("history") / "dev", "--loops", "1", nodes=3) as made:
+        yield made
+
+
+def history(api, reader):
+    """The lines of one node."""
+    return api.ok("GET", f"/v1/history?address={reader}")["history"]
+
+
+def shown(cluster, reader, code=0):
+    """`quell show --history --json`."""
+    done = quell("show", reader, "--history", "--json", "--cluster", cluster.file)
+    assert done.returncode == code, done
+    return json.loads(done.stdout)
+
+
+def test_every_change_stays(three):
+    """Opted out, lifted with evidence, opted out again by a click: three lines on every node."""
+    reader, api = address(), Api(three.node)
+    api.suppress(reader)
+    first = api.marks(reader)[0]
+    assert api.consent(reader, api.ids(reader), method="phone").status == 200
+    eventually(lambda: api.decision(reader) == "allow", "lifted")
+    assert one_click(three.nodes[1], api.token(reader)).status == 200
+    for node in three.nodes:
+        told = Api(node)
+        eventually(lambda told=told: len(history(told, reader)) == 3, f"all of it at {node.name}")
+        out, lifted, again = history(told, reader)
+        assert (out["event"], out["source"], out["stands"]) == ("suppressed", "api", False)
+        assert out["at"] == first["since"] and out["lifted"] == lifted["at"]
+        assert lifted["event"] == "lifted" and lifted["evidence"]["method"] == "phone"
+        assert (again["source"], again["stands"]) == ("one-click", True) and "lifted" not in again
+        assert {line["topic"] for line in (out, lifted, again)} == {"news"}
+
+
+def test_evidence_is_for_who_may_lift(three):
+    """A key without the scope `consent` sees that somebody was lifted, and not how they agreed."""
+    reader, api = address(), Api(three.node)
+    api.suppress(reader)
+    api.consent(reader, api.ids(reader))
+    eventually(lambda: len(history(api, reader)) == 2, "both lines")
+    poor = Api(three.node, three.add_key("suppress"))
+    assert "evidence" not in history(poor, reader)[1]
+    problem(Api(three.node, three.add_key("check")).send(
+        "GET", f"/v1/history?address={reader}"), 403)
+
+
+def test_command_joins_what_nodes_saw(three):
+    """A node that was away has the sum; the others have its parts, and the command has all."""
+    reader, api = address(), Api(three.node)
+    away = three.nodes[2]
+    away.stop()
+    for _ in range(2):
+        api.suppress(reader)
+        assert api.consent(reader, api.ids(reader)).status == 200
+        eventually(lambda: api.decision(reader) == "allow", "lifted")
+    eventually(lambda: len(history(api, reader)) == 4, "four lines")
+    told = shown(three, reader, code=2)
+    assert len(told["history"]) == 4 and told["unreached"] == [away.http]
+    away.run()
+    eventually(lambda: Api(away).marks(reader), "the mark came")
+    told = shown(three, reader)
+    assert [line["event"] for line in told["history"]] == ["suppressed", "lifted"] * 2
+    assert told["unreached"] == [] and told["whole_since"]
+    text = quell("show", reader, "--history", "--cluster", three.file).stdout
+    assert "by api\tlifted 2" in text and "every change since" in text
+

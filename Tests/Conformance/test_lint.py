@@ -1,0 +1,49 @@
+"""`quell lint`: why a provider would show no button for a message."""
+
+import json
+
+import pytest
+
+from cluster import quell
+
+SIGNED = "h=From:Subject:List-Unsubscribe:List-Unsubscribe-Post"
+GOOD = {
+    "DKIM-Signature": f"v=1; a=rsa-sha256; d=example.com; s=a;\r\n {SIGNED};\r\n b=x",
+    "From": "News <news@example.com>",
+    "List-Unsubscribe": f"<https://u.example.com/u/{'A' * 88}>, <mailto:a@m.example.com>",
+    "List-Unsubscribe-Post": "List-Unsubscribe=One-Click",
+}
+
+
+def lint(fields, *flags):
+    """What it says of a message with these fields."""
+    text = "".join(f"{name}: {value}\r\n" for name, value in fields.items() if value) + "\r\nHello"
+    return quell("lint", "-", *flags, stdin=text)
+
+
+def test_a_good_message():
+    """Nothing stands against a button: exit 0."""
+    done = lint(GOOD)
+    assert done.returncode == 0 and "nothing stands against" in done.stdout, done
+    assert json.loads(lint(GOOD, "--json").stdout) == {"findings": []}
+
+
+@pytest.mark.parametrize("field, value, says", [
+    ("List-Unsubscribe", "", "quell link"),
+    ("List-Unsubscribe", "<http://u.example.com/u/A>", "https alone"),
+    ("List-Unsubscribe", "<mailto:a@m.example.com>", "no https link"),
+    ("List-Unsubscribe", "=?utf-8?q?=3Chttps=3A//u=2Eexample=2Ecom/u/A?=\r\n =?utf-8?q?A=3E?=",
+     "encoded by a mail library"),
+    ("List-Unsubscribe", "<https://u.example.com/u/AAAA\r\n AAAA>", "folded inside <>"),
+    ("List-Unsubscribe-Post", "", "is missing"),
+    ("List-Unsubscribe-Post", "List-Unsubscribe=Yes", "what it must be"),
+    ("DKIM-Signature", "", "is missing"),
+    ("DKIM-Signature", "d=example.com; h=from:list-unsubscribe", "cover List-Unsubscribe-Post;"),
+    ("DKIM-Signature", f"d=relay.example; {SIGNED}", "of relay.example, and From of example.com"),
+    ("X-Long", "x" * 1_000, "characters"),
+])
+def test_what_stands_against_it(field, value, says):
+    """One cause, one finding, exit 1."""
+    done = lint({**GOOD, field: value})
+    assert done.returncode == 1 and says in done.stdout, done
+    assert done.stdout.count("\n") == 1, done

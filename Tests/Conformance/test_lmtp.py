@@ -1,0 +1,236 @@
+"""DESIGN 10.4 and Docs/mail.md: opting out, complaints and bounces by mail."""
+
+import os
+import signal
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from api import Api
+from cluster import Cluster, address, command_line, eventually, quell
+from mails import bounce, complaint, hand
+
+DOMAIN = "m.example.com"
+
+
+@pytest.fixture(scope="module", name="mailed")
+def _mailed(tmp_path_factory):
+    """A node that reads the mail of a domain, and believes one server on who wrote it."""
+    with Cluster(tmp_path_factory.mktemp("lmtp") / "dev", "--loops", "2", "--mail-domain", DOMAIN,
+                 "--authserv-id", "MX.example.com") as made:
+        yield made.node
+
+
+def link(node, person, stream="marketing", topic="news"):
+    """What `POST /v1/links` gives for a message."""
+    return Api(node).links([person], stream, topic)[0]
+
+
+def reasons(node, person):
+    """What stands against somebody."""
+    return {(mark["reason"], mark["stream"], mark["topic"]) for mark in Api(node).marks(person)}
+
+
+def mailbox(made):
+    """The address in `List-Unsubscribe`."""
+    return made["headers"]["List-Unsubscribe"].partition("<mailto:")[2].partition("?")[0]
+
+
+def test_headers(mailed):
+    """With a domain, links come with all fields of the header and a return path."""
+    made = link(mailed, address())
+    headers = made["headers"]
+    box = mailbox(made)
+    assert headers["List-Unsubscribe"] == f"<{made['url']}>, <mailto:{box}?subject=unsubscribe>"
+    assert headers["List-Id"] == f"<news.marketing.demo.{DOMAIN}>"
+    assert headers["CFBL-Address"] == f"complaints@{DOMAIN}; report=arf"
+    assert headers["CFBL-Feedback-ID"] == made["token"]
+    for sealed in (box, made["return_path"]):
+        assert sealed.endswith("@" + DOMAIN) and len(sealed.partition("@")[0]) <= 64
+    shown = quell("link", address(), "--stream", "marketing", "--cluster", mailed.cluster.file)
+    assert f"List-Id: <marketing.demo.{DOMAIN}>" in shown.stdout
+    assert "MAIL FROM:<b" in shown.stdout, shown
+
+
+@pytest.mark.parametrize("subject, text", [
+    ("unsubscribe", ""), ("", ""), ("unsubscribe", "Apple Mail sent this email")])
+def test_a_button_opts_out(mailed, subject, text):
+    """Whoever writes to the address in `List-Unsubscribe` opts out; mail programs do it alone."""
+    person = address()
+    auto = "Auto-Submitted: auto-replied\n" if text else ""
+    mail = f"From: {person}\nSubject: {subject}\n{auto}\n{text}\n"
+    assert hand(mailed, mail, mailbox(link(mailed, person)).upper(), sender=person) == [250]
+    assert reasons(mailed, person) == {("unsubscribe", "marketing", "news")}
+    assert Api(mailed).marks(person)[0]["source"] == "mail"
+
+
+@pytest.mark.parametrize("mail", [
+    "Subject: u1.{token}\n\n", "Subject: Re: News\n\nplease stop\n\n> stop it at {url}\n"])
+def test_a_link_in_the_mail_opts_out(mailed, mail):
+    """The sealed token in the subject, or in what the person quotes."""
+    person = address()
+    text = "From: someone@example.net\n" + mail.format(**link(mailed, person))
+    assert hand(mailed, text, f"reply@{DOMAIN}", sender="someone@example.net") == [250]
+    assert reasons(mailed, person) == {("unsubscribe", "marketing", "news")}
+
+
+def test_an_author_is_believed_by_our_mail_servers_word(mailed):
+    """A reply without a link: only for its author, and only if the mail server vouches."""
+    person, results = address(), "dkim=pass header.d=example.org"
+    reply = f"From: Ada <{person}>\nSubject: Re: News\n\nunsubscribe\n"
+    to = f"marketing/news@{DOMAIN}"
+    for header in ("", f"Authentication-Results: other.example.com; {results}\n",
+                   "Authentication-Results: mx.example.com; dkim=pass header.d=evil.example\n"):
+        assert hand(mailed, header + reply, to, sender=person) == [550]
+    assert not reasons(mailed, person)
+    proven = f"Authentication-Results: mx.example.com; {results}\n{reply}"
+    assert hand(mailed, proven, f"nothing@{DOMAIN}", sender=person) == [550]
+    assert hand(mailed, proven, to, sender=person) == [250]
+    assert reasons(mailed, person) == {("unsubscribe", "marketing", "news")}
+
+
+@pytest.mark.parametrize("mail", [
+    "Auto-Submitted: auto-replied\nSubject: Away\n\nI am away. {url}\n",
+    "List-Id: <a.example.com>\nSubject: Digest\n\nunsubscribe at {url}\n",
+    "Subject: Re: News\n\nThanks!\n\n> unsubscribe at {url}\n"])
+def test_noise_changes_nothing(mailed, mail):
+    """Out of office, lists and thanks, to every address that a mail may go back to."""
+    person = address()
+    made = link(mailed, person)
+    to = [f"marketing/news@{DOMAIN}", made["return_path"]]
+    assert hand(mailed, mail.format(**made), *to, sender=person) == [250, 250]
+    assert not reasons(mailed, person)
+
+
+@pytest.mark.parametrize("code, status, isdead", [
+    ("550 5.1.1 User unknown", "5.1.1", True), ("552 5.2.2 mailbox full", "5.2.2", False),
+    ("550 5.7.1 blocked by policy", "5.7.1", False), ("450 try later", "4.4.7", False)])
+def test_only_a_dead_address_bounces(mailed, code, status, isdead):
+    """By the sealed return path; it stops every mail."""
+    person = address()
+    path = link(mailed, person)["return_path"]
+    assert hand(mailed, bounce(code, status), path) == [250]
+    assert reasons(mailed, person) == ({("hard_bounce", "*", "*")} if isdead else set())
+
+
+def test_a_forged_bounce_suppresses_nobody(mailed):
+    """Neither by an address that is not sealed, nor by another that is, nor by a quoted link."""
+    person = address()
+    made = link(mailed, person)
+    quoted = f"To: {person}\nList-Unsubscribe: {made['headers']['List-Unsubscribe']}"
+    dead = bounce("550 5.1.1 User unknown", "5.1.1", quoted)
+    box = mailbox(made)
+    assert hand(mailed, dead, f"bounces@{DOMAIN}") == [250]
+    assert hand(mailed, dead, box) == [250]
+    assert hand(mailed, dead, "b" + box[1:]) == [550]
+    path = made["return_path"]
+    other = "a" if path[20] != "a" else "b"
+    assert hand(mailed, dead, path[:20] + other + path[21:]) == [550]
+    assert not reasons(mailed, person)
+
+
+@pytest.mark.parametrize("field", ["List-Unsubscribe", "CFBL-Feedback-ID"])
+def test_a_complaint_finds_the_person(mailed, field):
+    """Also where the provider has blacked out the address: the sealed reference stays."""
+    person = address()
+    made = link(mailed, person)
+    quoted = f"{field}: {made['headers'][field]}"
+    assert hand(mailed, complaint(quoted, "not-spam"), f"complaints@{DOMAIN}") == [250]
+    assert not reasons(mailed, person)
+    assert hand(mailed, complaint(quoted), f"complaints@{DOMAIN}") == [250]
+    assert reasons(mailed, person) == {("complaint", "*", "*")}
+
+
+def test_each_recipient_has_its_answer(mailed):
+    """One mail to several: a mark for each that it is about."""
+    people = [address(), address()]
+    boxes = [mailbox(link(mailed, person)) for person in people]
+    to = [boxes[0], f"marketing/news@{DOMAIN}", boxes[1]]
+    assert hand(mailed, "Subject: unsubscribe\n\n", *to, sender=people[0]) == [250, 550, 250]
+    assert all(reasons(mailed, person) for person in people)
+
+
+def test_a_large_mail(mailed):
+    """What a person says stands first; megabytes behind it change nothing."""
+    person = address()
+    text = f"Subject: unsubscribe\n\n{'x' * 70 + chr(10)}" + ("." * 70 + "\n") * 60_000
+    assert hand(mailed, text, mailbox(link(mailed, person)), sender=person) == [250]
+    assert reasons(mailed, person)
+
+
+def test_without_a_majority_the_mail_stays(fresh):
+    """`451` until the write is durable; then the same mail is a mark."""
+    made = fresh("--mail-domain", DOMAIN, nodes=3)
+    person = address()
+    box = mailbox(link(made.node, person))
+    others = made.nodes[1:]
+    for node in others:
+        node.kill()
+    mail = "Subject: unsubscribe\n\n"
+    assert hand(made.node, mail, box, sender=person) == [451]
+    for node in others:
+        node.run()
+    made.node.wait_ready()
+    assert hand(made.node, mail, box, sender=person) == [250]
+    assert Api(made.node).decision(person) == "deny"
+
+
+def test_a_voter_dies_meanwhile(fresh):
+    """Each mail that was answered 250 is one mark on every node; all others come again."""
+    made = fresh("--mail-domain", DOMAIN, nodes=3)
+    people = [address() for _ in range(200)]
+    boxes = dict(zip(people, map(mailbox, Api(made.node).links(people))))
+    taken, put_off = [], []
+
+    def send(person):
+        code, = hand(made.node, "Subject: unsubscribe\n\n", boxes[person], sender=person)
+        (taken if code == 250 else put_off).append(person)
+        assert code in (250, 451)
+
+    with ThreadPoolExecutor(8) as clients:
+        sending = [clients.submit(send, person) for person in people]
+        eventually(lambda: len(taken) > 50, "a quarter is taken")
+        made.nodes[2].kill()
+        for one in sending:
+            one.result()
+    for person in put_off[:]:
+        eventually(lambda person=person: hand(
+            made.node, "Subject: unsubscribe\n\n", boxes[person], sender=person) == [250],
+            "it comes again", every=0.5)
+    made.nodes[2].run()
+    made.settle()
+    for node in made.nodes:
+        assert all(len(Api(node).marks(person)) == 1 for person in people)
+    assert made.node.status()["marks"]["count"] == len(people)
+
+
+def test_a_reader_that_ends_costs_one_mail(fresh):
+    """Mails are read in a process apart: without it one mail stays, and the next has another."""
+    node = fresh("--mail-domain", DOMAIN).node
+    people = [address(), address()]
+    boxes = [mailbox(link(node, person)) for person in people]
+    mail = "Subject: unsubscribe\n\n"
+    assert hand(node, mail, boxes[0], sender=people[0]) == [250]
+    children = Path(f"/proc/{node.pid}/task").glob("*/children")
+    readers = [int(pid) for one in children for pid in one.read_text().split()
+               if "mail-child" in command_line(pid)]
+    assert len(readers) == 1
+    assert not list(Path(f"/proc/{readers[0]}/fd").glob("[3-9]*")), "it has no file of the node"
+    os.kill(readers[0], signal.SIGKILL)
+    assert hand(node, mail, boxes[1], sender=people[1]) == [451]
+    assert hand(node, mail, boxes[1], sender=people[1]) == [250]
+
+
+def test_swaks(mailed):
+    """A program for testing mail servers finds one."""
+    person = address()
+    box = mailbox(link(mailed, person))
+    host, port = mailed.entry["lmtp"].split(":")
+    done = subprocess.run(
+        ["swaks", "--protocol", "LMTP", "--server", host, "--port", port, "--to", box,
+         "--from", person, "--header", "Subject: unsubscribe"],
+        capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == 0 and "250 2.0.0 Quell: suppressed, unsubscribe" in done.stdout, done
+    assert reasons(mailed, person)

@@ -1,0 +1,155 @@
+"""Docs/feed.md, "Your own names": what a sender calls people comes back with each change."""
+
+import json
+
+import pytest
+
+from api import Api, one_click, problem
+from cluster import Cluster, address, eventually, quell
+from test_feed import changes
+
+
+@pytest.fixture(scope="module")
+def three(tmp_path_factory):
+    """Three nodes that tests of this module may end."""
+    with Cluster(tmp_path_factory.mktemp("refs") / "dev", "--loops", "2", nodes=3) as made:
+        yield made
+
+
+def names(cluster, node, cursor, count=1):
+    """The `ref` of each line behind a cursor, by person; waits for so many."""
+    found = {}
+
+    def enough():
+        nonlocal cursor
+        marks, cursor = changes(node, cluster.api_key, cursor, wait="1s")
+        found.update({mark["person"]: mark["ref"] for mark in marks})
+        return len(found) >= count
+
+    eventually(enough, f"{count} people")
+    return found
+
+
+def person(api, who):
+    """How a line names an address."""
+    return api.ok("POST", "/v1/people", {"addresses": [who]})["people"][0]
+
+
+def test_a_link_says_whom_it_is_about(three):
+    """Sealed in it, told with the click on every node, and by `show`; the link tells nothing."""
+    api, other = Api(three.nodes[0]), Api(three.nodes[1])
+    people = [address("linked") for _ in range(3)]
+    links = api.ok("POST", "/v1/links", {
+        "stream": "marketing", "topic": "news", "addresses": people,
+        "refs": ["customer 4711", None, "ü" * 32]})["links"]
+    assert [len(link["token"]) for link in links] == [176, 88, 176]
+    assert len(links[0]["headers"]["List-Unsubscribe"]) < 870
+    _, cursor = changes(three.nodes[2], three.api_key, "$")
+    for link in links:
+        assert one_click(three.nodes[1], link["token"] + "%3E").status == 200
+    found = names(three, three.nodes[2], cursor, 3)
+    assert [found[person(api, who)] for who in people] == ["customer 4711", None, "ü" * 32]
+    [mark] = eventually(lambda: "ref" in other.marks(people[0])[0] and other.marks(people[0]),
+                        "the state has it")
+    assert mark["ref"] == "customer 4711"
+    assert "ref" not in other.marks(people[1])[0]
+
+
+def test_a_suppression_may_say_it_and_the_last_word_counts(three):
+    """A later one without it keeps the name; a repetition by key is the same write."""
+    node, who = three.nodes[0], address("named")
+    api = Api(node)
+    _, cursor = changes(node, three.api_key, "$")
+    body = {"address": who, "stream": "marketing", "ref": "A-1"}
+    first, again = (
+        api.ok("POST", "/v1/suppressions", body, headers={"Idempotency-Key": who})
+        for _ in range(2))
+    assert first["id"] == again["id"]
+    assert names(three, node, cursor) == {person(api, who): "A-1"}
+    api.ok("POST", "/v1/suppressions", {**body, "ref": "A-2"})
+    api.ok("POST", "/v1/suppressions", {"address": who, "stream": "marketing"})
+    eventually(lambda: api.marks(who)[0].get("ref") == "A-2", "the last word")
+    for wrong in ("", "x" * 65, "a@example.org", "a\nb", 7):
+        problem(api.send("POST", "/v1/suppressions", {**body, "ref": wrong}), 400)
+        problem(api.send("POST", "/v1/links", {
+            "stream": "marketing", "addresses": [who], "refs": [wrong]}), 400)
+    problem(api.send("POST", "/v1/links", {
+        "stream": "marketing", "addresses": [who], "refs": []}), 400)
+    # A lifted mark still says whom it was about.
+    _, cursor = changes(node, three.api_key, "$")
+    [mark] = api.marks(who)
+    assert api.consent(who, mark["ids"], topic="*").status == 200
+    assert names(three, node, cursor) == {person(api, who): "A-2"}
+
+
+def test_a_list_may_say_it(three, tmp_path):
+    """In the column that is named, whatever its form; an export takes it with it, and back."""
+    api, people = Api(three.nodes[0]), [address("listed") for _ in range(1_500)]
+    file = tmp_path / "people.csv"
+    rows = [f"{who};K{n};2024-01-02" for n, who in enumerate(people)]
+    rows[7] = f"{people[7]};{people[7]};2024-01-02"
+    file.write_text("\n".join(["E-Mail;Kundennummer;Datum", *rows]) + "\n")
+    _, cursor = changes(three.nodes[1], three.api_key, "$")
+    flags = ("--cluster", three.file, "--stream", "marketing", "--ref-column")
+    done = quell("import", file, *flags, "kundennummer")
+    assert done.returncode == 0 and f"{file}:9: 1 suppressed" in done.stderr, done
+    found = names(three, three.nodes[1], cursor, len(people))
+    digests = api.ok("POST", "/v1/people", {"addresses": people})["people"]
+    assert [found[digest] for digest in digests] == [
+        None if n == 7 else f"K{n}" for n in range(len(people))]
+    assert quell("import", file, *flags, "nothing").returncode == 65
+    told = api.send("POST", "/v1/import?stream=marketing&ref=id", json.dumps(
+        [{"email": people[7], "id": 7, "ref": "theirs"}]))
+    assert told.status == 200, told
+    rows = eventually(lambda: exported(api, digests[7]).get("ref") == "7" and {
+        digest: exported(api, digest) for digest in digests[6:8]}, "the export has it")
+    assert rows[digests[6]]["ref"] == "K6"
+    row = {**rows[digests[6]], "ref": "K6 again"}
+    assert api.ok("POST", "/v1/import", json.dumps(row) + "\n")["already"] == 1
+    eventually(lambda: api.marks(people[6])[0]["ref"] == "K6 again", "taken back")
+
+
+def exported(api, digest):
+    """One person's row of the export."""
+    rows = map(json.loads, api.send("GET", "/v1/export").text.splitlines())
+    return next(row for row in rows if row["recipient"] == digest)
+
+
+def test_a_node_that_was_away_has_it(three):
+    """Also what it fetched afterwards, and after its next start."""
+    node, away = three.nodes[0], three.nodes[2]
+    api = Api(node)
+    _, cursor = changes(node, three.api_key, "$")
+    away.stop()
+    people = [address("missed") for _ in range(40)]
+    for n, who in enumerate(people):
+        api.ok("POST", "/v1/suppressions", {"address": who, "stream": "marketing", "ref": f"M{n}"})
+    away.run()
+    three.settle()
+    digests = api.ok("POST", "/v1/people", {"addresses": people})["people"]
+    expected = {digest: f"M{n}" for n, digest in enumerate(digests)}
+    assert names(three, away, cursor, 40).items() >= expected.items()
+    away.stop()
+    away.run()
+    state, cursor = {}, "0"
+    while True:
+        marks, cursor = changes(away, three.api_key, cursor)
+        state.update({mark["person"]: mark["ref"] for mark in marks})
+        if not marks:
+            break
+    assert state.items() >= expected.items()
+
+
+def test_not_before_the_upgrade_is_finalized(fresh):
+    """Until then nodes of the release before open no link that has a name in it."""
+    cluster = fresh(release=2)
+    api, who = Api(cluster.node), address()
+    body = {"address": who, "stream": "marketing", "ref": "A"}
+    assert "finalize" in problem(api.send("POST", "/v1/suppressions", body), 409)["detail"]
+    problem(api.send("POST", "/v1/links", {
+        "stream": "marketing", "addresses": [who], "refs": ["A"]}), 409)
+    problem(api.send("POST", "/v1/import?stream=marketing&ref=id", "email,id\n"), 409)
+    api.suppress(who)
+    row = {**exported(api, person(api, who)), "ref": "A"}
+    told = api.ok("POST", "/v1/import", json.dumps(row) + "\n")
+    assert (told["already"], told["refs_left_out"]) == (1, {"count": 1, "line": 1})

@@ -1,0 +1,233 @@
+"""Docs/security.md: who may do what is what the node does, and nobody else gets in.
+
+The page's table is made from the running node: routes from what both listeners say of themselves,
+RESP commands by asking each with every kind of key. `QUELL_REWRITE=1` writes it anew; review the
+difference. Then each route and command is asked without a key, with one that lacks the scope, and
+with another tenant's.
+"""
+
+import json
+import os
+import re
+import socket
+
+import pytest
+
+from api import Api, problem
+from cluster import ROOT, Cluster, address, call, quell
+
+PAGE = ROOT / "Docs" / "security.md"
+MARKS = (
+    "<!-- table: QUELL_REWRITE=1 pytest Tests/Conformance/test_security.py -->\n", "<!-- end -->")
+SCOPES = ["check", "suppress", "consent", "import", "export", "link", "changes", "view"]
+SET = "marketing:news"
+COMMANDS = {
+    "AUTH": "{key}", "HELLO": "2 AUTH default {key}", "QUIT": "", "RESET": "",
+    "GET": f"allow:{SET}:a@b.org", "MGET": f"allow:{SET}:a@b.org", "EXISTS": f"allow:{SET}:a@b.org",
+    "SISMEMBER": f"{SET} a@b.org", "SMISMEMBER": f"{SET} a@b.org", "SADD": f"{SET} a@b.org",
+    "SREM": f"{SET} a@b.org", "PING": "", "ECHO": "a", "CLIENT": "ID", "COMMAND": "COUNT",
+    "XREAD": "STREAMS changes $", "XRANGE": "changes - +",
+    "INFO": "", "SELECT": "0", "MULTI": "", "EXEC": "", "DISCARD": "", "UNWATCH": ""}
+# From the widest door to the closed one.
+ORDER = ["anybody who", "anybody", "whoever", "any API key", "an API key", "an admin key", "nobody"]
+REFUSED = ("-NOAUTH", "-NOPERM", "-WRONGPASS")
+
+
+class Tenants:
+    """A cluster with two tenants: `demo`, and one whose key has every scope there."""
+
+    def __init__(self, cluster):
+        self.cluster, self.node = cluster, cluster.node
+        self.by_scope = {scope: cluster.add_key(scope) for scope in SCOPES}
+        self.run("tenant", "add", "other")
+        made = self.run(
+            "key", "add", "all", "--tenant", "other", "--scopes", ",".join(SCOPES), "--json")
+        self.other = json.loads(made)["key"]
+
+    def run(self, *words):
+        """A verb of the command line that must succeed."""
+        done = quell(*words, "--cluster", self.cluster.file)
+        assert done.returncode == 0, done
+        return done.stdout
+
+    def operations(self, listener):
+        """Method, path and description of all that a listener says it answers."""
+        port = self.node.http if listener == "public" else self.node.admin
+        paths = call(port, "GET", "/v1/openapi.json").json()["paths"]
+        return [(method.upper(), path, operation) for path, item in paths.items()
+                for method, operation in item.items() if method != "parameters"]
+
+    def resp(self, command, key=None):
+        """The first line that a command is answered with, after AUTH with this key."""
+        host, port = self.node.resp.split(":")
+        with socket.create_connection((host, int(port)), timeout=10) as link:
+            stream = link.makefile("rwb")
+            for line in ([f"AUTH {key}"] if key else []) + [command]:
+                stream.write(line.encode() + b"\r\n")
+                stream.flush()
+                answer = stream.readline().decode()
+        return answer
+
+
+@pytest.fixture(scope="module")
+def tenants(tmp_path_factory):
+    """The cluster for all of this file."""
+    with Cluster(tmp_path_factory.mktemp("security") / "dev", "--loops", "1") as made:
+        yield Tenants(made)
+
+
+def who_may(tenants, command):
+    """Whom a RESP command is not refused to, in the words of the routes."""
+    line = f"{command} {COMMANDS[command]}".strip()
+    def is_served(key):
+        filled = line.format(key=key or tenants.by_scope["link"])
+        return not tenants.resp(filled, key).startswith(REFUSED)
+    if is_served(None):
+        return "anybody who reaches the port"
+    served = [scope for scope, key in tenants.by_scope.items() if is_served(key)]
+    if served == SCOPES:
+        return "any API key"
+    assert len(served) < 2, f"{command} is served to {served}: give that a row of its own"
+    return f"an API key of scope `{served[0]}`" if served else "nobody"
+
+
+def table(tenants):
+    """Who may do what, as Markdown."""
+    rows = {}
+    for column, listener in enumerate(["public", "admin"]):
+        for method, path, operation in tenants.operations(listener):
+            if method in ("HEAD", "OPTIONS"):
+                continue
+            place = re.sub(r"\{(\w+)\}", lambda part: part[1].upper(), path)
+            place = place.replace("/PATH", "/...")
+            cells = rows.setdefault(operation["x-access"], [[], [], []])
+            cells[column].append((place, method))
+    for command in COMMANDS:
+        rows.setdefault(who_may(tenants, command), [[], [], []])[2].append((command, ""))
+    lines = ["| who | public port | admin port | RESP |", "|---|---|---|---|"]
+    for who in sorted(rows, key=lambda who: next(
+            place for place, words in enumerate(ORDER) if who.startswith(words))):
+        texts = []
+        for cell in rows[who]:
+            methods = {}
+            for place, method in cell:
+                methods.setdefault(place, []).append(method)
+            texts.append(", ".join(
+                f"`{', '.join(all_of)} {place}`".replace("` ", "`")
+                for place, all_of in methods.items()))
+        lines.append(f"| {who} | {' | '.join(texts)} |")
+    return "\n".join(lines) + "\n"
+
+
+def test_every_command_is_known(tenants):
+    """A RESP command that this file does not know has no row, and nobody tried its door."""
+    answer = tenants.resp("COMMAND COUNT", tenants.by_scope["check"])
+    assert int(answer[1:]) == len(COMMANDS), "a new command: add it to COMMANDS"
+
+
+def test_page_says_who_may_do_what(tenants):
+    """The table of the page is the node's own."""
+    before, shown, after = re.split("|".join(map(re.escape, MARKS)), PAGE.read_text())
+    real = table(tenants)
+    if os.environ.get("QUELL_REWRITE") == "1":
+        PAGE.write_text(before + MARKS[0] + real + MARKS[1] + after)
+    else:
+        assert shown == real, "QUELL_REWRITE=1 writes the table anew"
+
+
+def ask(port, method, path, key=None, body=None, media_type=None):
+    """One request, with or without a key."""
+    headers = {"Authorization": f"Bearer {key}"} if key else {}
+    if media_type:
+        headers["Content-Type"] = media_type
+    return call(port, method, re.sub(r"\{\w+\}", "none", path), body, headers)
+
+
+def refused(answer, method, status):
+    """Refused with this status; HEAD has no problem document."""
+    if method == "HEAD":
+        assert answer.status == status, answer
+    else:
+        problem(answer, status)
+
+
+def test_no_key(tenants):
+    """401 on every route that asks for a key, without one and with one that is none."""
+    asked = 0
+    for listener, port in (("public", tenants.node.http), ("admin", tenants.node.admin)):
+        for method, path, operation in tenants.operations(listener):
+            if not operation["security"] or {} in operation["security"]:
+                continue
+            for key in (None, "wrong", tenants.other[:-1]):
+                refused(ask(port, method, path, key), method, 401)
+                asked += 1
+    assert asked > 100
+
+
+def test_wrong_scope(tenants):
+    """403 for each API key but that of the scope; no API key opens a route of the admin port."""
+    for method, path, operation in tenants.operations("public"):
+        if not operation["security"] or {} in operation["security"]:
+            continue
+        wanted, = operation["security"][0]["key"]
+        for scope, key in tenants.by_scope.items():
+            if scope != wanted:
+                refused(ask(tenants.node.http, method, path, key), method, 403)
+    for method, path, operation in tenants.operations("admin"):
+        if operation["security"]:
+            refused(ask(tenants.node.admin, method, path, tenants.cluster.api_key), method, 401)
+
+
+def test_admin_key_is_no_api_key(tenants):
+    """401: the admin key opens no route of the public port."""
+    for method, path, operation in tenants.operations("public"):
+        if operation["security"] and {} not in operation["security"]:
+            refused(ask(tenants.node.http, method, path, tenants.cluster.admin_key), method, 401)
+
+
+def test_another_tenants_key(tenants):
+    """Another tenant's key finds neither streams nor people of this one, whatever it asks."""
+    own, reader = Api(tenants.node), address()
+    own.suppress(reader)
+    ids = own.ids(reader)
+    place = {"stream": "marketing", "topic": "news"}
+    query = f"stream=marketing&topic=news&address={reader}"
+    consent = {"address": reader, "reason": "unsubscribe", "observed": ids,
+               "evidence": {"method": "theft"}}
+    samples = {
+        "check-get": (f"?{query}", None, 404), "check-head": (f"?{query}", None, 404),
+        "check-post": ("", {**place, "addresses": [reader]}, 404),
+        "suppressions-get": (f"?address={reader}", None, 200),
+        "suppressions-head": (f"?address={reader}", None, 200),
+        "suppress-post": ("", {**place, "address": reader}, 404),
+        "history-get": (f"?address={reader}", None, 200),
+        "consent-post": ("", {**place, **consent}, 404),
+        "links-post": ("", {**place, "addresses": [reader]}, 404),
+        "imports-post": ("?stream=marketing", [reader], 404), "export-get": ("", None, 200),
+        "changes-get": ("", None, 200), "people-post": ("", {"addresses": [reader]}, 200)}
+    for method, path, operation in tenants.operations("public"):
+        if operation["security"] and {} not in operation["security"]:
+            query, body, status = samples[operation["operationId"]]
+            answer = ask(
+                tenants.node.http, method, path + query, tenants.other,
+                None if body is None else json.dumps(body), body and "application/json")
+            assert answer.status == status, (operation["operationId"], answer)
+            if operation["operationId"] == "changes-get":
+                assert set(answer.json()) == {"cursor", "staleness_ms"}, "no line, only the end"
+            elif operation["operationId"] == "people-post":
+                assert answer.json() != own.send("POST", "/v1/people", body).json()
+            elif status == 200:
+                assert answer.body in (b"", b'{"marks":[]}') \
+                    or answer.json().get("history") == [], answer
+    whole = ask(tenants.node.http, "POST", "/v1/consents", tenants.other,
+                json.dumps({"stream": "*", **consent}), "application/json")
+    problem(whole, 400)
+    assert own.decision(reader) == "deny" and own.ids(reader) == ids
+
+
+def test_another_tenants_key_over_resp(tenants):
+    """The same over RESP: no user name of ours, no set of ours."""
+    assert tenants.resp(f"AUTH demo {tenants.other}").startswith("-WRONGPASS")
+    for command in ("GET", "MGET", "EXISTS", "SISMEMBER", "SMISMEMBER", "SADD", "SREM"):
+        answer = tenants.resp(f"{command} {COMMANDS[command]}", tenants.other)
+        assert answer.startswith(("-REFUSED", "-NOPERM")), (command, answer)

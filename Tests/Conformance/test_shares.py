@@ -1,0 +1,108 @@
+"""Imports, exports and batches of one tenant never starve another's on a loop."""
+
+import contextlib
+import json
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+import dial
+from api import problem
+from cluster import Cluster, address, call, eventually, quell, split
+
+
+@pytest.fixture(scope="module")
+def one(tmp_path_factory):
+    """One node with one loop, and a second tenant with a stream and a key for everything."""
+    with Cluster(tmp_path_factory.mktemp("shares") / "dev", "--loops", "1") as cluster:
+        told = ("--cluster", str(cluster.file), "--tenant", "other", "--json")
+        for words in (("tenant", "add", "other", *told[:2], "--json"),
+                      ("stream", "add", "marketing", *told),
+                      ("key", "add", "main", "--scopes", "check,import,export", *told)):
+            done = quell(*words)
+            assert done.returncode == 0, done.stderr
+        cluster.other_key = json.loads(done.stdout)["key"]
+        eventually(lambda: call(
+            cluster.node.http, "GET", "/v1/check?stream=marketing&address=a@example.org",
+            headers={"Authorization": f"Bearer {cluster.other_key}"}).status == 200, "the key")
+        yield cluster
+
+
+def begun(cluster, key):
+    """An import whose list does not end: its connection, and what was answered so far."""
+    link = dial.connect(*split(cluster.node.http), 5)
+    link.sendall((
+        f"POST /v1/import?stream=marketing HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {key}\r\n"
+        f"Content-Type: text/csv\r\nContent-Length: 1000\r\n\r\nemail\n{address()}\n").encode())
+    link.settimeout(0.05)
+    try:
+        return link, link.recv(65_536)
+    except TimeoutError:
+        return link, b""
+
+
+def test_one_tenant_never_has_all_places(one):
+    """One tenant gets half of the 32 places for imports, then 503 with Retry-After; others go on.
+    """
+    with contextlib.ExitStack() as stack:
+        def begin(key):
+            link, answer = begun(one, key)
+            stack.enter_context(link)
+            return answer
+
+        answers = [begin(one.api_key) for _ in range(20)]
+        assert answers[:16] == [b""] * 16
+        for answer in answers[16:]:
+            assert answer.startswith(b"HTTP/1.1 503 "), answer
+            assert b"\r\nRetry-After: 2\r\n" in answer and b"32 places" in answer
+        assert [begin(one.other_key) for _ in range(8)] == [b""] * 8
+        done = call(
+            one.node.http, "POST", "/v1/import?stream=marketing", f"email\n{address()}\n",
+            {"Authorization": f"Bearer {one.api_key}", "Content-Type": "text/csv"})
+        problem(done, 503)
+    eventually(lambda: call(
+        one.node.http, "POST", "/v1/import?stream=marketing", f"email\n{address()}\n",
+        {"Authorization": f"Bearer {one.api_key}", "Content-Type": "text/csv"}).status == 200,
+        "places are free again")
+
+
+@pytest.mark.alone
+def test_many_batches_of_one_tenant_delay_another_tenants_by_one(one):
+    """With 24 batches of one tenant on the loop, another's takes about twice its time, not 25."""
+    people = json.dumps({"stream": "marketing", "addresses": [
+        f"p{n}@example.org" for n in range(10_000)]})
+
+    def batch(key):
+        headers = {"Authorization": f"Bearer {key}", "Content-Type": "application/json"}
+        started = time.monotonic()
+        answer = call(one.node.http, "POST", "/v1/check", people, headers, timeout=120)
+        assert answer.status == 200, answer
+        return time.monotonic() - started
+
+    alone = min(batch(one.other_key) for _ in range(3))
+    with ThreadPoolExecutor(24) as pool:
+        crowd = [pool.submit(batch, one.api_key) for _ in range(24)]
+        time.sleep(2 * alone)
+        beside = batch(one.other_key)
+        times = sorted(each.result() for each in crowd)
+    print(f"alone {alone:.3f} s, beside 24 others {beside:.3f} s, those {times[0]:.3f} "
+          f"to {times[-1]:.3f} s")
+    assert beside < times[-1] / 2, (alone, beside, times)
+
+
+@pytest.mark.alone
+def test_many_imports_of_one_tenant_do_not_starve_anothers(one):
+    """Of eleven equal lists, ten of one tenant, the other tenant's is done first."""
+    def listed(key, name):
+        people = "email\n" + "".join(f"{name}.{n}@example.org\n" for n in range(20_000))
+        answer = call(one.node.http, "POST", "/v1/import?stream=marketing", people,
+                      {"Authorization": f"Bearer {key}", "Content-Type": "text/csv"}, timeout=120)
+        assert answer.status == 200, answer
+        return time.monotonic()
+
+    with ThreadPoolExecutor(11) as pool:
+        many = [pool.submit(listed, one.api_key, f"m{n}") for n in range(10)]
+        single = pool.submit(listed, one.other_key, "single")
+        ends = sorted(each.result() for each in many)
+        assert single.result() < ends[0]

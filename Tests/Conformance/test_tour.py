@@ -1,0 +1,196 @@
+"""README.md and Docs/tour.md say what happens: each command is typed, each output compared.
+
+All `console` blocks of a page are typed in order into one shell, in a folder that looks like the
+repository. What differs from one run to the next (times, links, ids, pids, what a repair measured)
+is compared by its form, everything else word by word; ports are mapped to those of the page.
+"""
+
+import os
+import re
+import shlex
+import signal
+import subprocess
+import threading
+import time
+
+import pytest
+
+from cluster import BINARY, ROOT, eventually, quell
+from planted import marks_in
+from ports import free_block
+
+PAGE_PORT, PORTS = 8100, 30
+HOME = "/home/you/quell"
+# A page's token, which a later command of the page may repeat.
+TOKEN = r"[A-Za-z0-9_-]{60,}"
+VARIES = [
+    (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z", "TIME"), (TOKEN, "TOKEN"),
+    (r"\b[0-9a-f]{16}\b", "ID"), (r"\(pid \d+\)", "(pid N)"), (r"\d+ ms old", "N ms old"),
+    (r"\d+ behind", "N behind"),
+    (r"[\d.]+ s \(\d+ rows/s\)", "N s (N rows/s)"),
+    (r"\d+ bytes\tratio [\d.-]+\t\d+ round trips\t[\d.]+ s", "MEASURED")]
+# A person types slower than a shell: these only ask, and are asked again until all has settled.
+QUESTIONS = ("quell check", "quell status", "quell repair --dry-run")
+SECONDS = 30
+
+
+def commands(page):
+    """Each command of the page's `console` blocks, with the lines that it prints there."""
+    found = []
+    for block in re.findall(r"^```console\n(.*?)^```", (ROOT / page).read_text(), re.M | re.S):
+        assert block.startswith("$ "), f"{page}: a block that begins with no command:\n{block}"
+        for part in re.split(r"^\$ ", block, flags=re.M)[1:]:
+            typed, lines = [], part.splitlines()
+            while True:
+                typed.append(lines.pop(0))
+                if not typed[-1].endswith("\\"):
+                    break
+            found.append(("\n".join(typed), lines))
+    assert found, f"{page} has no command"
+    return found
+
+
+def form(text):
+    """The text without what no two runs share."""
+    for pattern, name in VARIES:
+        text = re.sub(pattern, name, text)
+    return text
+
+
+def matches(expected, printed):
+    """True when it is what the page shows; `...` there stands for anything."""
+    shown = form("".join(line + "\n" for line in expected))
+    parts = [re.escape(part) for part in re.split(r"^\.\.\.\n", shown, flags=re.M)]
+    whole = printed if printed.endswith("\n") or not printed else printed + "\n"
+    return re.fullmatch(r"(?:.*\n)*?".join(parts), form(whole)) is not None
+
+
+class Reader:
+    """Somebody with the page and a shell, in a folder that looks like the repository."""
+
+    def __init__(self, folder):
+        self.folder, self.base, self.tokens, self.background = folder, free_block(3), {}, []
+        # Not ours: below `make test`, make would say that it is called by another one.
+        self.environment = {"PATH": os.environ["PATH"], "HOME": str(folder)}
+        for name in ("Makefile", "Scripts", "Tests"):
+            (folder / name).symlink_to(ROOT / name)
+        (folder / ".build" / "release").mkdir(parents=True)
+        (folder / ".build" / "release" / "quell").symlink_to(BINARY)
+        for name in ("functions", "wasmtime"):
+            (folder / ".build" / name).symlink_to(ROOT / ".build" / name)
+        # A cluster keeps its ports: from here on the page's own commands use free ones.
+        for arguments in (["--detach", "--base-port", self.base], ["stop"]):
+            done = quell("dev", *arguments, cwd=folder)
+            assert done.returncode == 0, done
+        self.shell = subprocess.Popen(
+            ["bash", "--norc"], cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT, text=True, start_new_session=True,
+            env=self.environment)
+        self.shell.stdin.write("shopt -s expand_aliases\n")
+
+    def as_on_the_page(self, text):
+        """Ports and folders as the page has them."""
+        text = text.replace(str(BINARY.resolve()), f"{HOME}/.build/release/quell")
+        text = text.replace(str(self.folder), HOME)
+        return re.sub(
+            r"(127\.0\.0\.1:)(\d+)",
+            lambda found: found[1] + str(int(found[2]) - self.base + PAGE_PORT)
+            if 0 <= int(found[2]) - self.base < PORTS else found[0], text)
+
+    def type(self, command):
+        """What the shell prints for a command; the shell is ended when that takes too long."""
+        for shown, real in self.tokens.items():
+            command = command.replace(shown, real)
+        script, output = self.folder / ".typed", self.folder / ".printed"
+        script.write_text(command + "\n")
+        self.shell.stdin.write("source ./.typed </dev/null >.printed 2>&1; echo typed\n")
+        self.shell.stdin.flush()
+        watchdog = threading.Timer(90, self.shell.kill)
+        watchdog.start()
+        said = self.shell.stdout.readline()
+        watchdog.cancel()
+        assert said == "typed\n", f"the shell ended at: {command}\n{output.read_text()}"
+        return self.as_on_the_page(output.read_text())
+
+    def leave_running(self, command):
+        """Starts what stays in the foreground of another terminal; returns how to read it."""
+        log = self.folder / "terminal.log"
+        with open(log, "w", encoding="utf-8") as output:
+            self.background.append(subprocess.Popen(
+                command, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                env=self.environment))
+        return lambda: self.as_on_the_page(log.read_text())
+
+    def follow(self, command, expected):
+        """Types one command of a page and compares what it prints."""
+        if command.startswith(("make", "sudo make")):
+            return self.make(shlex.split(command, comments=True), expected)
+        if command.startswith("kill -9"):
+            self.rest()
+        end = time.monotonic() + SECONDS
+        while True:
+            printed = self.type(command)
+            if matches(expected, printed):
+                break
+            shown = "\n".join(expected)
+            assert command.startswith(QUESTIONS) and time.monotonic() < end, (
+                f"$ {command}\n{printed}\n--- but the page says ---\n{shown}")
+            time.sleep(0.2)
+        shown, real = (re.findall(TOKEN, text) for text in ("\n".join(expected), printed))
+        self.tokens.update(zip(shown, real))
+        return None
+
+    def rest(self):
+        """Until the list that was imported is in the state of the node that is killed next."""
+        exported = self.folder / "marks.ndjson"
+        if not exported.exists():
+            return
+        count = len(exported.read_text().splitlines())
+        state = self.folder / ".quell" / "dev" / "n3"
+        eventually(lambda: marks_in(state) >= count, "the marks are in n3's state")
+
+    def make(self, words, expected):
+        """`make run` runs without its build, which is here; of others make must know the target."""
+        words = words[words.index("make"):]
+        if words != ["make", "run"]:
+            subprocess.run([words[0], "-n", *words[1:]], cwd=ROOT, check=True, capture_output=True)
+            return
+        read = self.leave_running(["make", "-o", "build", "run"])
+        eventually(lambda: "Press Ctrl-C" in read(), "`make run` is ready", 60)
+        assert not expected or matches(expected, read()), read()
+
+    def leave(self):
+        """Ends the nodes, the shell and what ran beside it."""
+        quell("dev", "stop", cwd=self.folder)
+        self.shell.stdin.close()
+        for process in [self.shell, *self.background]:
+            if process is not self.shell and process.poll() is None:
+                process.send_signal(signal.SIGINT)
+            try:
+                process.wait(timeout=20)
+            except subprocess.TimeoutExpired:
+                process.kill()
+                process.wait()
+        self.shell.stdout.close()
+
+
+@pytest.mark.parametrize("page", ["README.md", "Docs/tour.md"])
+def test_page(page, tmp_path):
+    """Every command of the page does what the page shows."""
+    reader = Reader(tmp_path)
+    try:
+        for command, expected in commands(page):
+            reader.follow(command, expected)
+    finally:
+        reader.leave()
+
+
+@pytest.mark.parametrize("line, is_right", [
+    ("2 marks\tid 0123456789abcdef", True), ("3 marks\tid 0123456789abcdef", False),
+    ("2 marks\tid fedcba9876543210", True), ("2 marks", False),
+    ("2 marks\tid 0123456789abcdef\nmore", False)])
+def test_a_wrong_line_is_seen(line, is_right):
+    """Ids may differ, words, numbers and further lines may not."""
+    assert matches(["2 marks\tid fb7b622c136ccaa1"], line + "\n") is is_right
+    shown = ["first", "...", "2 marks\tid fb7b622c136ccaa1"]
+    assert matches(shown, f"first\n1\n{line}") is is_right

@@ -1,0 +1,37 @@
+"""Nodes with another clock: what ends in a minute has ended there, or their machine was paused."""
+
+import struct
+import subprocess
+import time
+from pathlib import Path
+
+SOURCE = Path(__file__).with_name("clockshim.c")
+
+
+def shim(directory):
+    """The environment that loads the other clock."""
+    library = Path(directory) / "clockshim.so"
+    if not library.exists():
+        subprocess.run(
+            ["clang", "-shared", "-fPIC", "-O1", "-Wall", "-Wextra", "-Werror", "-o", str(library),
+             str(SOURCE)], check=True)
+    return {"LD_PRELOAD": str(library)}
+
+
+def clock_at(moment, directory):
+    """The environment of a node that begins at a moment, in seconds since 1970."""
+    return shim(directory) | {"CLOCKSHIM_AHEAD": str(round(moment - time.time()))}
+
+
+class Pauses:
+    """The clocks of a machine that is paused; only the processor's counter goes on."""
+
+    def __init__(self, directory):
+        self.file = Path(directory) / "lost"
+        self.file.write_bytes(struct.pack("q", 0))
+        self.env = shim(directory) | {"CLOCKSHIM_LOST": str(self.file)}
+
+    def lose(self, seconds):
+        """They go on where they stood so long ago."""
+        with self.file.open("r+b") as file:
+            file.write(struct.pack("q", round(seconds * 1e9)))

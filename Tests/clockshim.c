@@ -1,0 +1,39 @@
+/* Gives a real process another clock, so that a test need not wait for a time to come.
+ *
+ * Loaded with LD_PRELOAD. CLOCKSHIM_AHEAD is in seconds, and counts for the time of day alone: what
+ * measures durations (leases, deadlines) goes on as it is.
+ *
+ * CLOCKSHIM_LOST names a file with nanoseconds as a binary number: by so much all clocks are
+ * behind, as those of a virtual machine that was paused. Only the processor's counter has gone on.
+ */
+#define _GNU_SOURCE
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+static const volatile long long *lost;
+
+__attribute__((constructor)) static void begin(void) {
+    const char *path = getenv("CLOCKSHIM_LOST");
+    int file = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    if (file < 0) return;
+    void *page = mmap(NULL, sizeof *lost, PROT_READ, MAP_SHARED, file, 0);
+    if (page != MAP_FAILED) lost = page;
+    close(file);
+}
+
+int clock_gettime(clockid_t clock, struct timespec *now) {
+    const char *ahead = getenv("CLOCKSHIM_AHEAD");
+    int code = (int)syscall(SYS_clock_gettime, clock, now);
+    if (code != 0) return code;
+    if (clock == CLOCK_REALTIME && ahead) now->tv_sec += atol(ahead);
+    if (lost && (clock == CLOCK_REALTIME || clock == CLOCK_MONOTONIC || clock == CLOCK_BOOTTIME)) {
+        long long nanos = now->tv_sec * 1000000000LL + now->tv_nsec - *lost;
+        now->tv_sec = nanos / 1000000000LL;
+        now->tv_nsec = nanos % 1000000000LL;
+    }
+    return code;
+}

@@ -1,0 +1,46 @@
+"""A relay between a cache node and a holder, for faults of one link."""
+
+import contextlib
+import socket
+import threading
+import time
+
+from cluster import split
+
+
+class Wire:
+    """A relay before a holder's peer port: cut in one direction, or slow towards the cache node."""
+
+    def __init__(self, node):
+        self.target = split(node.entry["peer"])
+        self.held, self.delay = set(), 0
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        """Relays every connection until the listener is closed."""
+        with contextlib.suppress(OSError):
+            while True:
+                self.join(self.listener.accept()[0])
+
+    def join(self, near):
+        """Leads to the holder, if it runs; each direction by a thread of its own."""
+        try:
+            far = socket.create_connection(self.target)
+        except OSError:
+            return near.close()
+        for ends in ((near, far, "up"), (far, near, "down")):
+            threading.Thread(target=self.carry, args=ends, daemon=True).start()
+
+    def carry(self, source, sink, way):
+        """Bytes of one direction, until either end has gone."""
+        with contextlib.suppress(OSError):
+            while part := source.recv(65536):
+                time.sleep(self.delay if way == "down" else 0)
+                while way in self.held:
+                    time.sleep(0.005)
+                sink.sendall(part)
+        for end in (source, sink):
+            with contextlib.suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)
