@@ -281,6 +281,10 @@ def test_wide_after_an_import(fresh):
             narrow = api.check_many(last, topic="offers")
             if api is apis[turn]:
                 assert {result["decision"] for result in narrow} == {"deny"}
+            else:
+                # A peer may be in the middle of showing a change that no lease counts yet: the
+                # filter has it first. The loop that does so answers this when its turn is over.
+                api.node.status()
             for stream in ("marketing", "*"):
                 wide = api.check_many(last, stream, "*")
                 lost = [

@@ -14,6 +14,7 @@ from test_client_python import FULL, Campaign, three  # noqa: F401 - pytest find
 WORKER = ROOT / ".build" / "debug" / "worker"
 
 
+@pytest.mark.alone  # `make test` has built the worker by then
 @pytest.mark.skipif(not WORKER.exists(), reason="the Swift tests are not built")
 def test_a_campaign_through_failures(three):  # noqa: F811
     """Nodes are killed, stand still and start again: sent wrongly 0, sent twice 0, left out 0."""
