@@ -104,6 +104,13 @@ public struct Artifact: Sendable {
     /// SHA-256 of all but the signatures: the version's identity, 32 bytes.
     public var digest: [UInt8] { Array(SHA256.hash(data: body)) }
 
+    /// The digest that it would have without a message: the same for the same code and rules.
+    public var bareDigest: [UInt8] {
+        var bare = self
+        bare.manifest.message = ""
+        return bare.digest
+    }
+
     private static func message(_ digest: [UInt8]) -> [UInt8] {
         Array("quell-function-1\0".utf8) + digest
     }

@@ -14,6 +14,10 @@ public struct CheckCall: Sendable {
     /// Items so far.
     public private(set) var count = 0
 
+    /// What its author is told of a function that counts and has nothing to count in.
+    public static let withoutState =
+        "`.atMost` counts nothing and denies all without `state: {lifetime: 24h}` in function.yaml"
+
     /// No questions yet.
     public init() {}
 

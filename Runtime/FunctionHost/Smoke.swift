@@ -108,8 +108,7 @@ extension Guest {
         if version.spec.kind == .check, version.spec.stateMinutes == 0,
             response.prefix(words(smoke)).contains(where: { Abi.most(of: $0) != nil })
         {
-            return "`.atMost` counts nothing and denies all without `state: {lifetime: 24h}` in "
-                + "function.yaml"
+            return CheckCall.withoutState
         }
         guard !smoke.expected.isEmpty, smoke.expected != response else { return nil }
         guard version.spec.kind == .check else { return difference(response, smoke.expected) }

@@ -38,6 +38,8 @@ struct FnSecret: ParsableCommand {
                 try client.setSecret(tenant: tenant, name: name, value: value)
             }
             options.register.say(done, "\(name) is set")
+            guard tenant != "*" else { return }
+            note("note: for callers of \(tenant); pages without a key see those of --tenant '*'")
         }
 
         private func value() throws(Failure) -> String {

@@ -82,14 +82,15 @@ struct FnShadow: ParsableCommand {
             """
     )
     @Argument(help: "The function.") var name: String
-    @Argument(help: "Folder with function.yaml, or the digest of a published version.")
+    @Argument(help: "Folder with function.yaml, or a published version by 8 digits or more.")
     var version: String?
     @Option(name: .long, help: "Of 100 requests; 0 ends the trial.") var percent = 10
     @OptionGroup var change: FnChange
 
     func run() throws {
-        let isDigest = version?.count == 64 && version?.allSatisfy(\.isHexDigit) == true
-        if let version, !isDigest {
+        if let version,
+            !version.allSatisfy(\.isHexDigit) || FileManager.default.fileExists(atPath: version)
+        {
             let folder = try FnFolder.parse([version]).project()
             guard folder.name == name else {
                 throw Failure(.usage, "\(version): is \(folder.name), not \(name)")

@@ -50,6 +50,20 @@ struct RolloutBanTests {
         #expect(story.registers["greet"]?.activation.before == [7, 6, 4, 3, 2].map(digest))
     }
 
+    @Test("versions that never serve push out neither the way back nor what a rollback left")
+    func neverServed() {
+        var story = served(3)
+        for n in 4...8 as ClosedRange<UInt8> { story.publish(n, at: 1) }
+        story.request(.goBack(digest(1)), at: 2)
+        story.lease()
+        story.request(.goBack(digest(3)), at: 3)
+        story.lease()
+        for site in story.sites {
+            #expect(site.activated.suffix(2) == ["greet 1 g4", "greet 3 g5"])
+        }
+        #expect(story.state(4, at: 1) == nil)
+    }
+
     // MARK: bans
 
     @Test("a banned version ends at once, without a lease, and the one before it serves")

@@ -85,6 +85,17 @@ def test_a_rollback_passes_over_it(three, tmp_path):
         assert row["name"] != "greet" or row["digest"] not in digests
 
 
+def test_another_message_is_no_other_version(three, tmp_path):
+    """Neither the same code that served before comes back, nor the same deployed anew."""
+    good, = versions(three, tmp_path, "Good")
+    folder = greet(tmp_path, "Bad")
+    digests = [told(three, "deploy", str(folder), "--message", text)["digest"] for text in "ab"]
+    assert told(three, "shadow", "greet", good[:8])["shadow"] == good
+    told(three, "rollback", "greet")
+    assert told(three, "ban", digests[1])["serves"]["digest"] == good
+    assert "banned" in deploy(three, folder, "--message", "c", code=64)
+
+
 def test_a_banned_check_leaves_the_built_in(three, tmp_path):
     """Where no version is left, what the nodes came with serves."""
     reader = address()

@@ -13,7 +13,7 @@ import redis
 
 from api import Api
 from cluster import Cluster, address, call, eventually, split
-from fn import deploy, edit, fn, shipped
+from fn import LATER, deploy, edit, fn, shipped
 
 THREADS = {"state", "state-disk", "state-remove"}
 
@@ -120,6 +120,39 @@ def test_without_a_name_each_question_counts(three):
             pipeline.get(f"allow:marketing:news:{other}")
         pipeline.ping()
         assert pipeline.execute() == [b"1"] * 3 + [None, True]
+
+
+def test_a_refused_command_counts_nothing(three):
+    """MGET with a good key before a bad one."""
+    key = f"allow:marketing:news:{address()}"
+    with redis.Redis(*split(three.node.resp), password=three.api_key) as client:
+        for _ in range(3):
+            with pytest.raises(redis.ResponseError):
+                client.mget(key, "nonsense")
+        assert client.get(key) == b"1"
+
+
+def test_what_cannot_be_counted_waits(fresh, tmp_path):
+    """Above a tenant's rate a message is put off, and not dropped like one above its cap. A cap
+    without `state` that no fixture meets is named in the log.
+    """
+    cluster, folder = fresh(), shipped("cap", tmp_path)
+    deploy(cluster, folder)
+    api = Api(cluster.node)
+    eventually(lambda: allows(cluster.node, address()), "it counts")
+
+    def denied():
+        tag = address()
+        results = api.check_many([f"{n}.{tag}" for n in range(30_000)])
+        return [result for result in results if result["decision"] == "deny"]
+
+    assert all("not_before" in result for result in eventually(denied, "too many at once"))
+    edit(folder, "Sources/Cap.swift", "item.streamClass == .marketing", LATER)
+    edit(folder, "function.yaml", "state:\n  lifetime: 24h ", "# ")
+    edit(folder, "function.yaml", "    expect: fixtures/marketing.txt\n", "")
+    deploy(cluster, folder)
+    assert not allows(cluster.node, address())
+    assert "without `state" in fn(cluster, "logs", "check")
 
 
 def test_only_what_would_be_allowed_counts(three):

@@ -73,6 +73,7 @@ def test_variables_and_secrets(told):
     """
     cluster, _ = told
     assert ask(cluster)[3:] == ["Ärger & Söhne, 100% = gut", "-", "-"]
+    assert "GREETING is not set for requests without a key" in fn(cluster, "logs", "greet")
     secret(cluster, "set", "GREETING", "--tenant", "*", stdin="Salve")
     secret(cluster, "set", "OTHER", "--tenant", "*", stdin="unseen")
     eventually(lambda: ask(cluster)[4:] == ["Salve", "-"], "the secret", 5)
@@ -116,6 +117,8 @@ def test_the_log_is_followed(told, tmp_path):
     assert [word for word in words if word in ("One", "Two", "Three", "Four")] == [
         "One", "Two", "Three", "Four"]
     assert all(re.fullmatch(r"[\d-]{10}T[\d:.]{12}Z", at) for _, at, _ in lines), lines
+    fn(cluster, "rollback", "greet")
+    assert "\twarning Four\n" in fn(cluster, "logs", "greet"), "of the version that was taken back"
 
 
 @pytest.mark.parametrize("line, words", [

@@ -38,17 +38,22 @@ extension NodeLoop {
             let standing = Setting.ban(digest, name: ban.name).registerName
             return try confirm([standing], by: admin, exchange, answer(digest, ban.name, nil))
         }
-        let activations = catalog.activations.map(\.activation).filter { $0.names(digest) }
+        // Another message makes another digest of the same code.
+        let twins = deploys.twins(of: digest).subtracting(catalog.banned).sorted()
+        let activations = catalog.activations.map(\.activation).filter {
+            twins.contains(where: $0.names)
+        }
         let configured = own.first { $0.1 == digest }?.0
         let name =
             notices.first { $0.digest == digest }?.name ?? activations.first?.name ?? configured
             ?? ""
-        let later = activations.map { deploys.machine.ending(digest, in: $0) }
+        let later = activations.map { twins.reduce($0) { deploys.machine.ending($1, in: $0) } }
         let settings = later.map { (Setting.function($0), final: false) }
-        var next = activations.firstIndex { $0.digest == digest }.map { Successor(later[$0]) }
+        var next = activations.firstIndex { $0.digest.map(twins.contains) ?? false }
+            .map { Successor(later[$0]) }
         if next == nil, let configured { next = Successor(name: configured, digest: nil) }
         return try set(
-            [(Setting.ban(digest, name: name), final: true)] + settings,
+            twins.map { (Setting.ban($0, name: name), final: true) } + settings,
             by: admin,
             exchange,
             answer(digest, name, next)

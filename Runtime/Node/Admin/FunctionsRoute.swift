@@ -28,7 +28,8 @@ extension NodeLoop {
             json.key("functions")
             json.beginArray()
             for state in runtime.states {
-                json.function(state, asker.changes(state.name) ? .all : .name)
+                let detail: FunctionDetail = asker.changes(state.name) ? .all : .name
+                json.function(state, detail, kept: deploys.ready(state.name))
             }
             json.endArray()
             json.key("activations")
@@ -163,7 +164,14 @@ extension JSONWriter {
     ///
     /// A module that the configuration put there counts as deployed, with generation 0: nobody has
     /// activated it over the cluster.
-    mutating func function(_ state: FunctionState, _ detail: FunctionDetail = .state) {
+    ///
+    /// - Parameter kept: versions whose lines and faults are told as well: one that was taken back
+    ///   is the one that its author asks about.
+    mutating func function(
+        _ state: FunctionState,
+        _ detail: FunctionDetail = .state,
+        kept: [FunctionVersion] = []
+    ) {
         beginObject()
         field("name", state.name)
         field(
@@ -194,7 +202,11 @@ extension JSONWriter {
             beginArray()
             for line in version.log.lines { string(line.text) }
             endArray()
-            let versions = [state.version, state.trial?.version, state.lastGood].compactMap { $0 }
+        }
+        var versions = [state.version, state.trial?.version, state.lastGood].compactMap { $0 }
+        let asked = Set(versions.map(\.digest))
+        versions += kept.filter { !asked.contains($0.digest) }
+        if detail == .all, !versions.isEmpty {
             key("lines")
             beginArray()
             for one in versions { for line in one.log.lines { write(line, of: one.digest) } }

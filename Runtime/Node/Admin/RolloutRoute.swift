@@ -50,7 +50,8 @@ extension NodeLoop {
             let most = Cluster.Limits.deployedFunctionsCount
             throw Refused(.conflict, "There are \(most) functions already; no more are kept.")
         }
-        guard !catalog.banned.contains(digest) else { throw banned(digest) }
+        for case let same? in [digest, ArtifactDigest(artifact.bareDigest)]
+        where catalog.banned.contains(same) { throw banned(same) }
         // One that is here is published again: that makes it the newest on all nodes, whatever
         // their clocks say, and where it failed it is tried once more.
         var notice = ArtifactNotice(artifact, digest, Clock.wallMilliseconds())

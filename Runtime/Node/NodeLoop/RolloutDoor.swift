@@ -57,6 +57,8 @@ struct ArtifactLabel {
     let message: String
     /// Public keys of those who vouch for it.
     let signers: [[UInt8]]
+    /// What its digest would be without the message.
+    let bareDigest: ArtifactDigest?
 
     /// Reads the bytes of a file that was found whole; nil for what is none after all.
     init?(_ bytes: [UInt8]) {
@@ -65,6 +67,7 @@ struct ArtifactLabel {
             version = artifact.manifest.version
             message = artifact.manifest.message
             signers = artifact.signatures.map(\.signer)
+            bareDigest = ArtifactDigest(artifact.bareDigest)
         } catch { return nil }
     }
 }
@@ -483,6 +486,17 @@ final class RolloutDoor {
     }
 
     // MARK: admins
+
+    /// The versions of a function that are ready here, whether or not they serve.
+    func ready(_ name: String) -> [FunctionVersion] {
+        machine.notices.filter { $0.name == name }.compactMap { versions[$0.digest] }
+    }
+
+    /// A version, and those that differ from it in their message alone.
+    func twins(of digest: ArtifactDigest) -> Set<ArtifactDigest> {
+        guard let bare = labels[digest]?.bareDigest else { return [digest] }
+        return Set(labels.filter { $0.value.bareDigest == bare }.keys).union([bare])
+    }
 
     /// What a version is told beside its requests, as its manifest says; nil where it is not here.
     func grants(of digest: ArtifactDigest) -> Grants? {

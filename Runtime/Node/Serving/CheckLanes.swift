@@ -188,16 +188,19 @@ struct CheckLanes {
         _ postponed: inout [Int: UInt64]
     ) {
         var overruled = 0
+        var isUncounted = false
         for place in lane.indices.indices {
             let index = lane.indices[place]
             let said = lane.call.decision(place)
             if said == .allow, decisions[index] != .allow { overruled += 1 }
+            if said == .deny, lane.call.most(place) != nil { isUncounted = true }
             if decisions[index] == .allow, let millis = lane.call.notBefore(place) {
                 postponed[index] = millis
             }
             decisions[index] = tightened(decisions[index], by: said)
         }
         version.guest.version.tally.overruled(overruled)
+        if isUncounted { version.guest.version.log.note(CheckCall.withoutState) }
         guard lane.call.mayCount else { return }
         let minutes = version.guest.version.spec.stateMinutes
         for place in lane.indices.indices where decisions[lane.indices[place]] == .allow {

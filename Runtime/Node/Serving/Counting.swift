@@ -6,9 +6,9 @@
 //
 // Only that thread knows what was allowed on this node a moment ago. So the answers of a turn wait
 // for it together, and the loop serves others meanwhile. No answer in time, no room to ask, no
-// thread: each is a no. What is still allowed then is asked about again: nobody may be written to
-// on the strength of marks and a lease that are older than the answer. A loop without such a
-// function is asked one thing a run: whether any waits.
+// thread: each is a no for now. What is still allowed then is asked about again: nobody may be
+// written to on the strength of marks and a lease that are older than the answer. A loop without
+// such a function is asked one thing a run: whether any waits.
 
 import Address
 import Cluster
@@ -32,7 +32,7 @@ struct CountedAllow {
 final class KeptChecks {
     var run: PreparedChecks
     /// When to ask again, in milliseconds since 1970, by place.
-    let postponed: [Int: UInt64]
+    var postponed: [Int: UInt64]
 
     init(_ run: consuming PreparedChecks, _ postponed: [Int: UInt64]) {
         self.run = run
@@ -142,11 +142,19 @@ extension ServingLoop {
     /// A question without an answer is refused.
     private func answer(_ number: UInt64, _ verdicts: [StateVerdict]) {
         guard let turn = counting.turns.removeValue(forKey: number) else { return }
+        // Senders drop what is denied without a time, which is right for a spent cap alone.
+        let later = Verdict(
+            decision: .deny,
+            notBeforeMillis: now().wallMillis + Limits.checkRetryMillis
+        )
         var at = 0
         for checks in turn.checks {
-            var refused: [Int] = []
+            var refused: [(place: Int, Verdict)] = []
             for place in checks.places {
-                if at >= verdicts.count || !verdicts[at].isYes { refused.append(place) }
+                let word = at < verdicts.count ? verdicts[at] : nil
+                if word?.isYes != true {
+                    refused.append((place, word == .spent ? Verdict(decision: .deny) : later))
+                }
                 at += 1
             }
             settle(checks, refused)
@@ -160,11 +168,11 @@ extension ServingLoop {
         }
     }
 
-    private func settle(_ checks: CountedChecks, _ refused: [Int]) {
+    private func settle(_ checks: CountedChecks, _ refused: [(place: Int, Verdict)]) {
         let now = now()
         switch checks.answer {
         case .http(let exchange, let addresses, var verdicts):
-            for place in refused { verdicts[place].0 = Verdict(decision: .deny) }
+            for (place, verdict) in refused { verdicts[place].0 = verdict }
             view.confirm(checks.queries, now: now, &verdicts[...])
             let staleness = view.stalenessNanos(now: now)
             tally(verdicts[...])
@@ -172,19 +180,23 @@ extension ServingLoop {
                 $0.checks(addresses, verdicts, staleness, node: config.name)
             }
         case .job(let job, let first):
-            job.settle(refused.map { first + $0 }) {
+            job.settle {
+                for (place, verdict) in refused { $0[first + place].0 = verdict }
                 view.confirm(checks.queries, now: now, &$0[first...])
                 tally($0[first...])
             }
             loop.again()
         case .resp(let exchange, let kept):
-            for place in refused { kept.run.decisions[place] = .deny }
+            for (place, verdict) in refused {
+                kept.run.decisions[place] = verdict.decision
+                kept.postponed[place] = verdict.notBeforeMillis
+            }
             view.confirm(checks.queries, now: now, &kept.run.decisions)
             var counts = DecisionCounts()
             _ = resp?.complete(exchange) { counts = kept.run.answer(kept.postponed, into: &$0) }
             door.metrics.count(counts)
         case .mail(let exchange, var verdicts):
-            for place in refused { verdicts[place].0 = Verdict(decision: .deny) }
+            for (place, verdict) in refused { verdicts[place].0 = verdict }
             view.confirm(checks.queries, now: now, &verdicts[...])
             tally(verdicts[...])
             let word = MailWord(verdicts[0].0, isValid: verdicts[0].isValid)

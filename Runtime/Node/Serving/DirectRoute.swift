@@ -79,7 +79,7 @@ extension ServingLoop {
             outcome: .direct
         )
         request.base = Array(call.path[..<place.base])
-        tell(&request, functions.grants(name), asker?.tenant, head, bytes)
+        tell(&request, of: name, asker?.tenant, head, bytes)
         switch functions.direct(name, request, caller, from: sender) {
         case .unknown:
             answer.problem(.notFound, detail: "No such function; `quell fn list` shows them.")

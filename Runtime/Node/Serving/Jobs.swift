@@ -136,9 +136,8 @@ extension CheckJob {
         return true
     }
 
-    /// Refuses some, lets the others be looked at once more, and goes on.
-    func settle(_ refused: [Int], _ confirm: (inout [(Verdict, isValid: Bool)]) -> Void) {
-        for place in refused { verdicts[place].0 = Verdict(decision: .deny) }
+    /// Lets the verdicts be looked at once more, and goes on.
+    func settle(_ confirm: (inout [(Verdict, isValid: Bool)]) -> Void) {
         confirm(&verdicts)
         waitsForCounts = false
         isWaiting = false

@@ -59,7 +59,11 @@ struct PreparedChecks: ~Copyable {
             var asksWhen = false
             do {
                 asksWhen = try prepare(command, batch.words, bytes, tenant, memory.filter)
-            } catch { refusal = error }
+            } catch {
+                refusal = error
+                // Nobody hears about its first keys, so no cap may count them.
+                checks.removeSubrange(first...)
+            }
             commands.append(
                 Command(
                     name: command.name,

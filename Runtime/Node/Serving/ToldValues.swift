@@ -14,11 +14,12 @@ extension ServingLoop {
     /// Secrets are the tenant's, or else everybody's; without a key there is no tenant.
     func tell(
         _ request: inout Request,
-        _ grants: [Grants],
+        of function: [UInt8],
         _ tenant: KnownTenant?,
         _ head: borrowing RequestHead,
         _ bytes: Span<UInt8>
     ) {
+        let grants = functions.grants(function)
         guard grants.contains(where: { !$0.headers.isEmpty || !$0.secrets.isEmpty }) else { return }
         var headers: [(name: [UInt8], value: [UInt8])] = []
         for name in Set(grants.flatMap(\.headers)).sorted() {
@@ -28,10 +29,17 @@ extension ServingLoop {
             headers.append((Array(name.utf8), Array(found.joined(separator: [0x2c, 0x20]))))
         }
         let secrets = Set(grants.flatMap(\.secrets)).sorted().compactMap { name in
-            (tenant?.secrets[name] ?? catalog.sharedSecrets[name])
-                .map { (name: Array(name.utf8), value: $0) }
+            let value = tenant?.secrets[name] ?? catalog.sharedSecrets[name]
+            if value == nil { functions.note(function, unset(name, for: tenant)) }
+            return value.map { (name: Array(name.utf8), value: $0) }
         }
         if !headers.isEmpty { request.headers = NamedValues(headers) }
         if !secrets.isEmpty { request.variables = NamedValues(secrets) }
+    }
+
+    private func unset(_ secret: String, for tenant: KnownTenant?) -> String {
+        let name = tenant.map { String(decoding: $0.name, as: UTF8.self) }
+        return "\(secret) is not set for \(name ?? "requests without a key"): "
+            + "quell fn secret set \(secret) --tenant \(name ?? "'*'")"
     }
 }

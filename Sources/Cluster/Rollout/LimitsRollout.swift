@@ -13,7 +13,7 @@ extension Limits {
     /// Artifacts of one function that a node keeps: the newest, what serves, what served before.
     public static let versionsCount = 3
     /// Versions that a register remembers behind the one that served before: as many rollbacks in a
-    /// row as somebody in trouble tries. Their artifacts are kept only while they are new.
+    /// row as somebody in trouble tries. All but the first are kept only while they are new.
     public static let olderVersionsCount = 4
     /// Artifacts in all: those of each function, and as many of the two that every node has; twice,
     /// since what registers name is kept whatever its age.

@@ -41,6 +41,9 @@ public struct Rollout: Sendable {
     var artifacts: [ArtifactDigest: ArtifactNotice] = [:]
     var wanted: [String: Wanted] = [:]
     var running: [String: RunningVersion] = [:]
+    /// What served last before each function's present version: after a rollback no register names
+    /// it, and somebody may want it back.
+    private(set) var left: [String: ArtifactDigest] = [:]
     /// Versions that no node may run any more. The set only grows.
     public internal(set) var banned: Set<ArtifactDigest> = []
     var peers: [NodeID: [ArtifactDigest: ArtifactNotice]] = [:]
@@ -197,7 +200,10 @@ public struct Rollout: Sendable {
                 continue
             }
             lacking.remove(name)
-            if running[name]?.digest != target.digest { reports.began(name, now: now) }
+            if running[name]?.digest != target.digest {
+                reports.began(name, now: now)
+                left[name] = running[name]?.digest
+            }
             running[name] = target
             effects.append(.activate(wish.activation, target))
         }
@@ -224,7 +230,15 @@ public struct Rollout: Sendable {
 
     /// What this node says of its artifacts.
     private var announced: [ArtifactNotice] {
-        notices.prefix(Limits.artifactsCount).map { notice in
+        var notices = notices
+        if notices.count > Limits.artifactsCount {
+            // Nobody can fetch what is left out, so that is never what must serve.
+            let named = named
+            notices =
+                notices.filter { named.contains($0.digest) }
+                + notices.filter { !named.contains($0.digest) }
+        }
+        return notices.prefix(Limits.artifactsCount).map { notice in
             var notice = notice
             let serving = running[notice.name]
             let isServing = serving?.digest == notice.digest || serving?.trial == notice.digest

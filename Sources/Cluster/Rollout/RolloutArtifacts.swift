@@ -81,7 +81,7 @@ extension Rollout {
     }
 
     /// What registers name, and what serves.
-    private var named: Set<ArtifactDigest> {
+    var named: Set<ArtifactDigest> {
         var named: Set<ArtifactDigest> = []
         for wish in wanted.values {
             if let digest = wish.activation.digest { named.insert(digest) }
@@ -99,6 +99,9 @@ extension Rollout {
     private func worthy(_ known: [ArtifactNotice]) -> Set<ArtifactDigest> {
         // What an admin activated last bounds what keys may activate, long after it has served.
         var worthy = named.union(wanted.values.compactMap(\.activation.approved))
+        // Newer ones that never served, refused or not, take no way back away.
+        worthy.formUnion(wanted.values.compactMap(\.activation.older.first))
+        worthy.formUnion(left.values)
         var counts: [String: Int] = [:]
         // What was removed has room while nobody else needs it.
         let newestFirst = known.sorted {
