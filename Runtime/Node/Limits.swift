@@ -150,6 +150,9 @@ enum Limits {
     /// Nanoseconds without a link after which a cache node asks another holder: a restart is
     /// longer, a lost connection is back sooner.
     static let holderDownNanos: UInt64 = 1_000_000_000
+    /// Nanoseconds after which a near holder that failed is tried again. A try in vain leaves one
+    /// link for a second: 0.3 % of the time.
+    static let holderRestNanos: UInt64 = 300_000_000_000
     /// Bytes that a cache takes unless it is told: 131,072 people, three times what 20,000 misses a
     /// second need.
     static let cacheMemoryBytes: UInt64 = 64 << 20

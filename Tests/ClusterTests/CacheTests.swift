@@ -18,12 +18,12 @@ private struct Desk {
     init(_ change: (inout CacheBounds) -> Void = { _ in }) {
         var bounds = CacheBounds()
         change(&bounds)
-        cache = Cache(bounds: bounds)
+        cache = Cache(bounds: bounds, bugs: CacheBugsTests.planted)
     }
 
     /// A holder is linked and has sent its registers.
-    mutating func links(_ link: UInt64, at millis: UInt64) {
-        step(.linked(CacheLink(raw: link), NodeID(raw: link)), at: millis)
+    mutating func links(_ link: UInt64, _ distance: HolderDistance = .zone, at millis: UInt64) {
+        step(.linked(CacheLink(raw: link), NodeID(raw: link), distance), at: millis)
         hears(.registers(count: 0, [], isLast: true), over: link, at: millis)
         if case .send(_, .lookup(let number, let people))? = effects.last, people.isEmpty {
             answers(number, over: link, at: millis)
@@ -356,6 +356,17 @@ private func consent(_ sequence: UInt64) -> KeyedMark {
         desk.step(.ticked, at: 521)
         #expect(desk.told == [.unknown])
         #expect(desk.cache.entries.isEmpty)
+    }
+
+    @Test("the nearer holder is asked, as long as it is heard")
+    func nearer() {
+        var desk = Desk()
+        desk.links(1, .region, at: 0)
+        desk.links(2, .zone, at: 0)
+        desk.asks(at: 10)
+        desk.beats(0, over: 1, at: 700)
+        desk.asks(ask(2), at: 710)
+        #expect(desk.asked == [2, 1])
     }
 
     @Test("a hedged question keeps its own time")

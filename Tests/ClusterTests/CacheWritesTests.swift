@@ -36,7 +36,7 @@ private struct Desk {
     var promises: [CachePromise] = []
 
     init(links: ClosedRange<UInt64> = 1...2, bounds: CacheBounds = CacheBounds()) {
-        cache = Cache(bounds: bounds)
+        cache = Cache(bounds: bounds, bugs: CacheBugsTests.planted)
         for link in links {
             _ = step(.linked(CacheLink(raw: link), NodeID(raw: link)), at: 0)
             _ = hears(.registers(count: 0, [], isLast: true), over: link, at: 0)

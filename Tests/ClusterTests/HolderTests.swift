@@ -32,7 +32,7 @@ private func setting(_ generation: UInt64) -> Register {
 
 /// A holder and what leaves it.
 private struct Door {
-    var holder = Holder()
+    var holder = Holder(bugs: CacheBugsTests.planted)
     private var effects: [HolderEffect] = []
 
     /// What follows from one event.

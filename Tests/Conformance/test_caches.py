@@ -66,6 +66,15 @@ def test_shape(three):
     assert stopped.returncode == 0, stopped
 
 
+def test_it_finds_the_holder_of_its_zone(three):
+    """Also one that stands last in `--join`, as where all nodes have one configuration."""
+    peers = [node.entry["peer"] for node in three.nodes]
+    node = joiner(three, "near", "z3", *peers, flags=(("--holds", "cache"),))
+    eventually(lambda: "n3" in {peer["name"] for peer in node.status()["peers"]}, "n3")
+    eventually(lambda: Api(node).decision(address()) == "allow", "an answer")
+    assert node.stop() == 0
+
+
 def test_checks(three):
     """HTTP and RESP, single and in bulk: what a node that holds all would say, with its age."""
     voter, readers = Api(three.nodes[2]), [address() for _ in range(1_500)]

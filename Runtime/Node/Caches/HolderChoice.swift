@@ -1,9 +1,11 @@
-// Which of the nodes in `--join` a cache node asks: two of them, in the order of the list.
+// Which of the nodes in `--join` a cache node asks: two of them, as near as can be.
 //
 //     a, b, c, d      a and b are linked; b ends ──► 1 s later c is dialed in its place
 //
-// The list is the operator's word for what is near. A holder that is back is not taken again before
-// another one fails: moving to and fro would void what is known of everybody.
+// Where a node is, its hello says. So the first two of the list are dialed, and until one holder is
+// in the own zone and both are in the own region, the farther one makes room for one that may be
+// nearer. That happens only while the other one serves. A holder that has failed is left alone for
+// some minutes: moving to and fro would void what is known of everybody.
 
 import Cluster
 
@@ -12,6 +14,10 @@ struct HolderChoice {
     private(set) var dialed: [PeerAddress]
     private var reserve: [PeerAddress]
     private var downNanos: [UInt64?]
+    /// Of those that have served.
+    private var distances: [PeerAddress: HolderDistance] = [:]
+    /// When each was last replaced for want of a link.
+    private var failedNanos: [PeerAddress: UInt64] = [:]
 
     init(_ join: [PeerAddress]) {
         dialed = Array(join.prefix(Cluster.Limits.holdersCount))
@@ -39,12 +45,45 @@ struct HolderChoice {
                 continue
             }
             guard now >= since + Limits.holderDownNanos, !reserve.isEmpty else { continue }
-            let old = dialed[at]
-            dialed[at] = reserve.removeFirst()
-            reserve.append(old)
-            downNanos[at] = now
-            return (old, dialed[at])
+            failedNanos[dialed[at]] = now
+            return exchange(at, for: 0, now)
         }
         return nil
+    }
+
+    /// Puts one that is nearer, or may be, in the place of the farther one.
+    ///
+    /// - Parameters:
+    ///   - serving: how far each of `dialed` is; nil for one that cannot answer now.
+    ///   - now: CLOCK_BOOTTIME.
+    /// - Returns: as `replaced`.
+    mutating func improved(
+        _ serving: [HolderDistance?],
+        now: UInt64
+    ) -> (old: PeerAddress, next: PeerAddress)? {
+        for case (let address, let distance?) in zip(dialed, serving) {
+            distances[address] = distance
+        }
+        let known = serving.compactMap { $0 }
+        guard known.count == dialed.count, let farthest = known.max(),
+            farthest == .far || !known.contains(.zone), let at = known.lastIndex(of: farthest)
+        else { return nil }
+        let next = reserve.firstIndex { address in
+            (distances[address] ?? .zone) < farthest
+                && (failedNanos[address].map { now >= $0 + Limits.holderRestNanos } ?? true)
+        }
+        return next.map { exchange(at, for: $0, now) }
+    }
+
+    private mutating func exchange(
+        _ at: Int,
+        for next: Int,
+        _ now: UInt64
+    ) -> (old: PeerAddress, next: PeerAddress) {
+        let old = dialed[at]
+        dialed[at] = reserve.remove(at: next)
+        reserve.append(old)
+        downNanos[at] = now
+        return (old, dialed[at])
     }
 }

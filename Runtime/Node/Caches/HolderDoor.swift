@@ -144,11 +144,13 @@ final class HolderDoor: PeerService {
         let id = node.catalog.clusterID
         if server.identity.clusterID != id { server.identity.clusterID = id }
         let now = Clock.bootNanoseconds()
-        let isUp = choice.dialed.map { holder in
-            server.link(host: holder.host, port: holder.port)
-                .map { machine.isProving(CacheLink(raw: $0.raw), now: now) } ?? false
+        let links = choice.dialed.map { holder in
+            server.link(host: holder.host, port: holder.port).map { CacheLink(raw: $0.raw) }
         }
-        guard let (old, other) = choice.replaced(isUp, now: now) else { return }
+        let isUp = links.map { $0.map { machine.isProving($0, now: now) } ?? false }
+        let serving = links.map { $0.flatMap { machine.distance(ofServing: $0, now: now) } }
+        let change = choice.replaced(isUp, now: now) ?? choice.improved(serving, now: now)
+        guard let (old, other) = change else { return }
         // Its link may stand and prove nothing: a holder that joins, or was damaged.
         let link = server.link(host: old.host, port: old.port)
         server.forget(host: old.host, port: old.port)
@@ -275,7 +277,10 @@ final class HolderDoor: PeerService {
             "linked to a holder",
             ["peer.name": name, "peer.id": hexText(peer.node.raw)]
         )
-        let event = CacheEvent.linked(CacheLink(raw: link.raw), peer.node)
+        let distance: HolderDistance =
+            !peer.region.elementsEqual(node.config.region.utf8)
+            ? .far : peer.zone.elementsEqual(node.config.zone.utf8) ? .zone : .region
+        let event = CacheEvent.linked(CacheLink(raw: link.raw), peer.node, distance)
         step(event)
         tellLoops(.cache(event))
         node.deploys.step(.linked(peer.node))

@@ -322,7 +322,7 @@ public struct Config: Sendable {
 }
 
 /// Where a peer listens.
-public struct PeerAddress: Equatable, Sendable {
+public struct PeerAddress: Hashable, Sendable {
     /// An IPv4 or IPv6 literal, or a name that is looked up at every dial.
     public let host: String
     /// Its peer port.

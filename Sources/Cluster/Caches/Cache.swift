@@ -17,10 +17,20 @@
 
 public import Suppression
 
+/// How far a holder is from a cache node.
+public enum HolderDistance: Comparable, Sendable {
+    /// In the same zone of the same region.
+    case zone
+    /// In another zone of the same region.
+    case region
+    /// In another region.
+    case far
+}
+
 /// What happened to a cache node.
 public enum CacheEvent: Sendable {
     /// A link to a holder came up.
-    case linked(CacheLink, NodeID)
+    case linked(CacheLink, NodeID, HolderDistance = .zone)
     /// It is gone.
     case unlinked(CacheLink)
     /// The holder said something.
@@ -91,6 +101,7 @@ public struct Cache: Sendable {
         /// When it last proved something, or came up.
         var provedNanos: UInt64
         var load: UInt32 = 0
+        var distance = HolderDistance.zone
 
         var voucher: Voucher { Voucher(link: link, node: node, gaps: gaps) }
     }
@@ -156,9 +167,10 @@ public struct Cache: Sendable {
         into effects: inout [CacheEffect]
     ) {
         switch event {
-        case .linked(let link, let node):
+        case .linked(let link, let node, let distance):
             guard links.count < Limits.holdersCount else { return effects.append(.end(link)) }
             var fresh = Link(link: link, node: node, heardNanos: now, provedNanos: now)
+            fresh.distance = distance
             known = known.filter { now <= $0.value.endedNanos + Limits.clockMemoryNanos }
             if let before = known[node]?.link {
                 fresh.clock = before.clock.again
@@ -220,6 +232,12 @@ public struct Cache: Sendable {
     /// Whether a holder has proved something lately, or has only just come up.
     public func isProving(_ link: CacheLink, now: UInt64) -> Bool {
         links.contains { $0.link == link && now <= $0.provedNanos + Limits.unprovedNanos }
+    }
+
+    /// How far a holder is that could answer everything by itself now; nil for any other.
+    public func distance(ofServing link: CacheLink, now: UInt64) -> HolderDistance? {
+        links.first { $0.link == link && $0.isFed && $0.asOfNanos != nil && !rests($0, now) }?
+            .distance
     }
 
     /// People in memory.
@@ -306,11 +324,12 @@ public struct Cache: Sendable {
 
     // MARK: questions
 
-    /// The holder to ask: a fresh one before a stale or silent one, then the less busy.
+    /// The holder to ask: a fresh one before a stale or silent one, then the nearer, then the less
+    /// busy.
     func best(except other: CacheLink? = nil, _ now: UInt64) -> Link? {
         links.filter { $0.isFed && $0.link != other }.min { a, b in
             let (restsA, restsB) = (rests(a, now), rests(b, now))
-            return restsA == restsB ? a.load < b.load : restsB
+            return restsA == restsB ? (a.distance, a.load) < (b.distance, b.load) : restsB
         }
     }
 
