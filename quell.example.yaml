@@ -50,6 +50,7 @@ dark_after: 10m                # off for longer, others may have gone on; at lea
 # backup: /mnt/backups         # the node backs the cluster up by itself, into this directory
 backup_every: 24h              # and so often; from 1m to a week
 backup_keep: 14                # the newest stay
+mass_bounces: 1000             # hard bounces of one domain in ten minutes that put it on probation; 0: never
 staleness_bound: 60s           # S: the oldest proof of freshness that still allows; 5s to 10m
 policy: available              # past the acknowledgment deadline of 2 s: available | strict
 pull_rate: 8MiB                # a second, of pages of other nodes: for a node that joins or was away

@@ -658,6 +658,16 @@ groups:
             right. If it was ahead, also stop its node, remove `handlers.mdb` from its data directory
             and start it again.
 
+      - alert: QuellMassBounces
+        expr: max(quell_bounce_probation_domains) > 0
+        labels: {severity: page}
+        annotations:
+          summary: 'a provider calls very many people unknown; their bounces are on probation'
+          description: >-
+            Its people get no marketing for 14 days. First: `journalctl -u quell -g probation` names
+            the domain, on the nodes that take bounces. Pause mail to it. If the provider was at
+            fault, `quell undo` takes the bounces back once it is well again.
+
       - alert: QuellFunctionReverted
         expr: max by (function) (quell_function_reverted_state) > 0
         labels: {severity: ticket}

@@ -26,7 +26,7 @@ import Wire
 struct Caller: Hashable, Sendable {
     /// The door it came through; each numbers its exchanges by itself.
     enum Door: Hashable, Sendable {
-        case http, resp, imports, staged, lmtp
+        case http, resp, imports, staged, lmtp, undo
         /// Handed over by the admin listener, which numbers them.
         case admin
         case mail(MailSpeech)
@@ -91,8 +91,11 @@ struct WriteMessage: Sendable {
     let isOptOut: Bool
     /// The answer has room for an undo: what stood before must be known.
     let offersUndo: Bool
-    /// Whose key asks, by the leading 64 bits of its hash; 0 for nobody's.
+    /// Whose key asks, by the leading 64 bits of its hash; 0 for nobody's. Of a reported hard
+    /// bounce, the tag of its domain.
     var actor: UInt64 = 0
+    /// That domain, for the log.
+    var domain: String?
 
     /// Rows of a list: they wait first.
     var isImport: Bool { drafts.contains(where: \.isImport) }

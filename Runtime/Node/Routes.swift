@@ -75,7 +75,7 @@ struct Methods: OptionSet, Sendable {
 /// The routes of the public listener, the busiest first.
 enum PublicRoute: RouteTable {
     case optOut, check, suppressions, suppress, consent, links, imports, export, changes, people
-    case history
+    case history, undo
     case functionMethods, function, live, ready, openAPI
 
     static let all = allCases
@@ -88,6 +88,7 @@ enum PublicRoute: RouteTable {
         case .suppress: Route("/v1/suppressions", .post, .key(.suppress))
         case .history: Route("/v1/history", .get, .key(.suppress))
         case .consent: Route("/v1/consents", .post, .key(.consent))
+        case .undo: Route("/v1/undo", .post, .key(.consent))
         case .links: Route("/v1/links", .post, .key(.link))
         case .imports: Route("/v1/import", .post, .key(.bulkImport))
         case .export: Route("/v1/export", .get, .key(.export))

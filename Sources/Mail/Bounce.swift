@@ -18,6 +18,25 @@ enum Bounce {
         let refusals = reports.isEmpty ? [said] : reports.map { BounceReport($0).refusal(said) }
         return refusals.allSatisfy { $0 == .dead } && !lines.isOfMessage
     }
+
+    /// What looks like an address: in the quoted `To`, in the report, in the text.
+    static func addresses(in letter: Letter) -> [[UInt8]] {
+        let texts =
+            letter.quotedFields.filter { $0.name == "to" }.map(\.value)
+            + letter.parts.filter { $0.type == "message/delivery-status" }.map(\.text)
+            + [letter.value("x-failed-recipients"), letter.ownText]
+        let around = Array("<>()[],;:\"".utf8)
+        var found: [[UInt8]] = []
+        for text in texts {
+            let words = text.prefix(Limits.bounceBytes).split { $0 <= 0x20 || around.contains($0) }
+            for var word in words where word.contains(0x40) && word.count <= Limits.addressBytes {
+                while word.last == 0x2e { word.removeLast() }
+                if !found.contains(Array(word)) { found.append(Array(word)) }
+                if found.count == Limits.bouncedCount { return found }
+            }
+        }
+        return found
+    }
 }
 
 /// What a report says of one recipient.

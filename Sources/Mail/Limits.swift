@@ -24,6 +24,8 @@ enum Limits {
     static let vouchersCount = 8
     /// Bytes of what a bounce says that are judged: four pages.
     static let bounceBytes = 16_384
+    /// Addresses that a bounce may be about: beside the person it names sender and postmaster.
+    static let bouncedCount = 8
     /// Bytes of an address, as Address has it.
     static let addressBytes = 254
 }

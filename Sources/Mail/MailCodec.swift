@@ -1,6 +1,8 @@
 // A reading as bytes, between the process that reads and its node; both are the same program.
 //
-//     kind u8 | author | count u8, links | count u8, vouchers        each text with a length u16
+//     kind u8 | author | count u8, links | count u8, vouchers | count u8, bounced
+//
+// Each text has a length u16.
 
 public import Suppression
 
@@ -9,7 +11,7 @@ extension MailReading {
     public var encoded: [UInt8] {
         var bytes = [kind.rawValue]
         bytes.append(field: author)
-        for list in [links, vouchers] {
+        for list in [links, vouchers, bounced] {
             bytes.append(UInt8(list.count))
             for text in list { bytes.append(field: text) }
         }
@@ -24,6 +26,7 @@ extension MailReading {
         author = try cursor.field(bytes, limit: Limits.addressBytes)
         links = try MailReading.list(bytes, &cursor, Limits.linksCount, Limits.linkCharacters)
         vouchers = try MailReading.list(bytes, &cursor, Limits.vouchersCount, Limits.addressBytes)
+        bounced = try MailReading.list(bytes, &cursor, Limits.bouncedCount, Limits.addressBytes)
         guard cursor.remaining(bytes) == 0 else { throw .malformed }
     }
 

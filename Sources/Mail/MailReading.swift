@@ -37,6 +37,8 @@ public struct MailReading: Equatable, Sendable {
     public var author: [UInt8] = []
     /// Servers that say the mail is really of the author's domain, in lower case.
     public var vouchers: [[UInt8]] = []
+    /// Addresses that the bounce of a dead address may be about, the likeliest first.
+    public var bounced: [[UInt8]] = []
 
     /// A mail that names nothing.
     public init(kind: MailKind) { self.kind = kind }
@@ -51,6 +53,7 @@ public struct MailReading: Equatable, Sendable {
         links = letter.links
         author = letter.author.count <= Limits.addressBytes ? letter.author : []
         vouchers = author.isEmpty ? [] : letter.vouchers
+        if kind == .deadAddress { bounced = Bounce.addresses(in: letter) }
     }
 }
 

@@ -24,7 +24,8 @@ public struct SuppressingDot: Equatable, Sendable {
     public let time: HybridTime
     /// Through which door.
     public let source: Source
-    /// Whose key it came with, by the leading 64 bits of its hash; 0 for nobody's.
+    /// Whose key it came with, by the leading 64 bits of its hash; 0 for nobody's. Of a bounce that
+    /// a mail or a function reported, a keyed digest of its domain.
     public let evidence: UInt64
     /// Seconds since 1970 after which this dot alone no longer suppresses; 0 for never.
     ///

@@ -17,7 +17,7 @@ import Node
             AdminKeyVerb.self,
             DeployerVerb.self, ContextVerb.self, Doctor.self, Voters.self, Leave.self, Evict.self,
             UpgradeVerb.self, Backup.self, RestoreVerb.self, Recover.self, Forward.self, Audit.self,
-            Lint.self, Fn.self, FunctionChild.self, MailChildVerb.self,
+            UndoVerb.self, Lint.self, Fn.self, FunctionChild.self, MailChildVerb.self,
         ]
     )
 

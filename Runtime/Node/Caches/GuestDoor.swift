@@ -192,30 +192,22 @@ extension NodeLoop {
         guard !isShed, !peers.isCloned, !write.changesSettings else {
             return answer(waiter, .busy)
         }
-        let drafts = merged(write.drafts)
+        let asked = merged(write.drafts)
         var remembered: Cluster.RememberedRequest?
         var isUndone = false
         do {
             let fresh = core.request(write.stamp.id)
-            remembered = try fresh ?? kept(write.stamp, of: drafts)
+            remembered = try fresh ?? kept(write.stamp, of: asked)
             if let dots = remembered?.dots {
-                for (n, draft) in drafts.enumerated() {
-                    guard case .suppress(let key, _, _) = draft else { continue }
-                    let mark = try view.mark(key) ?? Mark()
-                    isUndone =
-                        isUndone
-                        || guests.isUndone(
-                            mark,
-                            drafts.dot(n, of: dots),
-                            isCommitted: fresh == nil,
-                            isAgain: isAgain
-                        )
+                isUndone = try isGone(asked, dots) {
+                    guests.isUndone($0, $1, isCommitted: fresh == nil, isAgain: isAgain)
                 }
             }
         } catch {
             log.error("the state cannot be read", error)
             return answer(waiter, .failed)
         }
+        let (drafts, actor) = judgedBounce(asked, actor: write.actor)
         let standing = standing(drafts, offersUndo: write.offersUndo)
         if write.offersUndo {
             waiter = .guest(number, undoable: core.undoable(drafts, standing))
@@ -227,7 +219,8 @@ extension NodeLoop {
             stamp: write.stamp,
             remembered: remembered,
             isUndone: isUndone,
-            standing: standing
+            standing: standing,
+            actor: actor
         )
     }
 }

@@ -213,6 +213,7 @@ final class HolderDoor: PeerService {
             stamp: write.stamp ?? RequestStamp(id: id, body: HolderDoor.ownBody),
             policy: .strict,
             offersUndo: write.offersUndo,
+            actor: write.actor,
             drafts: write.drafts
         )
         step(.requested(ticket, handed))

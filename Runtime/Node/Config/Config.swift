@@ -66,6 +66,8 @@ public struct Config: Sendable {
     public var backupEveryNanos: UInt64
     /// How many stay.
     public var backupKeepCount: Int
+    /// People of one domain who bounce within ten minutes before it is on probation; 0 for never.
+    public var massBouncesCount: Int
     /// Nanoseconds between background repairs; 0 for never.
     public var repairIntervalNanos: UInt64
     /// Bytes of pages that are taken in a second.
@@ -179,6 +181,11 @@ public struct Config: Sendable {
             .backupEvery,
             default: "24h",
             in: Limits.backupEveryNanos
+        )
+        massBouncesCount = try reader.number(
+            .massBounces,
+            default: 1_000,
+            in: Limits.massBouncesCounts
         )
         backupKeepCount = try reader.number(
             .backupKeep,

@@ -68,6 +68,8 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case backupEvery = "backup_every"
     /// How many of them stay.
     case backupKeep = "backup_keep"
+    /// People of one domain who bounce within ten minutes before it is on probation.
+    case massBounces = "mass_bounces"
     /// How often the background repair runs.
     case repairInterval = "repair_interval"
     /// How fast pages of others are taken in.

@@ -61,6 +61,22 @@ extension PublicRoute: DescribedRoutes {
                 .conflict,
                 .unprocessable
             ).with { $0.isRepeatable = true }
+        case .undo:
+            Operation(
+                "Count the hard bounces of a domain in a window, or with `apply` take them back.",
+                json: .object(
+                    [
+                        "reason": .words(["hard_bounce"]), "domain": .text, "from": .text,
+                        "to": .text,
+                    ],
+                    optional: ["apply": .flag]
+                ).closed,
+                answer: .object([
+                    "applied": .flag, "operation": Shape.id.orNull, "hard_bounces": .count,
+                    "on_probation": .count, "kept": .count,
+                ]),
+                .unprocessable
+            )
         case .links:
             Operation(
                 "Unsubscribe links, and the headers for a message.",

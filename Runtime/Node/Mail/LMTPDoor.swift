@@ -82,6 +82,7 @@ extension ServingLoop: LMTPService {
                     policy: .strict,
                     isOptOut: true,
                     caller: Caller(door: .lmtp, exchange: exchange, part: UInt32(part)),
+                    about: tenant.flatMap { domain(of: key, among: reading.bounced, $0) },
                     pending: .mailed
                 )
             }

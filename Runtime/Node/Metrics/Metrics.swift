@@ -48,6 +48,7 @@ enum MetricName: String, CaseIterable {
     case cacheGuests = "quell_cache_linked_nodes"
     case badTokens = "quell_token_invalid_total"
     case mails = "quell_mail_recipients_total"
+    case probations = "quell_bounce_probation_domains"
     case peersLinked = "quell_peer_linked_nodes"
     case peersMissing = "quell_peer_missing_nodes"
     case peersDropped = "quell_peer_dropped_total"
@@ -149,6 +150,7 @@ public final class NodeMetrics: Sendable {
     let checkpointLag = Gauge()
     let marks = Gauge()
     let filterBytes = Gauge()
+    let probations = Gauge()
     let loopLag = Histogram()
     let failed = Gauge()
     /// Of the file system of the data directory, for who is not root.
@@ -279,6 +281,7 @@ extension MetricsPage {
         page.caches(node, loops)
         page.sum(.badTokens, "counter", loops.map(\.badTokens.total))
         page.mails(loops)
+        page.gauge(.probations, node.probations)
         page.gauge(.peersLinked, node.peersLinked)
         page.gauge(.peersMissing, node.peersMissing)
         page.sum(.peersDropped, "counter", [UInt64(node.peersDropped.now)])

@@ -81,6 +81,9 @@ final class NodeLoop: Turn {
     var backlog = ImportBacklog()
     /// What large imports were about that the state does not show yet.
     var recentImports = RecentImports()
+    /// Which domains call too many people unknown, and which of them the log has named.
+    var bounces: BounceBreaker
+    var namedDomains: Set<DomainTag> = []
     var unsaidKeys = UnsaidKeys()
     /// What the log has committed, on its way to whoever follows it.
     var feed: FeedDesk
@@ -133,6 +136,7 @@ final class NodeLoop: Turn {
         catalog = parts.catalog
         core = Core(parts.boot)
         owed = parts.identity.ownWrites
+        bounces = BounceBreaker(mostCount: config.massBouncesCount, own: identity.nodeID)
         feed = FeedDesk(parts.identity)
         progress = PeerProgress(own: parts.boot.own)
         joining = Joining(isJoining: parts.boot.isJoining)
@@ -409,6 +413,7 @@ final class NodeLoop: Turn {
     private func show(_ sequence: UInt64, _ change: Change) {
         defer { if hasGuests { guests.step(.did(.show(sequence: sequence, change))) } }
         keeper.insert(change)
+        countBounce(change)
         shownThrough = max(shownThrough, sequence)
         // What people are called no check asks for; the feed hears of it by itself.
         if change.refs != nil, change.request == nil { return }
@@ -470,6 +475,7 @@ final class NodeLoop: Turn {
         lastTickNanos = now
         step(.ticked)
         feedTick()
+        bouncesTick()
         if hasGuests { guests.tick() }
         holders?.tick()
         joiningTick()

@@ -48,32 +48,31 @@ extension NodeLoop {
                 let fresh = core.request(stamp.id)
                 remembered = try fresh ?? kept(stamp, of: write.drafts)
                 if let dots = remembered?.dots {
-                    isUndone = try isGone(
-                        write.drafts,
-                        dots,
-                        isCommitted: fresh == nil,
-                        isEvent: write.caller.door == .staged
-                    )
+                    isUndone = try isGone(write.drafts, dots) {
+                        $0.isUndone($1, isCommitted: fresh == nil)
+                    }
                 }
             } catch {
                 log.error("the state cannot be read", error)
                 return answer(waiter, .failed)
             }
         }
-        let standing = standing(write)
+        if let name = write.domain { nameProbation(of: DomainTag(raw: write.actor), name) }
+        let (drafts, actor) = judgedBounce(write.drafts, actor: write.actor)
+        let standing = standing(drafts, offersUndo: write.offersUndo)
         if write.offersUndo {
-            let undoable = core.undoable(write.drafts, standing)
+            let undoable = core.undoable(drafts, standing)
             waiter = .serving(loop: write.loop, write.caller, undoable: undoable)
         }
         request(
-            write.drafts,
+            drafts,
             policy: write.policy,
             waiter: waiter,
             stamp: write.stamp,
             remembered: remembered,
             isUndone: isUndone,
             standing: standing,
-            actor: write.actor
+            actor: actor
         )
     }
 
@@ -83,22 +82,24 @@ extension NodeLoop {
     /// Whether what this request wrote the first time stands no more: a consent has covered it, or
     /// the disk has lost its mark. A caller who says it again must not hear yes for what is gone.
     ///
-    /// - Parameters:
-    ///   - isCommitted: no longer on its way to the log.
-    ///   - isEvent: a service reports again what happened once. Nobody has said anything since, so
-    ///     what a consent has covered stays covered.
-    private func isGone(
+    /// Not so where a service reports again what happened once. Nobody has said anything since, so
+    /// what a consent has covered stays covered, and what went on probation stays there.
+    func isGone(
         _ drafts: [Draft],
         _ dots: DotRange,
-        isCommitted: Bool,
-        isEvent: Bool
+        _ isUndone: (Mark, Dot) -> Bool
     ) throws(StorageError) -> Bool {
         for (n, draft) in drafts.enumerated() {
-            guard case .suppress(let key, _, _) = draft else { continue }
+            guard case .suppress(let key, let source, _) = draft else { continue }
             let mark = try view.mark(key) ?? Mark()
             let dot = drafts.dot(n, of: dots)
-            if isEvent, mark.covers(dot) { continue }
-            if mark.isUndone(dot, isCommitted: isCommitted) { return true }
+            if source.isReport {
+                if mark.covers(dot) { continue }
+                if key.reason == .hardBounce, try view.mark(key.probation)?.hasSeen(dot) == true {
+                    continue
+                }
+            }
+            if isUndone(mark, dot) { return true }
         }
         return false
     }
@@ -163,7 +164,8 @@ extension NodeLoop {
             // Founded with others, it may take longer than a caller waits; it keeps spreading.
             if core.votersInForce.generation > 0 { return }
             end(.failed("the first registers could not be written"))
-        case .nobody: log.warning("a register waits for a majority", ["cause": "\(refusal)"])
+        case .nobody:
+            log.warning("a node's own write waits for a majority", ["cause": "\(refusal)"])
         }
     }
 
@@ -177,10 +179,6 @@ extension NodeLoop {
     // MARK: what stands
 
     /// What stands under the key of each draft; empty where nothing depends on it.
-    func standing(_ write: WriteMessage) -> [Standing] {
-        standing(write.drafts, offersUndo: write.offersUndo)
-    }
-
     func standing(_ drafts: [Draft], offersUndo: Bool) -> [Standing] {
         guard offersUndo || drafts.contains(where: \.mayEnd) else { return [] }
         // The memory of imports drops what the state has. A snapshot from before would lack it.

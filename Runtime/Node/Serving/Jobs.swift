@@ -144,8 +144,8 @@ extension CheckJob {
     }
 }
 
-/// GET /v1/export: every mark of a tenant, a line each, as the state has it.
-final class ExportJob: Job {
+/// A walk over a tenant's marks, once the state has all that was written before the question.
+class StateJob: Job {
     let exchange: Exchange
     var isWaiting = true
     var lastTurn: UInt64 = 0
@@ -153,8 +153,8 @@ final class ExportJob: Job {
     /// Nothing is read before the state shows this; nil until the node loop has said.
     var through: UInt64? { didSet { isWaiting = false } }
     private var waitsForState = true
-    private var last: MarkKey?
-    private var hasBegun = false
+    /// Some of the answer has left.
+    fileprivate var hasBegun = false
     private let askedNanos = Clock.bootNanoseconds()
 
     init(_ exchange: Exchange, _ tenant: TenantID) {
@@ -177,7 +177,7 @@ final class ExportJob: Job {
                 isWaiting = true
                 return false
             }
-            return try write(tenant, on: loop)
+            return try read(tenant, on: loop)
         } catch {
             // A stream that ends without its last chunk is an error to every client.
             loop.abortHTTP(exchange, hasBegun: hasBegun)
@@ -195,7 +195,17 @@ final class ExportJob: Job {
         if waitsForState, through != nil { isWaiting = false }
     }
 
-    private func write(_ tenant: KnownTenant, on loop: ServingLoop) throws -> Bool {
+    /// Does a piece; true when the answer is complete.
+    func read(_ tenant: KnownTenant, on loop: ServingLoop) throws -> Bool {
+        preconditionFailure("each kind of walk has its own")
+    }
+}
+
+/// GET /v1/export: every mark of a tenant, a line each, as the state has it.
+final class ExportJob: StateJob {
+    private var last: MarkKey?
+
+    override func read(_ tenant: KnownTenant, on loop: ServingLoop) throws -> Bool {
         if !hasBegun {
             hasBegun = true
             loop.beginHTTP(exchange) {
@@ -264,18 +274,15 @@ extension ExportRow {
 }
 
 extension ServingLoop {
-    /// Begins an export; the node loop says up to where the state must be.
-    func export(
-        of tenant: KnownTenant,
-        _ exchange: Exchange,
-        into answer: inout HTTPAnswer
-    ) throws -> Disposition {
-        guard hasRoomForJob(of: tenant.id, into: &answer) else { return .answered }
+    /// Begins a walk; the node loop says up to where the state must be.
+    func begin(_ job: StateJob, into answer: inout HTTPAnswer) -> Disposition {
+        let exchange = job.exchange
+        guard hasRoomForJob(of: job.tenant, into: &answer) else { return .answered }
         guard node.post(.checkpoint(loop: index, Caller(door: .http, exchange: exchange))) else {
             answer.unavailable("This node is too busy; try again later.")
             return .answered
         }
-        jobs[exchange] = ExportJob(exchange, tenant.id)
+        jobs[exchange] = job
         return .later
     }
 }

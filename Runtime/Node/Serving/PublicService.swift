@@ -193,7 +193,10 @@ extension ServingLoop: HTTPService {
         case .people: return try people(call, of: asker.tenant, exchange, into: &answer)
         case .export:
             try needMarks()
-            return try export(of: asker.tenant, exchange, into: &answer)
+            return begin(ExportJob(exchange, asker.tenant.id), into: &answer)
+        case .undo:
+            try needMarks()
+            return try undo(call, by: asker, exchange, into: &answer)
         // Served whole only when it has no body.
         case .imports: throw Refused(.badRequest, "Send the list as the request's body.")
         case .optOut, .changes, .function, .functionMethods, .live, .ready, .openAPI:

@@ -33,6 +33,8 @@ struct PendingWrite {
         case staged
         /// One recipient of a mail.
         case mailed
+        /// One part of an undo of bounces.
+        case undone
     }
 
     let answer: Answer
@@ -200,9 +202,9 @@ final class ServingLoop: Turn {
             trim()
             reviewTracked()
             // The state may have reached what an export waits for.
-            for job in jobs.values { (job as? ExportJob)?.lookAgain() }
+            for job in jobs.values { (job as? StateJob)?.lookAgain() }
         case .checkpointing(let caller, let through):
-            (jobs[caller.exchange] as? ExportJob)?.through = through
+            (jobs[caller.exchange] as? StateJob)?.through = through
         case .catalog(let newer):
             catalog = newer
             recognised.removeAll()
@@ -287,6 +289,7 @@ final class ServingLoop: Turn {
         isOptOut: Bool = false,
         caller: Caller,
         by key: KnownKey? = nil,
+        about domain: NamedDomain? = nil,
         pending answer: PendingWrite.Answer
     ) {
         let message = WriteMessage(
@@ -297,7 +300,8 @@ final class ServingLoop: Turn {
             stamp: stamp,
             isOptOut: isOptOut,
             offersUndo: answer.offersUndo,
-            actor: key.map { CatalogBuilder.prefix($0.hash) } ?? 0
+            actor: key.map { CatalogBuilder.prefix($0.hash) } ?? domain?.tag.raw ?? 0,
+            domain: domain?.name
         )
         writes.append(.write(message))
         pending[caller] = PendingWrite(
@@ -322,7 +326,7 @@ final class ServingLoop: Turn {
         guard let waiting = pending.removeValue(forKey: caller) else { return }
         let outcome = decide(waiting.answer, waiting.startedNanos)
         // An import offers its part again, and nobody was told no.
-        if case .refused(let refusal) = outcome, caller.door != .imports {
+        if case .refused(let refusal) = outcome, caller.door != .imports, caller.door != .undo {
             door.metrics.refusals[Int(refusal.rawValue)].add()
         }
         // False means that the caller has gone; the write is durable all the same.
@@ -338,6 +342,7 @@ final class ServingLoop: Turn {
         case .imports: importAnswered(caller, outcome)
         case .staged: stagedAnswered(caller, outcome)
         case .lmtp: mailAnswered(caller, outcome)
+        case .undo: (jobs[caller.exchange] as? UndoJob)?.written(outcome, on: self)
         case .mail: break  // writes nothing
         }
     }
@@ -412,7 +417,7 @@ final class ServingLoop: Turn {
         case .suppression(let tenant, let key, _):
             let id = dots.map { consentID(tenant: tenant, key, $0.dot($0.count - 1)) } ?? []
             return .durable(durability, text: id, until: end(of: key))
-        case .consent, .resp, .imported, .staged, .mailed:
+        case .consent, .resp, .imported, .staged, .mailed, .undone:
             return .durable(durability, text: [])
         }
     }
@@ -435,9 +440,11 @@ final class ServingLoop: Turn {
         }
         refuseUncounted(now: now)
         refuseOverdueMails(now: now)
-        for case let export as ExportJob in jobs.values where export.isForgotten(atNanos: now) {
-            jobs[export.exchange] = nil
-            completeHTTP(export.exchange) {
+        for case let walk as StateJob in jobs.values {
+            walk.lookAgain()
+            guard walk.isForgotten(atNanos: now) else { continue }
+            jobs[walk.exchange] = nil
+            completeHTTP(walk.exchange) {
                 $0.unavailable("This node is too busy; try again later.")
             }
         }

@@ -27,7 +27,7 @@ import Wire
 /// What one request has staged.
 struct StagedWrites {
     let response: Response
-    fileprivate let drafts: [(draft: Draft, stamp: RequestStamp?)]
+    fileprivate let drafts: [(draft: Draft, stamp: RequestStamp?, domain: NamedDomain?)]
     fileprivate var next = 0
     fileprivate var waiting = 0
     /// The weakest of all acknowledgments.
@@ -52,7 +52,16 @@ extension ServingLoop {
             )
             return .answered
         }
-        let drafts = found.keys.compactMap { stamped($0.key, $0.atMillis, tenant) }
+        let drafts = found.keys.compactMap { key, atMillis, address in
+            stamped(key, atMillis, tenant).map { draft, stamp in
+                let domain = domain(
+                    of: key,
+                    among: [address] + ListAddress.readings(address.span),
+                    tenant
+                )
+                return (draft, stamp, domain)
+            }
+        }
         guard !drafts.isEmpty else {
             reply.response.write(into: &answer, durability: nil)
             return .answered
@@ -66,12 +75,13 @@ extension ServingLoop {
     private func goOnStaging(_ exchange: Exchange) {
         guard var writes = staged[exchange] else { return }
         while writes.waiting < Limits.stagedWritesCount, writes.next < writes.drafts.count {
-            let (draft, stamp) = writes.drafts[writes.next]
+            let (draft, stamp, domain) = writes.drafts[writes.next]
             send(
                 [draft],
                 policy: config.policy,
                 stamp: stamp,
                 caller: Caller(door: .staged, exchange: exchange, part: UInt32(writes.next)),
+                about: domain,
                 pending: .staged
             )
             writes.next += 1
@@ -111,8 +121,8 @@ extension ServingLoop {
     private func meant(
         _ effects: [AddressEffect],
         _ tenant: KnownTenant
-    ) throws -> (keys: [(key: MarkKey, atMillis: UInt64)], strayCount: Int) {
-        var keys: [(key: MarkKey, atMillis: UInt64)] = []
+    ) throws -> (keys: [(key: MarkKey, atMillis: UInt64, address: [UInt8])], strayCount: Int) {
+        var keys: [(key: MarkKey, atMillis: UInt64, address: [UInt8])] = []
         var places: [MarkKey: Int] = [:]
         var strayCount = 0
         for effect in effects {
@@ -133,7 +143,7 @@ extension ServingLoop {
                         min(before, effect.atMillis) == 0 ? 0 : max(before, effect.atMillis)
                 } else {
                     places[key] = keys.count
-                    keys.append((key, effect.atMillis))
+                    keys.append((key, effect.atMillis, effect.address))
                 }
             }
         }

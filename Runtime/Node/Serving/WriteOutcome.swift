@@ -38,7 +38,7 @@ enum WriteOutcome {
                     }
                     json.endObject()
                 }
-            case .resp, .imported, .staged, .mailed: break  // never here: each has its own writer
+            case .resp, .imported, .staged, .mailed, .undone: break  // each has its own writer
             case .consent(let covered, let left):
                 answer.json { json in
                     json.beginObject()

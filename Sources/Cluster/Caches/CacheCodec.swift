@@ -158,7 +158,8 @@ extension HandedWrite {
         out.append(stamp.meaning == nil ? 0 : 1)
         if let meaning = stamp.meaning { out.append(bigEndian: meaning) }
         out.append(policy.rawValue)
-        out.append(offersUndo ? 1 : 0)
+        out.append((offersUndo ? 1 : 0) | (actor == 0 ? 0 : 2))
+        if actor != 0 { out.append(bigEndian: actor) }
         out.append(bigEndian: UInt16(drafts.count))
         for draft in drafts { draft.encode(into: &out) }
     }
@@ -172,7 +173,10 @@ extension HandedWrite {
         )
         guard let policy = Policy(rawValue: try cursor.u8(bytes)) else { throw .malformed }
         self.policy = policy
-        offersUndo = try cursor.flag(bytes)
+        let flags = try cursor.u8(bytes)
+        offersUndo = flags & 1 != 0
+        actor = flags & 2 == 0 ? 0 : try cursor.u64(bytes)
+        guard flags >> 1 == (actor == 0 ? 0 : 1) else { throw .malformed }
         let count = Int(try cursor.u16(bytes))
         guard (1...Limits.changesPerWriteCount).contains(count) else { throw .malformed }
         var drafts: [Draft] = []

@@ -108,6 +108,8 @@ public struct HandedWrite: Equatable, Sendable {
     public let policy: Policy
     /// The answer may offer to take it back: the holder says what of it.
     public let offersUndo: Bool
+    /// As that of a `WriteRequest`.
+    public let actor: UInt64
     /// What to write.
     public let drafts: [Draft]
 
@@ -116,11 +118,13 @@ public struct HandedWrite: Equatable, Sendable {
         stamp: RequestStamp,
         policy: Policy,
         offersUndo: Bool = false,
+        actor: UInt64 = 0,
         drafts: [Draft]
     ) {
         self.stamp = stamp
         self.policy = policy
         self.offersUndo = offersUndo
+        self.actor = actor
         self.drafts = drafts
     }
 

@@ -1,0 +1,181 @@
+// POST /v1/undo: the hard bounces that were reported for a domain in a window are taken back.
+//
+//     walk the tenant's marks ──► a consent for each that is meant ──► a part is durable ──► go on
+//
+// Without `apply` they are only counted. Each consent names the dots that it lifts and carries the
+// operation as its evidence, so every person's history tells who took what back. Nothing but
+// reported bounces can be meant: no other suppression has a domain. Asking again is harmless, and
+// finishes an undo that broke off.
+
+import Cluster
+import EventLoop
+import Servers
+import Suppression
+import Token
+import Wire
+
+extension ServingLoop {
+    func undo(
+        _ call: Call,
+        by asker: RecognisedKey,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) throws -> Disposition {
+        let body = try call.json()
+        let names: Set<String> = ["reason", "domain", "from", "to", "apply"]
+        guard body.members?.allSatisfy({ names.contains($0.name) }) == true,
+            case .bool(let applies) = body["apply"] ?? .bool(false)
+        else {
+            throw Refused(.badRequest, "Send `reason`, `domain`, `from`, `to`, and `apply`: true.")
+        }
+        guard try body.required("reason") == Reason.hardBounce.name else {
+            throw Refused(.badRequest, "Only the reason `hard_bounce` is taken back by a window.")
+        }
+        let name = try body.required("domain")
+        let domain = name == "*" ? nil : tag(ofDomain: name.utf8, asker.tenant)
+        guard domain != nil || name == "*" else {
+            throw Refused(.unprocessable, "`domain` is what follows the @ of an address, or `*`.")
+        }
+        let from = try body.moment("from", ofDay: "T00:00:00Z")
+        let to = try body.moment("to", ofDay: "T23:59:59.999Z")
+        guard from <= to else { throw Refused(.unprocessable, "`to` lies before `from`.") }
+        guard view.mayAllow(now()) else {
+            throw Refused(.unavailable, "This node may lack bounces; ask one that is ready.")
+        }
+        let id = hexText(UInt64.random(in: .min ... .max))
+        var evidence: [UInt8] = []
+        evidence.appendJSON { json in
+            json.beginObject()
+            json.field("method", "undo")
+            json.field("operation", id)
+            json.field("key", asker.key.name)
+            json.field("domain", name)
+            json.field("from", Timestamp.text(millis: from))
+            json.field("to", Timestamp.text(millis: to))
+            json.endObject()
+        }
+        let record = applies ? (id: id, evidence: evidence) : nil
+        return begin(UndoJob(exchange, asker.tenant.id, domain, from...to, record), into: &answer)
+    }
+}
+
+/// One walk.
+final class UndoJob: StateJob {
+    /// Nil for any.
+    private let domain: DomainTag?
+    private let millis: ClosedRange<UInt64>
+    /// Nil for a preview.
+    private let record: (id: String, evidence: [UInt8])?
+    private var last: MarkKey?
+    private var isRead: Bool = false
+    private var part: [Draft] = []
+    private var isWriting: Bool = false
+    /// When the part was first offered.
+    private var offeredNanos: UInt64?
+    private var hardCount: Int = 0
+    private var probationCount: Int = 0
+    private var keptCount: Int = 0
+
+    init(
+        _ exchange: Exchange,
+        _ tenant: TenantID,
+        _ domain: DomainTag?,
+        _ millis: ClosedRange<UInt64>,
+        _ record: (id: String, evidence: [UInt8])?
+    ) {
+        self.domain = domain
+        self.millis = millis
+        self.record = record
+        super.init(exchange, tenant)
+    }
+
+    override func read(_ tenant: KnownTenant, on loop: ServingLoop) throws -> Bool {
+        if isWriting {
+            isWaiting = true
+        } else if !isRead, part.count < Limits.bouncesPerWriteCount {
+            try walk(tenant, on: loop)
+        } else if !part.isEmpty {
+            offeredNanos = offeredNanos ?? Clock.bootNanoseconds()
+            isWriting = true
+            let caller = Caller(door: .undo, exchange: exchange)
+            loop.send(part, policy: .strict, caller: caller, pending: .undone)
+        } else {
+            loop.completeHTTP(exchange) { self.write(into: &$0) }
+            return true
+        }
+        return false
+    }
+
+    private func walk(_ tenant: KnownTenant, on loop: ServingLoop) throws {
+        var marks: [(key: MarkKey, mark: Mark?)] = []
+        try loop.view.forEachMark(of: tenant.id, after: last, limit: Limits.exportPerTurnCount) {
+            marks.append(($0, $1))
+        }
+        last = marks.last?.key
+        isRead = marks.count < Limits.exportPerTurnCount
+        for case (let key, let mark?) in marks {
+            let isHard = key.reason == .hardBounce
+            guard isHard || key.reason == .softBounce else { continue }
+            let inWindow = mark.suppressions.filter { millis.contains($0.time.wallMillis) }
+            let meant = inWindow.filter { $0.domain != nil && $0.domain == domain ?? $0.domain }
+            if isHard, meant.count < mark.suppressions.count {
+                if !meant.isEmpty || inWindow.contains(where: { $0.domain == nil }) {
+                    keptCount += 1
+                }
+                continue
+            }
+            if meant.isEmpty { continue }
+            if isHard { hardCount += 1 } else { probationCount += 1 }
+            guard let record else { continue }
+            let evidence = try tenant.ring.sealEvidence(record.evidence, of: key)
+            part.append(.consent(key, covers: meant.map(\.dot), evidence: evidence))
+        }
+    }
+
+    /// The gate has decided about the part. One that found no room waits for `lookAgain`.
+    func written(_ outcome: WriteOutcome, on loop: ServingLoop) {
+        isWriting = false
+        switch outcome {
+        case .durable:
+            part = []
+            offeredNanos = nil
+            isWaiting = false
+        case .refused(.busy)
+        where Clock.bootNanoseconds() < (offeredNanos ?? 0) + Limits.undoPatienceNanos:
+            isWaiting = true
+        case .refused:
+            loop.jobs[exchange] = nil
+            loop.completeHTTP(exchange) {
+                $0.unavailable("The undo broke off: a part was not written. Ask again.")
+            }
+        }
+    }
+
+    override func lookAgain() { isWaiting = isWriting }
+
+    private func write(into answer: inout HTTPAnswer) {
+        answer.json { json in
+            json.beginObject()
+            json.field("applied", record != nil)
+            json.field("operation", record?.id)
+            json.field("hard_bounces", hardCount)
+            json.field("on_probation", probationCount)
+            json.field("kept", keptCount)
+            json.endObject()
+        }
+    }
+}
+
+extension JSONValue {
+    /// A time in milliseconds since 1970; a day alone means this time of it.
+    fileprivate func moment(_ name: String, ofDay time: String) throws -> UInt64 {
+        let text = try required(name)
+        guard let millis = Timestamp.parse(text.utf8.count == 10 ? text + time : text) else {
+            throw Refused(
+                .unprocessable,
+                "`\(name)` is no time; write it like 2030-01-31T12:00:00Z, or like 2030-01-31."
+            )
+        }
+        return millis
+    }
+}

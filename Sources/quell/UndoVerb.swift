@@ -1,0 +1,56 @@
+// `quell undo`: takes back the hard bounces of a provider that called everybody unknown.
+
+import ArgumentParser
+import Client
+
+struct UndoVerb: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "undo",
+        abstract: "Take back the hard bounces that were reported for a domain in a window.",
+        discussion: """
+            Without --apply it only counts them. Opt-outs, complaints and all other marks stay. \
+            Exit code 1: there is no such bounce.
+
+            EXAMPLE
+              quell undo --reason hard_bounce --domain example.net \\
+                --from 2030-12-14T21:00:00Z --to 2030-12-15T04:00:00Z --apply
+            """
+    )
+
+    @Option(name: .long, help: "hard_bounce.") var reason: String
+    @Option(name: .long, help: "What follows the @; * for every domain.") var domain: String
+    @Option(name: .long, help: "When the first one arrived: a time, or a day in UTC.")
+    var from: String
+    @Option(name: .long, help: "When the last one did; a day counts to its end.") var to: String
+    @Flag(name: .long, help: "Take them back.") var apply: Bool = false
+    @Flag(name: .long, help: "Print JSON.") var json: Bool = false
+    @OptionGroup var target: Target
+
+    func run() throws {
+        var limits = ClientLimits()
+        limits.answerMillis = 1_800_000  // the node reads every mark of the tenant
+        let done = try target.publicDoors().call(limits: limits) { client throws(ClientError) in
+            try client.undo(reason: reason, domain: domain, from: from, to: to, applies: apply)
+        }
+        let isNone = done.hardBounces + done.onProbation == 0
+        if json {
+            print(done.json)
+        } else {
+            let counts = "\(done.hardBounces) hard bounces and \(done.onProbation) on probation"
+            if isNone {
+                print("no reported bounce of \(domain) stands from that time")
+            } else if let operation = done.operation {
+                print("\(counts) are taken back, operation \(operation)")
+            } else {
+                print("\(counts) would be taken back; nothing is changed without --apply")
+            }
+            if done.kept > 0 {
+                print(
+                    "\(done.kept) hard bounces of that time stay, of any domain: they came by the "
+                        + "API or a list, or the address has bounced at another time too"
+                )
+            }
+        }
+        if isNone { finish(.no) }
+    }
+}
