@@ -45,6 +45,7 @@ let package = Package(
         .systemLibrary(name: "CCertificate", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
         .target(name: "CGMime"),
+        .target(name: "CKafka"),
         .target(name: "CLLHTTP", path: "Runtime/CLLHTTP"),
         .target(name: "CConsole", path: "Runtime/CConsole", exclude: ["page"]),
         .target(name: "CWasmtime", path: "Runtime/CWasmtime", exclude: ["requirements.txt"]),
@@ -228,7 +229,7 @@ let package = Package(
         .executableTarget(
             name: "quell",
             dependencies: [
-                "CCommit", "Client", "Node", "Token",
+                "CCommit", "CKafka", "Client", "Node", "Token",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: strict

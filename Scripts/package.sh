@@ -67,6 +67,7 @@ Maintainer: The Quell authors <quell@localhost>
 Installed-Size: $(du -sk --exclude=DEBIAN "$root" | cut -f1)
 Depends: adduser, $depends
 Recommends: libgmime-3.0-0
+Suggests: librdkafka1
 Section: mail
 Priority: optional
 Description: suppression lists and unsubscribe links that are never lost

@@ -1,5 +1,6 @@
 // The feed of changes, as a program follows it, and posts to whoever is told of them.
 
+import Suppression
 internal import Wire
 
 extension QuellClient {
@@ -21,19 +22,27 @@ extension QuellClient {
         guard answer.status == 200 else { throw refusal(answer) }
     }
 
-    /// Posts JSON to a server that need not be a node.
+    /// Whether a line's reason stops marketing, or transactional mail, and never ends by itself.
+    public static func stopsForGood(_ reason: String, transactional: Bool) -> Bool {
+        guard let known = Reason(named: reason) else { return true }
+        return !known.mayExpire && known.blocks(transactional ? .transactional : .marketing)
+    }
+
+    /// Posts or puts JSON to a server that need not be a node.
     ///
     /// `fields` stand in its head, beside the usual ones.
-    /// - Returns: the status of its answer.
+    /// - Returns: its answer.
     /// - Throws: why there was none.
-    public func post(
+    public func send(
         _ body: [UInt8],
         to path: String,
+        isPut: Bool = false,
         fields: [(name: String, value: String)]
-    ) throws(ClientError) -> Int {
-        var request = Request(.post, path)
+    ) throws(ClientError) -> (status: Int, body: [UInt8]) {
+        var request = Request(isPut ? .put : .post, path)
         request.body = body
         request.fields = fields
-        return try exchange(request).status
+        let answer = try exchange(request)
+        return (answer.status, answer.body)
     }
 }

@@ -45,6 +45,12 @@ public final class QuellClient {
         buffer = [UInt8](repeating: 0, count: 16_384)
     }
 
+    /// What it sends as `Host`. Port 443 is left out, as servers that check signatures expect.
+    public var authority: String {
+        let isUsual = endpoint.isSecure && endpoint.port == "443"
+        return isUsual ? String(endpoint.authority.dropLast(":443".count)) : endpoint.authority
+    }
+
     /// What a probe such as `/livez` or `/readyz` says against its node; nil for 200.
     public func complaint(_ path: String) throws(ClientError) -> String? {
         let answer = try exchange(Request(.get, path))
@@ -58,6 +64,7 @@ struct Request {
     enum Method: String {
         case get = "GET"
         case post = "POST"
+        case put = "PUT"
         case delete = "DELETE"
     }
 
@@ -142,7 +149,7 @@ extension QuellClient {
         streaming take: (([UInt8]) -> Void)? = nil
     ) throws(ClientError) -> Answer {
         let deadline = Deadline(afterMillis: limits.answerMillis)
-        let bytes = request.bytes(to: endpoint.authority, key: key)
+        let bytes = request.bytes(to: authority, key: key)
         let kept = connection
         connection = nil
         if let kept, !kept.isStale() {

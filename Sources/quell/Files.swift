@@ -95,6 +95,20 @@ enum Files {
         guard fsync(descriptor) == 0 else { throw failure(path, errno) }
     }
 
+    /// Adds to a file that its owner alone reads, and returns when the disk has it.
+    static func append(_ path: String, _ bytes: [UInt8]) throws(Failure) {
+        guard FileManager.default.fileExists(atPath: path) else {
+            return try create(path, bytes, mode: 0o600)
+        }
+        do {
+            let file = try FileHandle(forWritingTo: URL(filePath: path))
+            try file.seekToEnd()
+            try file.write(contentsOf: bytes)
+            try file.synchronize()
+            try file.close()
+        } catch { throw Failure(.passing, "\(path): cannot be written; is the disk full?") }
+    }
+
     private static func failure(_ path: String, _ code: Int32) -> Failure {
         let words = unsafe String(cString: strerror(code))
         return Failure(.configuration, "\(path): cannot be written (\(words)); check the directory")

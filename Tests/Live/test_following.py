@@ -21,6 +21,7 @@ import time
 import pytest
 import redis
 
+import kafka
 from api import Api
 from cluster import BINARY, Cluster, eventually, free_block, split
 
@@ -82,15 +83,18 @@ def follow_entries(nodes, key, log, place, ready):
             host, port = split(nodes[0][1])
             client = redis.Redis(host, port, password=key, decode_responses=True, socket_timeout=4)
             until = time.monotonic() + random.uniform(2, 8)
+            at, due = stored(place), 0
             while time.monotonic() < until:
-                at = stored(place)
                 if at == "$":  # A place to go on from, before the first change.
                     at = client.xread({"changes": "0"}, count=1)[0][1][0][0]
                 for _, entries in client.xread({"changes": at}, block=1_000) or []:
                     for _, change in entries:
                         if change["ref"]:
                             note(file, change["ref"])
-                    stored(place, entries[-1][0])
+                    at = entries[-1][0]
+                if time.monotonic() > due:  # As above.
+                    stored(place, at)
+                    due = time.monotonic() + 0.2
                 ready.set()
             client.close()
 
@@ -159,6 +163,16 @@ def follow_subject(port, log, ready):
                     note(file, ref)
 
 
+def follow_topic(lines, log, ready):
+    """What `quell forward` writes to Kafka, as kcat prints it."""
+    file = os.open(log, os.O_WRONLY | os.O_APPEND | os.O_CREAT)
+    ready.set()
+    for line in lines:
+        ref = json.loads(line.partition(b" ")[2])["ref"]
+        if ref:
+            note(file, ref)
+
+
 def opt_out(node, tokens, first, log, begin):
     """One-click requests at a steady rate; notes when each was answered as durable."""
     file = os.open(log, os.O_WRONLY | os.O_APPEND | os.O_CREAT)
@@ -206,9 +220,9 @@ def test_followers_miss_nothing(tmp_path):
         (tmp_path / "secret").write_text(SECRET)
         hook, stream, broker = free_block(), free_block(), free_block()
 
-        def run(*command):
+        def run(*command, stdout=subprocess.DEVNULL):
             quiet = subprocess.DEVNULL
-            process = subprocess.Popen(command, stdin=quiet, stdout=quiet, stderr=quiet)
+            process = subprocess.Popen(command, stdin=quiet, stdout=stdout, stderr=quiet)
             stack.callback(process.wait)
             stack.callback(process.kill)
             return process
@@ -232,7 +246,7 @@ def test_followers_miss_nothing(tmp_path):
         for port in (stream, broker):
             eventually(lambda port=port: reachable(port), "a server")
         logs = {name: tmp_path / f"{name}.log" for name in (
-            "SSE", "XREAD", "webhook", "Redis stream", "NATS")}
+            "SSE", "XREAD", "webhook", "Redis stream", "NATS", "Kafka")}
         readers = {
             "SSE": (follow_events, nodes, cluster.api_key, logs["SSE"], tmp_path / "sse.place"),
             "XREAD": (follow_entries, nodes, cluster.api_key, logs["XREAD"], tmp_path / "x.place")}
@@ -240,7 +254,11 @@ def test_followers_miss_nothing(tmp_path):
         begin(serve_hooks, hook, logs["webhook"])
         begin(follow_stream, stream, logs["Redis stream"])
         begin(follow_subject, broker, logs["NATS"])
+        _, brokers = stack.enter_context(kafka.brokers(tmp_path))
+        topic = run(*kafka.reader(brokers), stdout=subprocess.PIPE)
+        begin(follow_topic, topic.stdout, logs["Kafka"])
         programs = {
+            "Kafka": [f"kafka://{brokers}/quell", "--state", tmp_path / "kafka.place"],
             "webhook": [f"http://127.0.0.1:{hook}/", "--state", tmp_path / "hook.place",
                         "--secret", f"@{tmp_path}/secret"],
             "Redis stream": [f"redis://127.0.0.1:{stream}/quell"],
@@ -256,7 +274,7 @@ def test_followers_miss_nothing(tmp_path):
         # Only who has a place can be killed before the first change.
         api.suppress("second@people.example")
         eventually(lambda: all((tmp_path / f"{name}.place").exists() for name in (
-            "sse", "x", "hook", "nats")), "everybody has a place")
+            "sse", "x", "hook", "nats", "kafka")), "everybody has a place")
 
         part, done = count // WRITERS, tmp_path / "durable.log"
         moment = time.time() + 1

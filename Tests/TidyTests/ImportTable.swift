@@ -37,7 +37,7 @@ enum ImportTable {
             "DequeModule", "Histogram", "CConsole",
         ]),
         "Sources/quell": platform.union([
-            "Node", "Client", "Token", "ArgumentParser", "CCommit", "Foundation",
+            "Node", "Client", "Token", "ArgumentParser", "CCommit", "CKafka", "Foundation",
         ]),
     ]
 

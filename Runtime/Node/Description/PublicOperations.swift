@@ -69,8 +69,9 @@ extension PublicRoute: DescribedRoutes {
                         "reason": .words(["hard_bounce"]), "domain": .text, "from": .text,
                         "to": .text,
                     ],
-                    optional: ["apply": .flag]
-                ).closed,
+                    optional: ["apply": .flag],
+                    isClosed: true
+                ),
                 answer: .object([
                     "applied": .flag, "operation": Shape.id.orNull, "hard_bounces": .count,
                     "on_probation": .count, "kept": .count,

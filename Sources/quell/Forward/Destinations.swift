@@ -1,4 +1,4 @@
-// Where `quell forward` carries changes: webhooks, a Redis stream, a NATS subject.
+// Where `quell forward` carries changes: what every destination does, and the small ones.
 
 import Client
 import Foundation
@@ -20,6 +20,10 @@ protocol Destination: AnyObject {
     var marksCount: Int { get }
     /// Whether it keeps the place behind each batch.
     var keepsPlace: Bool { get }
+    /// Changes that it has taken and could not pass on yet.
+    var owedCount: Int { get }
+    /// Whether it wants a turn without any change.
+    var hasWork: Bool { get }
     /// Where the last batch ended, if it keeps that; nil before the first.
     func place() throws(ClientError) -> String?
     /// Takes a batch; the same one may come again.
@@ -36,6 +40,8 @@ protocol Destination: AnyObject {
 
 extension Destination {
     var keepsPlace: Bool { false }
+    var owedCount: Int { 0 }
+    var hasWork: Bool { false }
     func place() throws(ClientError) -> String? { nil }
     func settled() {}
 }
@@ -86,10 +92,27 @@ final class NATSDestination: Destination {
     }
 }
 
+/// What a URL names.
+struct WebServer {
+    let client: QuellClient
+    let path: String
+
+    init(_ url: String) throws(Failure) {
+        let scheme = url.firstRange(of: "://")
+        let host = url[(scheme?.upperBound ?? url.startIndex)...]
+        guard scheme != nil, let slash = host.firstIndex(of: "/"),
+            url.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F })
+        else { throw Failure(.usage, "--to takes http://HOST/PATH or https://HOST/PATH") }
+        path = String(url[slash...])
+        do throws(ClientError) {
+            client = try QuellClient(address: String(url[..<slash]), key: "")
+        } catch { throw Failure(error) }
+    }
+}
+
 /// A server that is posted to.
 final class Webhook: Destination {
-    private let client: QuellClient
-    private let path: String
+    private let server: WebServer
     private let key: [UInt8]
     private let attempts: Int
     private let dead: String
@@ -106,18 +129,10 @@ final class Webhook: Destination {
     ///   - dead: the file of those that were.
     /// - Throws: for what is no such URL.
     init(url: String, key: [UInt8], attempts: Int, dead: String) throws {
-        let scheme = url.firstRange(of: "://")
-        let host = url[(scheme?.upperBound ?? url.startIndex)...]
-        guard scheme != nil, let slash = host.firstIndex(of: "/"),
-            url.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F })
-        else { throw Failure(.usage, "--to takes http://HOST/PATH or https://HOST/PATH") }
-        path = String(url[slash...])
+        server = try WebServer(url)
         self.key = key
         self.attempts = attempts
         self.dead = dead
-        do throws(ClientError) {
-            client = try QuellClient(address: String(url[..<slash]), key: "")
-        } catch { throw Failure(error) }
     }
 
     /// The bytes of a secret as Standard Webhooks write it; nil for what is none.
@@ -150,7 +165,7 @@ final class Webhook: Destination {
             if ![408, 425, 429, 502, 503, 504].contains(status) { refusals += 1 }
         } catch { cause = "\(error)" }
         guard refusals >= attempts else { return .later(cause) }
-        try bury(body)
+        try Files.append(dead, body + [0x0A])
         return .buried("\(cause); \(marks.count) marks up to \(place) now lie in \(dead)")
     }
 
@@ -164,27 +179,13 @@ final class Webhook: Destination {
     private func post(_ body: [UInt8], id: String, seconds: Int) throws(ClientError) -> Int {
         let signed = Array("\(id).\(seconds).".utf8) + body
         let code = Data(ServiceSignature.hmac(of: signed, key: key)).base64EncodedString()
-        return try client.post(
+        return try server.client.send(
             body,
-            to: path,
+            to: server.path,
             fields: [
                 ("webhook-id", id), ("webhook-timestamp", "\(seconds)"),
                 ("webhook-signature", "v1,\(code)"),
             ]
-        )
-    }
-
-    /// Keeps what was refused for good, one message a line.
-    private func bury(_ body: [UInt8]) throws {
-        if !FileManager.default.fileExists(atPath: dead) {
-            try Files.create(dead, [], mode: 0o600)
-        }
-        guard let file = FileHandle(forWritingAtPath: dead) else {
-            throw Failure(.configuration, "\(dead): cannot be written; check the directory")
-        }
-        try file.seekToEnd()
-        try file.write(contentsOf: Data(body + [0x0A]))
-        try file.synchronize()
-        try file.close()
+        ).status
     }
 }

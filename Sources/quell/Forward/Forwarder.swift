@@ -109,7 +109,9 @@ final class Forwarder {
         // The last line of an answer is about a place alone.
         let told = marks.filter { $0.starts(with: Array(#"{"cursor":"#.utf8)) && isMark($0) }
         marks = []
-        if !told.isEmpty || destination.keepsPlace && place != cursor { try send(told, place) }
+        if !told.isEmpty || destination.hasWork || destination.keepsPlace && place != cursor {
+            try send(told, place)
+        }
         if place != cursor {
             cursor = place
             if let state { try Files.replace(state, Array((place + "\n").utf8), mode: 0o600) }
@@ -156,6 +158,8 @@ final class Forwarder {
             quell_forward_repeated_total \(repeated)
             # TYPE quell_forward_dead_total counter
             quell_forward_dead_total \(dead)
+            # TYPE quell_forward_owed_marks gauge
+            quell_forward_owed_marks \(destination.owedCount)
             # TYPE quell_forward_written_seconds gauge
             quell_forward_written_seconds \(Int(Date().timeIntervalSince1970))
 

@@ -1,5 +1,5 @@
-// `quell forward`: tells another system of each change: by signed webhooks, in a Redis stream, or
-// by a NATS subject.
+// `quell forward`: tells another system of each change: by signed webhooks, in a Redis stream, by
+// NATS or Kafka, or in the suppression list of an e-mail service.
 //
 //     nodes ──lines──► batch ──► destination ──► taken ──► cursor ──► FILE, or beside the stream
 //                                    │ not now: again, without an end
@@ -26,6 +26,11 @@ struct Forward: ParsableCommand {
             where it is. rediss:// is TLS. --secret is PASSWORD or USER:PASSWORD
               nats://HOST/SUBJECT a message for each mark, once a JetStream stream has stored it. \
             --secret is TOKEN or USER:PASSWORD
+              kafka://HOST/TOPIC  a message for each mark, once all replicas in sync have it. \
+            --secret has properties of librdkafka, NAME=VALUE a line
+
+            With --service, --to is the suppression list of an e-mail service and --secret the key \
+            for it; the API key needs the scope `link` as well.
 
             EXAMPLE
               quell forward --to https://crm.example.com/hooks/quell --secret @hook.secret \\
@@ -34,7 +39,7 @@ struct Forward: ParsableCommand {
             """
     )
 
-    @Option(name: .long, help: "Where to: http, https, redis, rediss or nats.")
+    @Option(name: .long, help: "Where to: http, https, redis, rediss, nats or kafka.")
     var to: String
     @Option(name: .long, help: "File with the secret that both sides know, @FILE.")
     var secret: String?
@@ -51,6 +56,16 @@ struct Forward: ParsableCommand {
     var attempts = 8
     @Option(name: .long, help: "File for Prometheus's node exporter, NAME.prom, written anew.")
     var metrics: String?
+    @Option(name: .long, help: "Whose suppression list --to is.")
+    var service: MailService.Kind?
+    @Option(name: .long, help: "With --service: the list of your addresses.")
+    var addresses: String?
+    @Option(name: .long, help: "Its column of addresses, where that is not found.")
+    var column: String?
+    @Option(name: .long, help: "With --service: only what stops this topic. (default: any)")
+    var topic: String?
+    @Flag(name: .long, help: "With --service: only what stops transactional mail too.")
+    var transactional = false
     @OptionGroup var target: Target
 
     func validate() throws {
@@ -58,24 +73,55 @@ struct Forward: ParsableCommand {
         guard state != nil || to.hasPrefix("redis") else {
             throw ValidationError("--state FILE is missing: where it is must outlive this program.")
         }
+        if service == nil {
+            guard addresses == nil, column == nil, topic == nil, !transactional else {
+                throw ValidationError(
+                    "--addresses, --column, --topic and --transactional need --service."
+                )
+            }
+        } else if addresses == nil || stream == nil {
+            throw ValidationError("--service needs --addresses FILE and --stream NAME.")
+        }
     }
 
     func run() throws {
+        let doors = try target.publicDoors()
         let forwarder = try Forwarder(
-            to: try destination(),
+            to: try destination(doors),
             state: state,
             begin: fromNow ? "$" : "",
             metrics: metrics
         )
-        try forwarder.run(try target.publicDoors(), stream: stream)
+        try forwarder.run(doors, stream: stream)
     }
 
-    private func destination() throws -> any Destination {
+    private func destination(_ doors: Target.Doors) throws -> any Destination {
+        if to.hasPrefix("kafka:"), service == nil {
+            guard secret?.hasPrefix("@") != false else {
+                throw Failure(.usage, "--secret takes @FILE, with properties of librdkafka")
+            }
+            let bytes = try secret.map { try Files.read(String($0.dropFirst()), limitBytes: 65_536) }
+            return try KafkaTopic(url: to, properties: String(decoding: bytes ?? [], as: UTF8.self))
+        }
         let text = try secret.map { secret throws(Failure) in
             // A service always has the file: an empty one says that nobody wants a password.
             let file = secret.hasPrefix("@") ? String(secret.dropFirst()) : ""
             if FileManager.default.contents(atPath: file)?.isEmpty == true { return "" }
             return try Given.key(secret, in: "--secret")
+        }
+        if let service, let addresses, let stream {
+            let list = try MailService(service, url: to, secret: text ?? "")
+            // A misspelt topic would list nobody who stopped the real one; a link names both.
+            _ = try doors.call { client throws(ClientError) in
+                try client.links(stream: stream, topic: topic ?? "*", addresses: ["a@example.com"])
+            }
+            return try ServiceList(
+                list,
+                AddressBook(path: addresses, column: column, doors: doors),
+                topic: topic == "*" ? nil : topic,
+                isTransactional: transactional,
+                state: state ?? ""
+            )
         }
         do throws(ClientError) {
             if to.hasPrefix("redis") {

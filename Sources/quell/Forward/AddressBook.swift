@@ -1,0 +1,61 @@
+// The sender's own list of addresses, by the digests under which the feed names people.
+
+import Client
+import Foundation
+import Glibc
+
+/// A list in any form that `quell check --file` reads; read again when its file changes.
+struct AddressBook {
+    let path: String
+    private let column: String?
+    private let doors: Target.Doors
+    private var addresses: [String: [String]] = [:]
+    private var readVersion: [Int]?
+
+    init(path: String, column: String?, doors: Target.Doors) {
+        self.path = path
+        self.column = column
+        self.doors = doors
+    }
+
+    /// Each spelling of a person: to Amazon `Ada@` is not `ada@`.
+    subscript(person: String) -> [String] { addresses[person] ?? [] }
+
+    var isOutdated: Bool { version != readVersion }
+
+    private var version: [Int] {
+        var facts = stat()
+        guard unsafe stat(path, &facts) == 0 else { return [] }
+        return [facts.st_size, facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec]
+    }
+
+    /// Reads the file, and has a node digest it. Whoever has left it since stays known: those who
+    /// opt out are the first to go.
+    mutating func read() throws(Failure) {
+        let version = version
+        do {
+            var reader = try ListReader(path: path, column: column, isAudience: true)
+            while let piece = try reader.next() {
+                if let row = piece.rejected.first { note("\(path):\(row.line): \(row.why)") }
+                let all = piece.audience.flatMap(\.spellings)
+                for first in stride(from: 0, to: all.count, by: ClientLimits.batchAddressesCount) {
+                    try add(Array(all[first...].prefix(ClientLimits.batchAddressesCount)))
+                }
+            }
+        } catch let failure as Failure {
+            throw failure
+        } catch {
+            readVersion = version
+            throw Failure(.configuration, "\(error)")
+        }
+        readVersion = version
+    }
+
+    private mutating func add(_ some: [String]) throws(Failure) {
+        let people = try doors.call { client throws(ClientError) in try client.people(some) }
+        for case (let person?, let address) in zip(people, some)
+        where !self[person].contains(address) {
+            addresses[person, default: []].append(address)
+        }
+    }
+}

@@ -1,0 +1,157 @@
+"""`quell forward --service`: addresses reach a service's suppression list, within its limits.
+
+The servers here answer as the services' manuals say; botocore judges Amazon's signature.
+"""
+
+import base64
+import contextlib
+import http.server
+import itertools
+import json
+import subprocess
+import threading
+import time
+
+import pytest
+from botocore.auth import SigV4Auth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
+
+from api import Api
+from cluster import BINARY, eventually, quell
+
+PATHS = {"sendgrid": "/v3/asm/groups/42/suppressions", "mailgun": "/v3/example.com/unsubscribes",
+         "postmark": "/message-streams/news/suppressions", "ses": "/v2/email/suppression/addresses"}
+MOST = {"sendgrid": 500, "mailgun": 1_000, "postmark": 50, "ses": 1}
+BAD = "refused@people.example"
+
+
+class Service(http.server.BaseHTTPRequestHandler):
+    """Any of the four, by its path. The first request is one too many."""
+
+    def addresses(self, kind, body):
+        """Whom a request names, once it has proved itself."""
+        said, proof = json.loads(body), self.headers["Authorization"]
+        assert self.command == ("PUT" if kind == "ses" else "POST")
+        if kind == "sendgrid":
+            assert proof == "Bearer id:key"
+            return said["recipient_emails"]
+        if kind == "mailgun":
+            assert proof == "Basic " + base64.b64encode(b"api:id:key").decode()
+            return [row["address"] for row in said]
+        if kind == "postmark":
+            assert self.headers["X-Postmark-Server-Token"] == "id:key"
+            return [row["EmailAddress"] for row in said["Suppressions"]]
+        request = AWSRequest("PUT", f"http://{self.headers['Host']}{self.path}", data=body)
+        SigV4Auth(Credentials("id", "key"), "ses", "eu-west-1").add_auth(request)
+        # Signed in another second, it differs: the program then asks again.
+        assert proof == request.headers["Authorization"] and said["Reason"] == "COMPLAINT"
+        return [said["EmailAddress"]]
+
+    def do_POST(self):
+        """Lists them, or says why not."""
+        kind, = (kind for kind, path in PATHS.items() if path == self.path)
+        named = self.addresses(kind, self.rfile.read(int(self.headers["Content-Length"])))
+        assert 1 <= len(named) <= MOST[kind]
+        self.server.times.append(time.monotonic())
+        status = 400 if BAD in named and kind != "postmark" else 200
+        status = 429 if len(self.server.times) == 1 else status
+        if status == 200:
+            self.server.listed.update(set(named) - {BAD})
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(json.dumps({"Suppressions": [
+            {"EmailAddress": one, "Status": "Failed" if one == BAD else "Suppressed"}
+            for one in named]}).encode())
+
+    do_PUT = do_POST
+
+    def log_message(self, *_):
+        """Says nothing."""
+
+
+@pytest.fixture(name="service")
+def _service():
+    """The server."""
+    with http.server.HTTPServer(("127.0.0.1", 0), Service) as server:
+        server.listed, server.times = set(), []
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+def command(cluster, service, kind, folder, *flags):
+    """The words that forward to it; the addresses are in `people.csv`."""
+    (folder / "secret").write_text("id:key\n")
+    return ["forward", "--service", kind, "--secret", f"@{folder}/secret", "--stream", "marketing",
+            "--to", f"http://127.0.0.1:{service.server_port}{PATHS[kind]}",
+            "--addresses", folder / "people.csv", "--state", folder / "place",
+            "--metrics", folder / "forward.prom", "--cluster", cluster.file, *flags]
+
+
+@contextlib.contextmanager
+def running(words):
+    """Until it is killed at the end of the block."""
+    with subprocess.Popen([BINARY, *words], env={"AWS_REGION": "eu-west-1"}) as process:
+        try:
+            yield
+        finally:
+            process.kill()
+
+
+def owes(folder, count):
+    """Waits until the metrics say so."""
+    file = folder / "forward.prom"
+    eventually(lambda: file.exists() and f"owed_marks {count}\n" in file.read_text(), "what is owed")
+
+
+@pytest.mark.parametrize("kind", PATHS)
+def test_each_service(fresh, service, tmp_path, kind):
+    """More than a request takes, in the sender's spelling; one who is refused holds up nobody."""
+    cluster = fresh()
+    people = [f"Person{n}@people.example" for n in range(MOST[kind] + 1)]
+    text = "\n".join(["email", *people, BAD])
+    (tmp_path / "people.csv").write_text(text + "\nreader@people.example\n", encoding="utf-16")
+    Api(cluster.node).ok("POST", "/v1/import?stream=marketing", text.lower(), media_type="text/csv")
+    with running(command(cluster, service, kind, tmp_path)):
+        eventually(lambda: service.listed == set(people), "all are listed")
+        owes(tmp_path, 1)
+    pauses = [b - a for a, b in itertools.pairwise(service.times)]
+    assert min(pauses) >= (1 if kind == "ses" else 0.2)
+
+
+@pytest.mark.parametrize("flags, expected", [
+    ((), "abc"), (("--topic", "news"), "ac"), (("--transactional",), "c")])
+def test_only_what_stops_that_mail_for_good(fresh, service, tmp_path, flags, expected):
+    """Another topic, another stream and a pause would be stopped for ever there."""
+    cluster = fresh()
+    api = Api(cluster.node)
+    marks = [("marketing", "news"), ("marketing", "offers"), ("*", "*", "hard_bounce"),
+             ("marketing", "news", "pause"), ("transactional", "*")]
+    for name, mark in zip("abcde", marks, strict=True):
+        api.suppress(f"{name}@people.example", *mark)
+    (tmp_path / "people.csv").write_text("".join(f"{name}@people.example\n" for name in "abcdez"))
+    with running(command(cluster, service, "mailgun", tmp_path, *flags)):
+        eventually((tmp_path / "place").exists, "the present state")
+        api.suppress("z@people.example", reason="manual")
+        eventually(lambda: {one[0] for one in service.listed} == set(expected + "z"), expected)
+
+
+def test_an_address_that_comes_later(fresh, service, tmp_path):
+    """Its mark waits, also over kill -9, unless it is lifted meanwhile."""
+    cluster, file = fresh(), tmp_path / "people.csv"
+    api, words = Api(cluster.node), command(cluster, service, "sendgrid", tmp_path)
+    known, late, back = (f"{name}@people.example" for name in ("known", "late", "back"))
+    file.write_text(known)
+    assert "newz" in quell(*words, "--topic", "newz").stderr
+    ids = {one: api.suppress(one)["id"] for one in (known, late, back)}
+    with running(words):
+        owes(tmp_path, 2)
+    with running(words):
+        assert api.consent(back, [ids[back]]).status == 200
+        owes(tmp_path, 1)
+        file.write_text(f"{late}\n{back}\n")
+        assert api.consent(known, [ids[known]]).status == 200
+        owes(tmp_path, 0)
+        eventually((tmp_path / "place.lifted").exists, "a word of who was lifted")
+    assert service.listed == {known, late}
