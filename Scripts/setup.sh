@@ -17,7 +17,8 @@ tests=(curl redis-tools python3 python3-pytest python3-h11 python3-redis python3
     python3-pip e2fsprogs prometheus iproute2 nftables util-linux wrk nginx haproxy openssl
     python3-cryptography shellcheck systemd debootstrap prometheus-alertmanager
     php-cli php-curl node-redis libjackson2-databind-java postfix swaks redis-server nats-server
-    chromium chromium-driver python3-selenium rustc libstd-rust-dev-wasm32 lld-14)
+    chromium chromium-driver python3-selenium rustc libstd-rust-dev-wasm32 lld-14 kcat
+    python3-botocore python3-dkim opendkim)
 # What `make bench` measures beside Quell.
 references=(postgresql-15 serf)
 
@@ -79,7 +80,7 @@ fi
 # What of it runs as a service; we want the programs only.
 services=()
 for service in redis-server nats-server nginx haproxy postgresql prometheus \
-    prometheus-alertmanager serf postfix; do
+    prometheus-alertmanager serf postfix opendkim; do
     if [[ " ${missing[*]} " == *" $service"[\ -]* ]]; then services+=("$service"); fi
 done
 

@@ -52,8 +52,9 @@ enum Limits {
     /// life knows when it ended.
     static let noteNanos: UInt64 = 10_000_000_000
     /// Nanoseconds after the last note from which on a node was off for long, as an operator may
-    /// set it: from the shortest staleness bound to a day. Ten minutes are the longest such bound,
-    /// and more than any restart takes.
+    /// set it: from the shortest staleness bound to a day.
+    ///
+    /// Ten minutes are the longest such bound, and more than any restart takes.
     static let darkAfterNanos: ClosedRange<UInt64> = 5_000_000_000...86_400_000_000_000
     /// Nanoseconds between two words of a node that it is held or in doubt, and three times as long
     /// one of them counts.
@@ -106,9 +107,11 @@ enum Limits {
     /// what it holds, so that a small import shows its reasons at once and a large one leaves room.
     static let overlayImportCount = Suppression.Limits.overlayFullCount / 4
     /// Answers that clients of one loop keep and hear of: 100 MB, as each key has an address in it.
+    ///
     /// With one more all are told to forget theirs.
     static let trackedKeysCount = 524_288
     /// Bytes of the longest of them: names of a stream and a topic, and an address of 254 bytes.
+    ///
     /// What is longer clients are told not to keep.
     static let trackedKeyBytes = 400
     /// Rows in one part of an import: one record of the log, 8 KB, and 0.1 ms of the node loop.
@@ -150,8 +153,9 @@ enum Limits {
     /// Nanoseconds without a link after which a cache node asks another holder: a restart is
     /// longer, a lost connection is back sooner.
     static let holderDownNanos: UInt64 = 1_000_000_000
-    /// Nanoseconds after which a near holder that failed is tried again. A try in vain leaves one
-    /// link for a second: 0.3 % of the time.
+    /// Nanoseconds after which a near holder that failed is tried again.
+    ///
+    /// A try in vain leaves one link for a second: 0.3 % of the time.
     static let holderRestNanos: UInt64 = 300_000_000_000
     /// Bytes that a cache takes unless it is told: 131,072 people, three times what 20,000 misses a
     /// second need.

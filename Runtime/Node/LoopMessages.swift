@@ -91,8 +91,9 @@ struct WriteMessage: Sendable {
     let isOptOut: Bool
     /// The answer has room for an undo: what stood before must be known.
     let offersUndo: Bool
-    /// Whose key asks, by the leading 64 bits of its hash; 0 for nobody's. Of a reported hard
-    /// bounce, the tag of its domain.
+    /// Whose key asks, by the leading 64 bits of its hash; 0 for nobody's.
+    ///
+    /// Of a reported hard bounce, the tag of its domain.
     var actor: UInt64 = 0
     /// That domain, for the log.
     var domain: String?

@@ -118,7 +118,11 @@ public struct Mark: Equatable, Sendable {
 
     /// The time of the oldest dot that suppresses now; nil when none does.
     public func since(atSeconds now: UInt64) -> HybridTime? {
-        suppressions.filter { $0.isLive(atSeconds: now) }.map { $0.time }.min()
+        var oldest: HybridTime?
+        for at in suppressions.indices where suppressions[at].isLive(atSeconds: now) {
+            oldest = min(oldest ?? suppressions[at].time, suppressions[at].time)
+        }
+        return oldest
     }
 
     /// When the last dot that suppresses now expires; nil when one of them never does, or none

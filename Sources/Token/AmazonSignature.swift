@@ -1,7 +1,6 @@
 // Signature Version 4 of Amazon Web Services, for a request without a query to a plain path.
 
 internal import Crypto
-import Suppression
 
 /// Signs requests to one service in one region.
 public struct AmazonSignature: Sendable {
@@ -28,7 +27,9 @@ public struct AmazonSignature: Sendable {
         let stamp = time.filter { $0 != "-" && $0 != ":" }
         let steps = [String(stamp.prefix(8))] + place
         let scope = steps.joined(separator: "/")
-        let request = [method, path, "", "host:\(host)", "x-amz-date:\(stamp)", "", names, sum(body)]
+        let request = [
+            method, path, "", "host:\(host)", "x-amz-date:\(stamp)", "", names, sum(body),
+        ]
         let signed = [algorithm, stamp, scope, sum(Array(request.joined(separator: "\n").utf8))]
         let code = (steps + [signed.joined(separator: "\n")]).reduce(Array("AWS4\(secret)".utf8)) {
             ServiceSignature.hmac(of: Array($1.utf8), key: $0)

@@ -41,11 +41,7 @@ public struct ClusterKey: Sendable {
     }
 
     /// The file's text without the final newline.
-    public var hex: String {
-        let alphabet = Array("0123456789abcdef".utf8)
-        let digits = bytes.flatMap { [alphabet[Int($0 >> 4)], alphabet[Int($0 & 15)]] }
-        return String(decoding: digits, as: UTF8.self)
-    }
+    public var hex: String { hexText(bytes) }
 
     /// Seals the cluster secret for this key.
     public func seal(_ secret: ClusterSecret) -> [UInt8] {

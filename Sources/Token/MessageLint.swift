@@ -85,7 +85,8 @@ public enum MessageLint {
             let missing = wanted.filter { best?.covers($0) == false }.joined(separator: " and ")
             return finding(
                 "does not cover \(missing); add it to the signed fields, in opendkim.conf with "
-                    + "`SignHeaders *,+list-unsubscribe,+list-unsubscribe-post`"
+                    + "`SignHeaders *,+list-unsubscribe,+list-unsubscribe-post`, in dkimpy with "
+                    + "`include_headers`"
             )
         }
         guard let author = fields.first(where: { $0.isNamed("From") })?.domain else {

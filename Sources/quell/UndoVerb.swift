@@ -47,7 +47,7 @@ struct UndoVerb: ParsableCommand {
             if done.kept > 0 {
                 print(
                     "\(done.kept) hard bounces of that time stay, of any domain: they came by the "
-                        + "API or a list, or the address has bounced at another time too"
+                        + "API or a list, or the address had bounced on an earlier day"
                 )
             }
         }

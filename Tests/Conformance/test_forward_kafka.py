@@ -30,9 +30,12 @@ def test_brokers_that_stand_still(fresh, tmp_path):
 
         try:
             eventually(lambda: told() == {digests[0]}, "the present state")
+            eventually(place.exists, "its place")
             mock.send_signal(signal.SIGSTOP)
             api.suppress(people[1])
             eventually(lambda: "not delivered" in said.read_text(), "a repetition", 60, every=0.2)
+            ahead = api.send("GET", f"/v1/changes?after={place.read_text().strip()}")
+            assert digests[1] in ahead.text, "a start now would leave the second one out"
             mock.send_signal(signal.SIGCONT)
             eventually(lambda: told() == set(digests), "the second one", 60)
         finally:

@@ -11,6 +11,7 @@ import json
 import subprocess
 import threading
 import time
+from datetime import datetime
 
 import pytest
 from botocore.auth import SigV4Auth
@@ -42,10 +43,16 @@ class Service(http.server.BaseHTTPRequestHandler):
         if kind == "postmark":
             assert self.headers["X-Postmark-Server-Token"] == "id:key"
             return [row["EmailAddress"] for row in said["Suppressions"]]
-        request = AWSRequest("PUT", f"http://{self.headers['Host']}{self.path}", data=body)
-        SigV4Auth(Credentials("id", "key"), "ses", "eu-west-1").add_auth(request)
-        # Signed in another second, it differs: the program then asks again.
-        assert proof == request.headers["Authorization"] and said["Reason"] == "COMPLAINT"
+        fields = {name: self.headers[name] for name in ("Host", "X-Amz-Date")}
+        request = AWSRequest("PUT", f"http://{fields['Host']}{self.path}", fields, body)
+        stamp = request.context["timestamp"] = fields["X-Amz-Date"]
+        assert abs(datetime.strptime(stamp, "%Y%m%dT%H%M%S%z").timestamp() - time.time()) < 300
+        signer = SigV4Auth(Credentials("id", "key"), "ses", "eu-west-1")
+        signed = signer.string_to_sign(request, signer.canonical_request(request))
+        assert proof == (
+            f"AWS4-HMAC-SHA256 Credential={signer.scope(request)}, SignedHeaders=host;x-amz-date, "
+            f"Signature={signer.signature(signed, request)}")
+        assert said["Reason"] == "COMPLAINT"
         return [said["EmailAddress"]]
 
     def do_POST(self):
@@ -86,6 +93,7 @@ def command(cluster, service, kind, folder, *flags):
     return ["forward", "--service", kind, "--secret", f"@{folder}/secret", "--stream", "marketing",
             "--to", f"http://127.0.0.1:{service.server_port}{PATHS[kind]}",
             "--addresses", folder / "people.csv", "--state", folder / "place",
+            "--class", "marketing",
             "--metrics", folder / "forward.prom", "--cluster", cluster.file, *flags]
 
 
@@ -102,7 +110,7 @@ def running(words):
 def owes(folder, count):
     """Waits until the metrics say so."""
     file = folder / "forward.prom"
-    eventually(lambda: file.exists() and f"owed_marks {count}\n" in file.read_text(), "what is owed")
+    eventually(lambda: file.exists() and f"owed_marks {count}\n" in file.read_text(), "the count")
 
 
 @pytest.mark.parametrize("kind", PATHS)
@@ -121,7 +129,7 @@ def test_each_service(fresh, service, tmp_path, kind):
 
 
 @pytest.mark.parametrize("flags, expected", [
-    ((), "abc"), (("--topic", "news"), "ac"), (("--transactional",), "c")])
+    ((), "abc"), (("--topic", "news"), "ac"), (("--class", "transactional"), "c")])
 def test_only_what_stops_that_mail_for_good(fresh, service, tmp_path, flags, expected):
     """Another topic, another stream and a pause would be stopped for ever there."""
     cluster = fresh()

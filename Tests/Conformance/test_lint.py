@@ -1,7 +1,10 @@
 """`quell lint`: why a provider would show no button for a message."""
 
 import json
+import re
+import subprocess
 
+import dkim
 import pytest
 
 from cluster import quell
@@ -47,3 +50,28 @@ def test_what_stands_against_it(field, value, says):
     done = lint({**GOOD, field: value})
     assert done.returncode == 1 and says in done.stdout, done
     assert done.stdout.count("\n") == 1, done
+
+
+def test_real_signers(tmp_path):
+    """OpenDKIM and dkimpy leave the one-click field out until they are told otherwise."""
+    key, mail, settings = (tmp_path / name for name in ("key", "mail", "settings"))
+    subprocess.run(["openssl", "genrsa", "-traditional", "-out", key, "2048"], check=True)
+    fields = [f"{name}: {value}\r\n" for name, value in GOOD.items() if name != "DKIM-Signature"]
+    mail.write_text("".join(fields) + "\r\nHello\r\n")
+
+    def opendkim(more):
+        settings.write_text(
+            f"Mode s\nDomain example.com\nSelector a\nKeyFile {key}\nRequireSafeKeys no\n"
+            f"Canonicalization relaxed/simple\nOversignHeaders From\n{more}")
+        said = subprocess.check_output(
+            ["/usr/sbin/opendkim", "-x", settings, "-t", mail, "-vvv"], text=True, timeout=30)
+        return lint({**GOOD, "DKIM-Signature": re.search("hvalue='([^']+)'", said)[1]})
+
+    done = opendkim("")
+    assert done.returncode == 1 and "cover List-Unsubscribe-Post" in done.stdout, done
+    assert opendkim("SignHeaders *,+list-unsubscribe,+list-unsubscribe-post\n").returncode == 0
+    for names, code in ((None, 1), ([name.encode() for name in list(GOOD)[1:]], 0)):
+        signature = dkim.sign(
+            mail.read_bytes(), b"a", b"example.com", key.read_bytes(), include_headers=names)
+        done = quell("lint", "-", stdin=(signature + mail.read_bytes()).decode())
+        assert done.returncode == code, done

@@ -6,6 +6,7 @@
 import collections
 import json
 import os
+import signal
 import smtplib
 import subprocess
 import time
@@ -129,8 +130,8 @@ def test_a_service_that_repeats_itself(three):
 
     def report(node):
         for at in range(0, len(events), 100):
-            answer = Api(node).send("POST", "/f/webhook/marketing", events[at:at + 100])
-            assert answer.status == 200, answer
+            eventually(lambda at=at: Api(node).send(
+                "POST", "/f/webhook/marketing", events[at:at + 100]).status == 200, "200")
 
     report(three.node)
     everywhere(three, people, {"soft_bounce": len(people)})
@@ -161,3 +162,15 @@ def test_what_is_no_window(three, change, status):
     """Refused, and never answered as an undo of nothing."""
     body = {"reason": "hard_bounce", "domain": "*", "from": "2020-01-01", "to": "2020-01-02"}
     problem(Api(three.node).send("POST", "/v1/undo", body | change), status)
+
+
+def test_a_node_that_is_cut_off(three):
+    """Its lease still holds, and it does not say that there is nothing to take back."""
+    body = {"reason": "hard_bounce", "domain": "*", "from": "2020-01-01", "to": "2020-01-02"}
+    try:
+        for node in three.nodes[1:]:
+            node.pause()
+        problem(Api(three.node).send("POST", "/v1/undo", body), 503)
+    finally:
+        for node in three.nodes[1:]:
+            node.signal(signal.SIGCONT)

@@ -63,6 +63,30 @@ import Testing
         #expect(breaker.openCount == 0)
     }
 
+    @Test("a bounce is sure after a day, and a probation counts for 35 days after its end")
+    func ages() {
+        let day: UInt64 = 86_400_000
+        func mark(_ source: Source, days: UInt64 = 0) -> Mark {
+            let dot = Dot(origin: Origin(node: NodeID(raw: 1), epoch: Epoch(raw: 1)), sequence: 1)
+            let time = HybridTime(raw: 0)
+            let end = days * 86_400
+            return Mark(
+                SuppressingDot(
+                    dot: dot,
+                    time: time,
+                    source: source,
+                    evidence: 1,
+                    expiresSeconds: end
+                )
+            )
+        }
+        #expect(mark(.api).isKnownDead(atMillis: 0))
+        #expect([day, day + 1].map(mark(.mail).isKnownDead) == [false, true])
+        let moments = [13 * day, 15 * day, 48 * day, 49 * day]
+        #expect(moments.map(mark(.mail, days: 14).isProbationOver) == [false, true, true, false])
+        #expect(!mark(.api, days: 14).isProbationOver(atMillis: 15 * day))
+    }
+
     @Test("0 switches it off")
     mutating func off() {
         breaker = BounceBreaker(mostCount: 0, own: NodeID(raw: 1))

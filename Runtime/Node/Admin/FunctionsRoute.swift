@@ -6,6 +6,7 @@ import FunctionHost
 import Servers
 import Suppression
 import Synchronization
+import Token
 import Wire
 
 extension NodeLoop {

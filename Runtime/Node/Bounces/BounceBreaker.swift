@@ -19,9 +19,9 @@ struct BounceBreaker {
 
     private let mostCount: Int
     private let own: NodeID
-    /// Oldest first, one for each person and domain.
+    /// Oldest first, one for each person and scope.
     private var recent: ArraySlice<ReportedBounce> = []
-    private var people: [DomainTag: Set<Person>] = [:]
+    private var people: [DomainTag: Set<MarkKey>] = [:]
     private var openUntilMillis: [DomainTag: UInt64] = [:]
     private var suspects: [Suspect] = []
 
@@ -38,14 +38,16 @@ struct BounceBreaker {
 
     func isOpen(_ domain: DomainTag) -> Bool { openUntilMillis[domain] != nil }
 
-    /// A bounce is shown here. People count, not bounces: one person cannot open it.
+    /// A bounce is shown here.
+    ///
+    /// People count, not bounces: one person cannot open it.
     mutating func saw(_ bounce: ReportedBounce, nowMillis now: UInt64) {
         guard mostCount > 0, bounce.millis + Limits.bounceWindowMillis > now else { return }
         forget(now)
         let domain = bounce.domain
         let wasOpen = isOpen(domain)
         if wasOpen { suspect(bounce, now) }
-        guard people[domain, default: []].insert(bounce.key.person).inserted else { return }
+        guard people[domain, default: []].insert(bounce.key.probation).inserted else { return }
         recent.append(bounce)
         guard people[domain]?.count ?? 0 >= mostCount else { return }
         openUntilMillis[domain] = now + Limits.bounceCalmMillis
@@ -84,7 +86,7 @@ struct BounceBreaker {
                 || recent.count >= Limits.recentBouncesCount
         {
             recent.removeFirst()
-            people[oldest.domain]?.remove(oldest.key.person)
+            people[oldest.domain]?.remove(oldest.key.probation)
             if people[oldest.domain]?.isEmpty == true { people[oldest.domain] = nil }
         }
     }

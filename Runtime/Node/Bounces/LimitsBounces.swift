@@ -9,6 +9,8 @@ extension Limits {
     static let bounceCalmMillis: UInt64 = 3_600_000
     /// Milliseconds after which a second bounce confirms the first: longer than such an error.
     static let bounceDoubtMillis: UInt64 = 86_400_000
+    /// Seconds after a probation in which a bounce confirms it: 35 days, for a monthly newsletter.
+    static let afterProbationSeconds: UInt64 = 3_024_000
     /// What `mass_bounces` may be.
     static let massBouncesCounts: ClosedRange<Int> = 0...100_000
     /// Bounces in memory, 100 bytes each: twice the highest threshold.
@@ -17,7 +19,9 @@ extension Limits {
     static let bouncesPerWriteCount: Int = 256
     /// Milliseconds until a suspect is looked at again: more than twice a write's deadline.
     static let probationRetryMillis: UInt64 = 5_000
-    /// Times that it is looked at: a minute. What stands after that, `quell undo` takes back.
+    /// Times that it is looked at: a minute.
+    ///
+    /// What stands after that, `quell undo` takes back.
     static let probationTriesCount: Int = 12
     /// Nanoseconds for which an undo offers a part again: a checkpoint makes room within seconds.
     static let undoPatienceNanos: UInt64 = 30_000_000_000

@@ -1,6 +1,7 @@
 // What the node loop makes of a reported hard bounce (Docs/decisions/0024-probation.md).
 //
 //     the address is known to be dead     hard bounce, without a domain: no undo will name it
+//     its probation has just ended        hard bounce
 //     its domain's breaker is open        soft bounce, which ends by itself
 //     otherwise                           hard bounce; put on probation if the breaker opens soon
 
@@ -16,24 +17,27 @@ extension NodeLoop {
             key.reason == .hardBounce, source.isReport
         else { return (drafts, actor) }
         if isKnownDead(key) { return (drafts, 0) }
-        guard bounces.isOpen(DomainTag(raw: actor)) else { return (drafts, actor) }
+        guard bounces.isOpen(DomainTag(raw: actor)), !hadProbation(key) else {
+            return (drafts, actor)
+        }
         return (drafts.dropLast() + [probation(of: key, source)], actor)
     }
 
-    /// Whether something else than this day's reports says so. The new dot may take the place of an
-    /// older one, and whoever lifted it would lift both.
+    /// Whether something else than this day's reports says so.
+    ///
+    /// The new dot may take the place of an older one, and whoever lifted it would lift both.
     private func isKnownDead(_ key: MarkKey) -> Bool {
-        let millis = now().wallMillis
+        guard !view.memory().hasSuppressedRecently(key),
+            !core.hasUnshown(key, besides: { $0.domain != nil })
+        else { return true }
+        do { return try view.mark(key)?.isKnownDead(atMillis: now().wallMillis) ?? true } catch {
+            return true
+        }
+    }
+
+    private func hadProbation(_ key: MarkKey) -> Bool {
         do {
-            guard let hard = try view.mark(key), let soft = try view.mark(key.probation),
-                !view.memory().hasSuppressedRecently(key)
-            else { return true }
-            return hard.suppressions.contains {
-                $0.domain == nil || $0.time.wallMillis + Limits.bounceDoubtMillis < millis
-            }
-                || soft.suppressions.contains {
-                    $0.domain != nil && !$0.isLive(atSeconds: millis / 1_000)
-                }
+            return try view.mark(key.probation)?.isProbationOver(atMillis: now().wallMillis) ?? true
         } catch { return true }
     }
 
@@ -63,10 +67,11 @@ extension NodeLoop {
 
     /// Puts on probation what was written for good before its breaker opened.
     func bouncesTick() {
+        guard !peers.isEvicted, !peers.isCloned, !view.isFull else { return }
         let due = bounces.ticked(nowMillis: now().wallMillis)
         metrics.probations.set(bounces.openCount)
         if !namedDomains.isEmpty { namedDomains = namedDomains.filter { bounces.isOpen($0) } }
-        guard !due.isEmpty, !peers.isEvicted, !peers.isCloned, !view.isFull else { return }
+        guard !due.isEmpty else { return }
         for (domain, some) in Dictionary(grouping: due, by: \.domain) {
             do {
                 let drafts = try some.flatMap { try softened($0.key) }
@@ -85,7 +90,8 @@ extension NodeLoop {
     /// The soft bounce comes first, so that no marketing is allowed between the two.
     private func softened(_ key: MarkKey) throws -> [Draft] {
         guard let said = try view.mark(key)?.suppressions, let first = said.first,
-            !isKnownDead(key), let ring = catalog.tenant(key.person.tenant)?.ring
+            !isKnownDead(key), !hadProbation(key),
+            let ring = catalog.tenant(key.person.tenant)?.ring
         else { return [] }
         let evidence = try ring.sealEvidence(Array(#"{"method":"probation"}"#.utf8), of: key)
         return [

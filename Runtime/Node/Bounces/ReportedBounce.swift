@@ -31,6 +31,24 @@ extension SuppressingDot {
     var domain: DomainTag? { source.isReport && evidence != 0 ? DomainTag(raw: evidence) : nil }
 }
 
+extension Mark {
+    /// Of a hard bounce: whether more stands behind it than the reports of the last day.
+    func isKnownDead(atMillis now: UInt64) -> Bool {
+        suppressions.contains {
+            $0.domain == nil || $0.time.wallMillis + Limits.bounceDoubtMillis < now
+        }
+    }
+
+    /// Of a soft bounce: whether it is a probation that has run out lately.
+    func isProbationOver(atMillis now: UInt64) -> Bool {
+        let seconds = now / 1_000
+        return suppressions.contains {
+            $0.domain != nil && !$0.isLive(atSeconds: seconds)
+                && seconds - $0.expiresSeconds < Limits.afterProbationSeconds
+        }
+    }
+}
+
 extension MarkKey {
     /// Where this hard bounce stands while it is on probation.
     var probation: MarkKey { MarkKey(person: person, scope: scope, reason: .softBounce) }
@@ -44,7 +62,9 @@ extension ServingLoop {
     }
 
     /// The domain of a mark that is a hard bounce, by the one of these addresses that is its
-    /// person's. Reports without that address count together, as a domain of their own.
+    /// person's.
+    ///
+    /// Reports without that address count together, as a domain of their own.
     func domain(
         of key: MarkKey,
         among addresses: @autoclosure () -> [[UInt8]],

@@ -100,10 +100,24 @@ final class UndoJob: StateJob {
             let caller = Caller(door: .undo, exchange: exchange)
             loop.send(part, policy: .strict, caller: caller, pending: .undone)
         } else {
-            loop.completeHTTP(exchange) { self.write(into: &$0) }
-            return true
+            return ends(on: loop)
         }
         return false
+    }
+
+    /// A node that is cut off finds nothing left to do, and is the only one that knows: so it
+    /// answers once it has heard a majority since the question.
+    private func ends(on loop: ServingLoop) -> Bool {
+        let now = loop.now()
+        let waited = now.bootNanos - askedNanos
+        if loop.view.stalenessNanos(now: now) ?? .max < waited {
+            loop.completeHTTP(exchange) { self.write(into: &$0) }
+        } else if waited > Limits.answerDeadlineNanos {
+            loop.completeHTTP(exchange) { $0.unavailable("This node reaches no majority.") }
+        } else {
+            isWaiting = true
+        }
+        return !isWaiting
     }
 
     private func walk(_ tenant: KnownTenant, on loop: ServingLoop) throws {
@@ -132,7 +146,9 @@ final class UndoJob: StateJob {
         }
     }
 
-    /// The gate has decided about the part. One that found no room waits for `lookAgain`.
+    /// The gate has decided about the part.
+    ///
+    /// One that may pass later waits for `lookAgain`.
     func written(_ outcome: WriteOutcome, on loop: ServingLoop) {
         isWriting = false
         switch outcome {
@@ -140,8 +156,9 @@ final class UndoJob: StateJob {
             part = []
             offeredNanos = nil
             isWaiting = false
-        case .refused(.busy)
-        where Clock.bootNanoseconds() < (offeredNanos ?? 0) + Limits.undoPatienceNanos:
+        case .refused(let refusal)
+        where (refusal == .busy || refusal == .notDurable)
+            && Clock.bootNanoseconds() < (offeredNanos ?? 0) + Limits.undoPatienceNanos:
             isWaiting = true
         case .refused:
             loop.jobs[exchange] = nil

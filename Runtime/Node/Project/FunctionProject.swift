@@ -7,6 +7,7 @@
 import Foundation
 import FunctionHost
 import FunctionKit
+import Token
 
 /// A file to be written into a new function's folder.
 public struct StarterFile: Sendable {
@@ -216,13 +217,4 @@ public struct FunctionProject {
     public static func publicKey(of deployerKey: [UInt8]) -> String? {
         DeployerKey(hex: deployerKey).map { hexText($0.publicKey) }
     }
-}
-
-/// Lower-case digits of some bytes.
-func hexText(_ bytes: [UInt8]) -> String {
-    let digits = Array("0123456789abcdef".utf8)
-    return String(
-        decoding: bytes.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] },
-        as: UTF8.self
-    )
 }

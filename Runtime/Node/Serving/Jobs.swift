@@ -155,7 +155,7 @@ class StateJob: Job {
     private var waitsForState = true
     /// Some of the answer has left.
     fileprivate var hasBegun = false
-    private let askedNanos = Clock.bootNanoseconds()
+    let askedNanos = Clock.bootNanoseconds()
 
     init(_ exchange: Exchange, _ tenant: TenantID) {
         self.exchange = exchange

@@ -113,6 +113,15 @@ extension Core {
         return end == End.never ? 0 : end
     }
 
+    /// Whether this life has written under a key what no check can see yet, some kinds aside.
+    public func hasUnshown(_ key: MarkKey, besides isSpared: (SuppressingDot) -> Bool) -> Bool {
+        if forgone.end(of: key) != End.ofNothing { return true }
+        return pending.contains { one in
+            if case .suppress(_, let said) = one.change.body, isSpared(said) { return false }
+            return one.change.end(of: key, by: own) != End.ofNothing
+        }
+    }
+
     /// When what this life wrote under a key, and no check can see yet, ends.
     private func unshownEnd(of key: MarkKey) -> UInt64 {
         pending.reduce(bugs.has(.undoForgetsRefused) ? End.ofNothing : forgone.end(of: key)) {

@@ -29,8 +29,9 @@ struct AddressBook {
         return [facts.st_size, facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec]
     }
 
-    /// Reads the file, and has a node digest it. Whoever has left it since stays known: those who
-    /// opt out are the first to go.
+    /// Reads the file, and has a node digest it.
+    ///
+    /// Whoever has left it since stays known: those who opt out are the first to go.
     mutating func read() throws(Failure) {
         let version = version
         do {

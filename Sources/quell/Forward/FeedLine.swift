@@ -10,6 +10,7 @@ struct FeedLine: Decodable {
     let topic: String?
     let reason: String
     let suppressed: Bool
+    let source: String?
 
     init(_ bytes: [UInt8]) throws {
         self = try JSONDecoder().decode(FeedLine.self, from: Data(bytes))

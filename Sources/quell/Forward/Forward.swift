@@ -64,8 +64,11 @@ struct Forward: ParsableCommand {
     var column: String?
     @Option(name: .long, help: "With --service: only what stops this topic. (default: any)")
     var topic: String?
-    @Flag(name: .long, help: "With --service: only what stops transactional mail too.")
-    var transactional = false
+    @Option(
+        name: .customLong("class"),
+        help: "With --service: transactional if such mail passes the list, else marketing."
+    )
+    var mailClass: String?
     @OptionGroup var target: Target
 
     func validate() throws {
@@ -74,13 +77,17 @@ struct Forward: ParsableCommand {
             throw ValidationError("--state FILE is missing: where it is must outlive this program.")
         }
         if service == nil {
-            guard addresses == nil, column == nil, topic == nil, !transactional else {
+            guard addresses == nil, column == nil, topic == nil, mailClass == nil else {
                 throw ValidationError(
-                    "--addresses, --column, --topic and --transactional need --service."
+                    "--addresses, --column, --topic and --class need --service."
                 )
             }
         } else if addresses == nil || stream == nil {
             throw ValidationError("--service needs --addresses FILE and --stream NAME.")
+        } else if mailClass != "marketing", mailClass != "transactional" {
+            throw ValidationError(
+                "--service needs --class marketing, or transactional if receipts pass that list."
+            )
         }
     }
 
@@ -100,7 +107,9 @@ struct Forward: ParsableCommand {
             guard secret?.hasPrefix("@") != false else {
                 throw Failure(.usage, "--secret takes @FILE, with properties of librdkafka")
             }
-            let bytes = try secret.map { try Files.read(String($0.dropFirst()), limitBytes: 65_536) }
+            let bytes = try secret.map {
+                try Files.read(String($0.dropFirst()), limitBytes: 65_536)
+            }
             return try KafkaTopic(url: to, properties: String(decoding: bytes ?? [], as: UTF8.self))
         }
         let text = try secret.map { secret throws(Failure) in
@@ -119,7 +128,7 @@ struct Forward: ParsableCommand {
                 list,
                 AddressBook(path: addresses, column: column, doors: doors),
                 topic: topic == "*" ? nil : topic,
-                isTransactional: transactional,
+                isTransactional: mailClass == "transactional",
                 state: state ?? ""
             )
         }

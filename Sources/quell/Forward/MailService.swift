@@ -78,7 +78,9 @@ final class MailService {
         }
     }
 
-    /// Asks once, no sooner than the service's rate allows. `isBounce` is about the first address.
+    /// Asks once, no sooner than the service's rate allows.
+    ///
+    /// `isBounce` is about the first address.
     func add(_ addresses: [String], isBounce: Bool) throws -> Outcome {
         Thread.sleep(forTimeInterval: max(nextSeconds - ProcessInfo.processInfo.systemUptime, 0))
         defer { nextSeconds = ProcessInfo.processInfo.systemUptime + (kind == .ses ? 1 : 0.2) }

@@ -1,7 +1,7 @@
 // Changes on their way into the suppression list of an e-mail service.
 //
 //     stops this mail for good ──► owed ──► its address is known ──► the service has it
-//                                   ▲──── not known, or refused: again when the addresses change
+//                                   ▲──── not known: when the addresses change; refused: later
 //
 // Nobody is taken off a list: it also has people who told the service itself, of which a consent
 // here knows nothing. So what ends by itself is not put there either.
@@ -11,14 +11,19 @@ import Foundation
 
 /// The suppression list of an e-mail service.
 final class ServiceList: Destination {
+    /// Seconds for which a reported hard bounce waits: so long it may yet go on probation.
+    private static let bounceSeconds: TimeInterval = 660
+    /// Seconds until what was refused is tried again: the fault may be the account's.
+    private static let refusedSeconds: TimeInterval = 600
+
     private let service: MailService
     private let topic: String?
     private let isTransactional: Bool
     private let liftedPath: String
     private var book: AddressBook
     private var owed: OwedMarks
-    /// Owed, and worth a try.
-    private var due: Set<OwedMark>
+    /// Owed, and when each is worth a try.
+    private var due: [OwedMark: Date] = [:]
     /// The batch is owed already: a repetition goes on where it stopped.
     private var isNoted: Bool = false
     private var saidCount: Int = 0
@@ -40,7 +45,9 @@ final class ServiceList: Destination {
         self.isTransactional = isTransactional
         liftedPath = state + ".lifted"
         owed = try OwedMarks(path: state + ".owed")
-        due = owed.marks
+        for mark in owed.marks {
+            due[mark] = Date() + (mark.isBounce ? ServiceList.bounceSeconds : 0)
+        }
         try self.book.read()
     }
 
@@ -50,21 +57,25 @@ final class ServiceList: Destination {
         if book.isOutdated {
             // Those who are known do not wait for a file that is being replaced.
             do { try book.read() } catch { note("quell: \(error)") }
-            due = owed.marks
+            for mark in owed.marks where due[mark] == nil { due[mark] = Date() }
         }
         if !isNoted { try owe(marks.map(FeedLine.init)) }
         isNoted = true
-        due = due.filter { !book[$0.person].isEmpty }
-        let all = Array(due)
+        let now = Date()
+        var all: [OwedMark] = []
+        for (mark, time) in due where time <= now {
+            if book[mark.person].isEmpty { due[mark] = nil } else { all.append(mark) }
+        }
         for first in stride(from: 0, to: all.count, by: service.addressesCount) {
             if let why = try list(all[first...].prefix(service.addressesCount)) {
                 return .later(why)
             }
         }
-        if owedCount > saidCount {
-            note("quell: \(owedCount) marks are not listed: refused, or not in \(book.path)")
+        let unknownCount = owedCount - due.count
+        if unknownCount > saidCount {
+            note("quell: \(unknownCount) marks wait for their addresses in \(book.path)")
         }
-        saidCount = owedCount
+        saidCount = unknownCount
         return .taken
     }
 
@@ -74,10 +85,11 @@ final class ServiceList: Destination {
             let mark = OwedMark(line)
             if line.suppressed {
                 owed.insert(mark)
-                due.insert(mark)
+                let isReported = mark.isBounce && ["mail", "function"].contains(line.source)
+                due[mark] = Date() + (isReported ? ServiceList.bounceSeconds : 0)
             } else {
                 owed.remove(mark)
-                due.remove(mark)
+                due[mark] = nil
                 lifted += book[line.person]
             }
         }
@@ -93,8 +105,11 @@ final class ServiceList: Destination {
     /// Lists the people of some marks; says why where that must wait.
     private func list(_ marks: ArraySlice<OwedMark>) throws -> String? {
         let addresses = Set(marks.flatMap { book[$0.person] }).sorted()
-        for first in stride(from: 0, to: addresses.count, by: service.addressesCount) {
-            let some = Array(addresses[first...].prefix(service.addressesCount))
+        // One bad spelling of a person must not keep the good one off the list.
+        let step = marks.count == 1 ? 1 : service.addressesCount
+        var again: Date?
+        for first in stride(from: 0, to: addresses.count, by: step) {
+            let some = Array(addresses[first...].prefix(step))
             switch try service.add(some, isBounce: marks.allSatisfy(\.isBounce)) {
             case .listed: continue
             case .later(let why): return why
@@ -104,10 +119,13 @@ final class ServiceList: Destination {
                 return try list(marks.prefix(half)) ?? list(marks.dropFirst(half))
             case .refused(let why):
                 for mark in marks { note("quell: the service refuses \(mark.person): \(why)") }
-                due.subtract(marks)
+                again = Date() + ServiceList.refusedSeconds
             }
         }
-        for mark in marks where due.remove(mark) != nil { owed.remove(mark) }
+        for mark in marks {
+            due[mark] = again
+            if again == nil { owed.remove(mark) }
+        }
         try owed.keep()
         return nil
     }
