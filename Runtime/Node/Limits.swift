@@ -82,6 +82,11 @@ enum Limits {
     /// Nanoseconds after which a serving loop stops waiting for the node loop: the gate's deadline
     /// and as much again for a stalled disk.
     static let answerDeadlineNanos = 2 * Cluster.Limits.acknowledgeDeadlineNanos
+    /// Nanoseconds for which a consent waits for what it names: with its own write it stays within
+    /// that deadline.
+    static let earlyConsentNanos: UInt64 = Cluster.Limits.acknowledgeDeadlineNanos * 3 / 4
+    /// Consents that wait so: each is looked at in every turn.
+    static let earlyConsentsCount: Int = 256
     /// Mails that wait for the process that reads them, of 256 KiB at most: half a second of it.
     static let mailOrdersCount = 256
     /// Nanoseconds that one mail may take to read: a thousand times what the largest does.

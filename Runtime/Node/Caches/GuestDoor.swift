@@ -105,6 +105,8 @@ final class GuestDoor {
                 return waiting.append((number, people))
             }
             node.tell(loop, .read(number, people, node.recentImports))
+        case .write(let number, let write, let isAgain) where node.isEarly(write.drafts):
+            node.postpone(write.drafts) { $0.requested(write, isAgain: isAgain, number: number) }
         case .write(let number, let write, let isAgain):
             node.requested(write, isAgain: isAgain, number: number)
         // No cache node of this release asks for a copy.

@@ -74,6 +74,7 @@ final class NodeLoop: Turn {
     private var batch: [Change] = []
     private var batchFirst: UInt64 = 0
     var waiters: [Ticket: Waiter] = [:]
+    var early: [EarlyConsent] = []
     var nextTicket: UInt64 = 1
     var lastPersisted: UInt64
     private(set) var checkpointed: UInt64
@@ -200,6 +201,7 @@ final class NodeLoop: Turn {
     func turn(loop: Loop) {
         reports.drain(into: &events)
         for event in events { stored(event) }
+        requestEarly()
         mailbox.drain(into: &messages)
         for message in messages { take(message) }
         peers.serveReady()
@@ -232,6 +234,8 @@ final class NodeLoop: Turn {
 
     private func take(_ message: NodeMessage) {
         switch message {
+        case .write(let write) where holders == nil && isEarly(write.drafts):
+            postpone(write.drafts) { $0.requested(write) }
         case .write(let write): requested(write)
         case .checkpoint(let loop, let caller):
             store.requestCheckpoint()

@@ -33,9 +33,7 @@ extension Core {
                 )
             }
         }
-        // A loop: `allSatisfy(isObserved)` would copy the whole Core to hand the method over, 0.6
-        // us of a write's 11 us on the node loop (perf).
-        for draft in request.drafts where !isObserved(draft) {
+        guard hasObserved(request.drafts) else {
             return effects.append(.refuse(request.ticket, .unobserved))
         }
         // So much was refused that nobody can tell what a suppression that ends would replace.
@@ -46,6 +44,14 @@ extension Core {
         else { return effects.append(.refuse(request.ticket, .busy)) }
         let dots = mint(request, now: now, into: &effects)
         gate.wait(request.ticket, for: dots, policy: request.policy, now: now, into: &effects)
+    }
+
+    /// Whether this node holds all that the consents among these name.
+    public func hasObserved(_ drafts: [Draft]) -> Bool {
+        // A loop: `allSatisfy(isObserved)` would copy the whole Core to hand the method over, 0.6
+        // us of a write's 11 us on the node loop (perf).
+        for draft in drafts where !isObserved(draft) { return false }
+        return true
     }
 
     /// A consent may only name what this node holds; the rest are covered by nobody's guess.
