@@ -178,7 +178,7 @@ struct Deployer {
     /// Asks every loop of every node that can be reached, until all run the new version.
     private func proved(_ activated: ActivatedFunction) throws(Failure) -> Deployment {
         var done = Deployment(activated: activated, places: [], millis: millis)
-        for _ in 0..<200 {
+        for _ in 0..<600 {
             var states = doors.addresses.compactMap { probe($0, activated) }
             let digest = activated.trial?.digest ?? activated.digest
             if let digest, doors.addresses.count == 1 {
