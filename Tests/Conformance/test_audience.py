@@ -102,6 +102,8 @@ def test_it_goes_on_at_other_nodes(three, tmp_path):
     file.write_text("\n".join(people) + "\n")
     stopped = people[150_000]
     Api(three.node).suppress(stopped)
+    for node in three.nodes[1:]:
+        eventually(lambda: Api(node).decision(stopped) == "deny", f"the opt-out at {node.name}")
 
     def disturb():
         time.sleep(0.3)

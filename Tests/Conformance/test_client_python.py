@@ -114,7 +114,16 @@ class Campaign:
             "POST", "/v1/import?stream=marketing&topic=news", "\n".join(self.stopped),
             media_type="text/plain")
         assert answer.json()["accepted"] == len(self.stopped), answer
-        cluster.settle()
+        self.spread()
+
+    def spread(self):
+        """Waits until every node denies who has stopped: digests are equal before that, too."""
+        people = list(self.stopped)
+        for node in self.cluster.nodes:
+            eventually(
+                lambda: {one["decision"] for one in Api(node).check_many(people)} == {"deny"},
+                f"the opt-outs at {node.name}", every=0.1)
+        self.cluster.settle()
 
     def run(self, feed, is_done, is_short=False):
         """Feeds the parts, and breaks nodes while they are sent; each time two of three are left.
@@ -147,7 +156,7 @@ class Campaign:
         third.stop()
         third.run()
         sent(3)
-        self.cluster.settle()
+        self.spread()
         feed(self.parts[4])
         sent(4)
 

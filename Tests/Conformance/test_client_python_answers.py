@@ -222,7 +222,7 @@ def test_the_next_node_for_whom_one_does_not_know(nodes, client):
         body["results"][0].update(decision="deny", reason="complaint")
         return reply(body)
     first, second = nodes(cut_off, yes)
-    found = client([first, second]).check_many([ADA, BOB], **NEWS)
+    found = client([first, second], hedge_after=PATIENT).check_many([ADA, BOB], **NEWS)
     assert [one.may_send for one in found] == [False, True] and found[0].reason == "complaint"
     assert second.asked[0].addresses == [BOB]
 

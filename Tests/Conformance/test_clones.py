@@ -50,7 +50,7 @@ def test_a_copy_stops_itself_and_its_original_alone(copied):
             "POST", "/v1/suppressions",
             {"address": address(), "stream": "marketing", "topic": "news"}), 503)
         assert node.status()["cloned"]
-        assert "a data directory was copied" in node.log.read_text()
+        eventually(lambda: "a data directory was copied" in node.log.read_text(), "its log line")
     for node in others:
         node.wait_ready()
         reader = address()

@@ -36,6 +36,9 @@ def denied_everywhere(cluster, readers):
 def test_shape(three):
     """`dev` starts N real node processes (ports B, B+10, ...; zones z1, z2, ...; voters)."""
     assert [node.name for node in three.nodes] == ["n1", "n2", "n3"]
+    for node in three.nodes:
+        eventually(lambda: [peer["state"] for peer in node.status()["peers"] if peer.get("rtt_ms")]
+                   == ["alive"] * 2, f"{node.name} has heard both others")
     every = [node.status() for node in three.nodes]
     assert [status["zone"] for status in every] == ["z1", "z2", "z3"]
     assert {status["role"] for status in every} == {"voter"}
@@ -107,8 +110,8 @@ def test_isolated_node(three):
     finally:
         for node in three.nodes[1:]:
             node.signal(signal.SIGCONT)
-    eventually(lambda: denied_everywhere(three, [reader, known]), "healing", seconds=10)
-    eventually(lambda: api.decision(address()) == "allow", "a lease again", seconds=10)
+    eventually(lambda: denied_everywhere(three, [reader, known]), "healing")
+    eventually(lambda: api.decision(address()) == "allow", "a lease again")
     three.settle(20)
 
 
@@ -196,5 +199,5 @@ def test_wiped_voter_vouches_for_nobody(three):
         time.sleep(0.2)
     three.nodes[1].run()
     last = Api(three.nodes[2])
-    eventually(lambda: last.decision(reader) == "deny", "the write on n3", seconds=15)
-    assert three.nodes[0].status()["role"] == "learner"
+    eventually(lambda: last.decision(reader) == "deny", "the write on n3")
+    eventually(lambda: three.nodes[0].role() == "learner", "n1 is a learner")

@@ -193,7 +193,7 @@ def test_health_names_what_is_wrong(browser, three):
     browser.resize(390)
     enter(browser, three.node, three.admin_key)
     browser.reads("There is no backup.", "n1", "n2", "n3")
-    assert "unreachable" not in browser.text()
+    eventually(lambda: "unreachable" not in browser.text(), "all are reached")
     three.nodes[1].stop()
     try:
         browser.reads("Voter n2 is not linked.")
@@ -286,4 +286,6 @@ def fill_more(cluster, count, tmp_path):
     file.write_text("\n".join(f"list.{n}@people.example" for n in range(count)))
     done = quell("import", str(file), "--cluster", str(cluster.file), "--stream", "marketing")
     assert done.returncode == 0, done.stderr
+    for node in cluster.nodes:  # digests are equal before the first checkpoint, too
+        eventually(lambda: node.status()["marks"]["count"] >= count, f"the list at {node.name}")
     cluster.settle()

@@ -124,7 +124,7 @@ def test_stop_finds_a_restarted_node(fresh):
     made.node.kill()
     made.node.run()
     assert quell("dev", "stop", "--dir", made.dir).returncode == 0
-    eventually(lambda: processes_naming(str(made.node.data)) == [], "the node's end", 12)
+    eventually(lambda: processes_naming(str(made.node.data)) == [], "the node's end")
 
 
 def test_stop_finds_a_stopped_node(fresh):
@@ -132,7 +132,7 @@ def test_stop_finds_a_stopped_node(fresh):
     made = fresh()
     made.node.pause()
     assert quell("dev", "stop", "--dir", made.dir).returncode == 0
-    eventually(lambda: not is_running(made.node.pid), "the stopped node's end", 12)
+    eventually(lambda: not is_running(made.node.pid), "the stopped node's end")
 
 
 def test_stop_spares_strangers(fresh):
@@ -228,7 +228,7 @@ def test_foreground(tmp_path):
         assert done.returncode in (0, 1), (command, done)
         node = json.loads((tmp_path / "dev" / "cluster.json").read_text())["nodes"][0]["pid"]
     assert process.returncode == 0
-    eventually(lambda: not is_running(node), "the node ends with `dev`", 12)
+    eventually(lambda: not is_running(node), "the node ends with `dev`")
 
 
 def test_foreground_stopped_from_elsewhere(tmp_path):

@@ -8,7 +8,7 @@ import threading
 import pytest
 
 from api import Api
-from cluster import address, quell, split
+from cluster import DEADLINE, address, quell, split
 
 
 @contextlib.contextmanager
@@ -22,7 +22,8 @@ def broken_off(node, after_bytes):
                             split(node.http)) as link:
                         asked = caller.recv(65_536)
                         link.sendall(asked)
-                        link.settimeout(1)  # The node keeps the connection, the caller may not.
+                        # The node keeps the connection, the caller may not; rows end by count.
+                        link.settimeout(DEADLINE if asked.startswith(b"GET /v1/export") else 1)
                         left = 65_536 if asked.startswith(b"GET /readyz") else after_bytes
                         with contextlib.suppress(TimeoutError):
                             while left > 0 and (part := link.recv(min(left, 65_536))):

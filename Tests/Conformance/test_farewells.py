@@ -22,7 +22,10 @@ def answers(node, reader):
 @pytest.fixture
 def four(fresh):
     """Three voters and an edge node."""
-    return fresh(nodes=4)
+    made = fresh(nodes=4)
+    for asked in range(3):
+        eventually(lambda: state(made, "n4", asked) == "alive", "the voters know n4")
+    return made
 
 
 def run(cluster, *words):
@@ -39,7 +42,7 @@ def test_a_voter_is_refused(four):
     for verb in ("evict", "leave"):
         refused = run(four, verb, "n2")
         assert refused.returncode != 0 and "is a voter" in refused.stderr, refused
-    assert state(four, "n2") == "alive"
+    eventually(lambda: state(four, "n2") == "alive", "n2 stays")
 
 
 def test_leave(four):
@@ -50,11 +53,11 @@ def test_leave(four):
     child = four.children.get(four.nodes[3].pid)
     done = run(four, "leave", "n4")
     assert done.returncode == 0 and "has left" in done.stdout, done
-    eventually(lambda: not is_running(four.nodes[3].pid), "the end of n4", seconds=15)
+    eventually(lambda: not is_running(four.nodes[3].pid), "the end of n4")
     assert child is None or child.wait(10) == 0
     for asked in range(3):
-        eventually(lambda n=asked: state(four, "n4", n) == "left", "n4 has left", seconds=10)
-        assert Api(four.nodes[asked]).decision(reader) == "deny"
+        eventually(lambda n=asked: state(four, "n4", n) == "left", "n4 has left")
+        eventually(lambda: Api(four.nodes[asked]).decision(reader) == "deny", "its opt-out")
     repaired = run(four, "repair", "--json")
     assert json.loads(repaired.stdout)["equal"], "a node that left is not waited for"
 
@@ -69,7 +72,7 @@ def test_evict(four):
     said = json.loads(done.stdout)
     assert said["state"] == "evicted" and said["owed"] == 0 and said["name"] == "n4"
     for asked in range(3):
-        eventually(lambda n=asked: state(four, "n4", n) == "evicted", "n4 is out", seconds=10)
+        eventually(lambda n=asked: state(four, "n4", n) == "evicted", "n4 is out")
     said = run(four, "status")
     assert said.returncode == 0 and "n4" not in said.stdout, said
 
@@ -80,11 +83,11 @@ def test_an_evicted_node_that_still_runs_serves_nobody(four):
     eventually(lambda: Api(last).decision(reader) == "allow", "n4 allows")
     token = Api(last).token(other)
     assert run(four, "evict", "n4").returncode == 0
-    eventually(lambda: not last.is_ready(), "n4 is not ready", seconds=5)
+    eventually(lambda: not last.is_ready(), "n4 is not ready")
     for path in ("/readyz", "/readyz?for=unsubscribe"):
         answer = call(last.admin, "GET", path)
         assert answer.status == 503 and "evicted from the cluster" in answer.text
-    eventually(lambda: Api(last).decision(reader) == "unknown", "n4 allows nobody", seconds=2)
+    eventually(lambda: Api(last).decision(reader) == "unknown", "n4 allows nobody")
     assert one_click(last, token).status == 503
     for refused in (
             Api(last).send("POST", "/v1/suppressions", {"address": other, "stream": "marketing"}),
@@ -103,7 +106,7 @@ def test_an_evicted_node_that_still_runs_serves_nobody(four):
     checked = quell("check", reader, "--stream", "marketing", "--topic", "news", env={
         "QUELL_URL": f"{last.http},{four.node.http}", "QUELL_API_KEY": four.api_key})
     assert checked.returncode == 0, checked
-    assert "this node was evicted" in last.log.read_text()
+    eventually(lambda: "this node was evicted" in last.log.read_text(), "its log line")
     assert one_click(four.node, token).status == 200
     last.stop()
     last.run(wait=False)
@@ -136,7 +139,7 @@ def test_the_old_disk_of_a_replaced_voter_serves_nobody(fresh):
             return False
         return answer.status == 503 and "evicted from the cluster" in answer.text
 
-    eventually(refuses, "the old disk is ruled out", seconds=10)
+    eventually(refuses, "the old disk is ruled out")
     assert one_click(node, token).status == 503
-    assert "this node was evicted" in node.log.read_text()
+    eventually(lambda: "this node was evicted" in node.log.read_text(), "its log line")
     assert one_click(three.node, token).status == 200

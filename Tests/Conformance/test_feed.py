@@ -31,6 +31,14 @@ def changes(node, key, after="", **query):
     return marks, last["cursor"]
 
 
+def news(node, key, after, known=(), **query):
+    """The first answer behind a cursor that names somebody who is not known yet."""
+    def ask():
+        marks, cursor = changes(node, key, after, **query)
+        return any(mark["person"] not in known for mark in marks) and (marks, cursor)
+    return eventually(ask, f"a change at {node.name}")
+
+
 def suppress(cluster, node, who, **more):
     """An opt-out through the API, acknowledged."""
     answer = call(node.http, "POST", "/v1/suppressions", json.dumps(
@@ -101,25 +109,28 @@ def test_an_opt_out_on_one_node_is_a_line_on_another(three):
 def test_a_cursor_goes_on_on_every_node_and_after_a_restart(three):
     """Nothing is missed; the same node repeats nothing, others little."""
     one, two, other = three.nodes
+    eventually(lambda: not any(mark["suppressed"] for mark in changes(one, three.api_key)[0]),
+               "the consent of the test before is told")
     state, cursor = changes(one, three.api_key)
     people = {mark["person"] for mark in state}
     suppress(three, two, address("first"))
-    marks, after = changes(one, three.api_key, cursor, wait="1s")
+    marks, after = news(one, three.api_key, cursor, wait="1s")
     assert len(marks) == 1 and marks[0]["suppressed"], "the same life goes on at its line"
     assert changes(one, three.api_key, after)[0] == []
     people.add(marks[0]["person"])
     suppress(three, one, address("second"))
     three.settle()
-    marks, after = changes(other, three.api_key, after)
+    marks, after = news(other, three.api_key, after, people)
     assert marks[-1]["person"] not in people, "another node has what is new"
     people.add(marks[-1]["person"])
     other.stop()
     suppress(three, one, address("third"))
     other.run()
-    marks, after = changes(other, three.api_key, after)
+    marks, after = news(other, three.api_key, after, people)
     assert marks[-1]["person"] not in people
     people.add(marks[-1]["person"])
-    assert {mark["person"] for mark in changes(two, three.api_key)[0]} == people
+    eventually(lambda: {mark["person"] for mark in changes(two, three.api_key)[0]} == people,
+               "everybody at n2")
 
 
 def test_a_large_import_is_followed_through_pages(three):
@@ -138,6 +149,9 @@ def test_a_large_import_is_followed_through_pages(three):
         if len(seen) >= people:
             break
     assert len(seen) == len(set(seen)) == people
+    for each in three.nodes:
+        eventually(lambda: each.status()["marks"]["count"] >= people, f"the list at {each.name}")
+    three.settle()
     found, cursor = set(), "0"
     for page in range(20):
         marks, cursor = changes(three.nodes[page % 3], three.api_key, cursor, stream="marketing")
@@ -157,7 +171,7 @@ def test_people_are_found_by_their_digest(three):
                   json.dumps({"addresses": [*people, "nobody"]}), headers)
     digests = answer.json()["people"]
     assert len(set(digests)) == len(digests) == 1_501 and digests[-1] is None
-    [mark], _ = changes(three.node, three.api_key, cursor, wait="1s")
+    [mark], _ = news(three.node, three.api_key, cursor, wait="1s")
     assert mark["person"] == digests[1_200]
 
 

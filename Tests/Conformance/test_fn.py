@@ -186,10 +186,10 @@ def test_a_minority_activates_nothing(three, tmp_path):
         row["digest"] for row in rows if row["name"] == "greet")
     assert newest != first["digest"]
     node = three.nodes[0]
-    eventually(lambda: any(
-        place["name"] == "n1" and place["state"] == "ready"
+    eventually(lambda: sum(
+        place["state"] == "ready"
         for row in admin(three, node).json()["versions"] if row["digest"] == newest
-        for place in row["nodes"]), "ready on n1")
+        for place in row["nodes"]) == 3, "ready everywhere")
     try:
         for other in three.nodes[1:]:
             other.pause()

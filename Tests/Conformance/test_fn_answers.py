@@ -122,14 +122,14 @@ def test_a_function_is_removed_and_comes_back(one):
     cluster, source = one
     gone = json.loads(fn(cluster, "rm", "greet", "--json"))
     assert gone["name"] == "greet" and gone["digest"] is None
-    eventually(lambda: get(cluster.node, "/f/greet/Ada").status == 404, "the end", 5)
+    eventually(lambda: get(cluster.node, "/f/greet/Ada").status == 404, "the end")
     assert function(cluster.node, "greet") is None
     fn(cluster, "rm", "greet", code=64)
     fn(cluster, "rollback", "greet")
-    eventually(lambda: greets(cluster.node, "Hello, Ada!\n"), "the version before", 5)
+    eventually(lambda: greets(cluster.node, "Hello, Ada!\n"), "the version before")
     fn(cluster, "rm", "greet")
     deploy(cluster, source)
-    eventually(lambda: greets(cluster.node, "Hello, Ada!\n"), "the same anew", 5)
+    eventually(lambda: greets(cluster.node, "Hello, Ada!\n"), "the same anew")
 
 
 def test_back_to_the_built_in(one, tmp_path):
@@ -144,5 +144,5 @@ def test_back_to_the_built_in(one, tmp_path):
         runs(cluster.node, "unsubscribe", deploy(cluster, made)["digest"])
     fn(cluster, "rm", "unsubscribe")
     eventually(
-        lambda: function(cluster.node, "unsubscribe")["source"] == "built-in", "the built-in", 5)
+        lambda: function(cluster.node, "unsubscribe")["source"] == "built-in", "the built-in")
     assert admin(cluster, cluster.node, "DELETE", "/v1/functions?name=unsubscribe").status == 404

@@ -70,7 +70,7 @@ def test_a_banned_version_never_serves_again(three, tmp_path):
     eventually(is_back, "the version before", every=0.005)
     assert greets(node, "First, Ada!\n")
     assert not any("Second" in text for text in said), said
-    assert "it was banned" in node.log.read_text()
+    eventually(lambda: "it was banned" in node.log.read_text(), "its log line")
 
 
 def test_a_rollback_passes_over_it(three, tmp_path):

@@ -86,7 +86,7 @@ def test_three_a_day_when_questions_are_apart(three):
             # A node that knows of the message says yes without counting it.
             for other in three.nodes:
                 eventually(lambda other=other, count=count: allows(other, person, f"m{count}"),
-                           "the others know", seconds=5)
+                           "the others know")
     assert allowed == 3
     assert [allows(node, person, "m0") for node in three.nodes] == [True] * 3
     assert [allows(node, person, "m8") for node in three.nodes] == [False] * 3

@@ -47,7 +47,7 @@ def test_the_page_builds(one, tmp_path, source, compiler):
     subprocess.run(words, cwd=folder, check=True, timeout=60)
     assert "passed" in fn(None, "test", str(folder))
     deploy(one, folder)
-    eventually(lambda: greets(one.node, "Hello, Eve!\n", "/f/hello/Eve"), "it serves", 5)
+    eventually(lambda: greets(one.node, "Hello, Eve!\n", "/f/hello/Eve"), "it serves")
     assert greets(one.node, "Hello, !\n", "/f/hello/")
 
 
@@ -68,5 +68,5 @@ def test_ordinary_swift(one, tmp_path):
     assert "limits.memory_pages: is 1 and" in fn(None, "test", str(folder), code=78)
     edit(folder, "function.yaml", "memory_pages: 1", "memory_pages: 2")
     deploy(one, folder)
-    eventually(lambda: greets(one.node, "Hello, Ada?!\n"), "it serves", 5)
+    eventually(lambda: greets(one.node, "Hello, Ada?!\n"), "it serves")
     assert "note 2 seen" in fn(one, "logs", "greet")

@@ -76,10 +76,10 @@ def test_variables_and_secrets(told):
     assert "GREETING is not set for requests without a key" in fn(cluster, "logs", "greet")
     secret(cluster, "set", "GREETING", "--tenant", "*", stdin="Salve")
     secret(cluster, "set", "OTHER", "--tenant", "*", stdin="unseen")
-    eventually(lambda: ask(cluster)[4:] == ["Salve", "-"], "the secret", 5)
+    eventually(lambda: ask(cluster)[4:] == ["Salve", "-"], "the secret")
     secret(cluster, "set", "GREETING", stdin="Moin")
     key = {"Authorization": f"Bearer {cluster.api_key}"}
-    eventually(lambda: ask(cluster, **key)[4] == "Moin", "the tenant's own", 5)
+    eventually(lambda: ask(cluster, **key)[4] == "Moin", "the tenant's own")
     assert ask(cluster)[4] == "Salve"
 
 

@@ -127,6 +127,7 @@ def test_a_canary_that_always_traps(three, tmp_path):
         asked += 1
         if count % 50 == 0 and "reverted" in activation(three, "greet"):
             break
+    eventually(lambda: "reverted" in activation(three, "greet"), "the votes are counted")
     row = activation(three, "greet")
     print(f"{asked} requests, 0 failed, reverted in generation {row['generation']}")
     assert row["reverted"]["digest"] == canary["canary"], row
@@ -143,8 +144,8 @@ def test_a_canary_that_always_traps(three, tmp_path):
                    "the generation of the revert", every=0.05)
         assert 'quell_function_reverted_state{function="greet"} 1' in metrics(node)
         assert is_running(node.pid)
-    assert any("taken back by votes" in node.log.read_text(errors="replace")
-               for node in three.nodes)
+    eventually(lambda: any("taken back by votes" in node.log.read_text(errors="replace")
+                           for node in three.nodes), "the log line")
 
 
 def test_a_fresh_version_that_breaks_goes_back(three, tmp_path):
@@ -156,6 +157,7 @@ def test_a_fresh_version_that_breaks_goes_back(three, tmp_path):
         assert greets(three.nodes[count % 3], f"Hello, p{count}!\n", f"/f/greet/p{count}")
         if count % 10 == 0 and "reverted" in activation(three, "greet"):
             break
+    eventually(lambda: "reverted" in activation(three, "greet"), "the votes are counted")
     row = activation(three, "greet")
     assert row["reverted"]["digest"] == second["digest"]
     assert row["digest"] == first["digest"] and row["generation"] == second["generation"] + 1
@@ -205,7 +207,7 @@ def test_a_shadow_that_loosens_is_not_promoted(three, tmp_path):
                 if one["digest"] == shadow["shadow"] and one["node"] == "n3"]
         return rows and rows[0]["compared"] == 300 and rows[0]["loosened"] == denied
 
-    eventually(counted, "n3's report on n1", seconds=10, every=0.05)
+    eventually(counted, "n3's report on n1", every=0.05)
     words = fn(three, "promote", "check", code=1)
     assert f"allowed {denied} times what the active one denies" in words, words
     assert f"{denied} would allow more" in fn(three, "status", "check")
@@ -298,10 +300,10 @@ def test_two_activations_at_once(three, tmp_path):
             f"version: {version}" if line.startswith("version:") else line for line in text) + "\n")
         digests.append(json.loads(fn(three, "publish", str(folder), "--json"))["digest"])
     for node in three.nodes:
-        eventually(lambda node=node: all(
+        eventually(lambda node=node: sum(
             place["state"] in ("ready", "active")
             for row in admin(three, node).json()["versions"] if row["digest"] in digests
-            for place in row["nodes"]), "ready everywhere")
+            for place in row["nodes"]) == 6, "both ready everywhere")
     seen = set()
     for count in range(30):
         def ask(at, count=count):
@@ -316,7 +318,7 @@ def test_two_activations_at_once(three, tmp_path):
         assert len({one["generation"] for one in good}) == len(good), good
         if not good:
             # Both gave their votes to themselves, and the third's came too late: free again soon.
-            eventually(lambda: ask(0).status == 200, "one of them", seconds=10, every=0.2)
+            eventually(lambda: ask(0).status == 200, "one of them", every=0.2)
             continue
         last = max(good, key=lambda one: one["generation"])
         for node in three.nodes:

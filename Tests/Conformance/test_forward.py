@@ -90,18 +90,17 @@ def test_each_change_is_delivered(forward, api, node, tmp_path):
         first = address()
         receiver.refusals = [503]
         running = forward(receiver.url, "--from-now")
-        eventually((tmp_path / "place").exists, "it has its place before anything changes", 10)
+        eventually((tmp_path / "place").exists, "it has its place before anything changes")
         eventually(lambda: api.suppress(first) and receiver.stopped(), "an opt-out", every=0.3)
         assert receiver.ids[0] == receiver.ids[1], "a repetition has the same id"
         running.kill()
         running.wait()
         second = address()
         api.suppress(second)
-        before = len(receiver.marks)
         forward(receiver.url)
-        eventually(lambda: len(receiver.marks) > before, "what came while it was down")
         people = api.send("POST", "/v1/people", {"addresses": [first, second]}).json()["people"]
-        assert set(people) <= receiver.stopped()
+        eventually(lambda: set(people) <= receiver.stopped(), "what came while it was down")
+        eventually((tmp_path / "forward.prom").exists, "its metrics")
         assert "quell_forward_delivered_total" in (tmp_path / "forward.prom").read_text()
 
 
@@ -144,6 +143,7 @@ def test_what_is_refused_for_good(forward, api, tmp_path):
         eventually((tmp_path / "forward.prom").exists, "it runs")
         dead = tmp_path / "place.dead"
         eventually(lambda: api.suppress(address()) and dead.exists(), "a dead letter", every=0.3)
+        eventually(lambda: dead.read_text().endswith("\n"), "the whole of it")
         message, = dead.read_text().splitlines()
         assert json.loads(message)["data"]["marks"]
         eventually(lambda: api.suppress(address()) and receiver.marks, "the next", every=0.3)

@@ -71,7 +71,7 @@ def test_count_follows_the_marks(fresh):
     api, readers = Api(node), [address() for _ in range(3)]
 
     def counted(wanted):
-        eventually(lambda: node.status()["marks"]["count"] == wanted, f"{wanted} marks", 10)
+        eventually(lambda: node.status()["marks"]["count"] == wanted, f"{wanted} marks")
     assert node.status()["marks"]["count"] == 0
     for reader in readers:
         api.suppress(reader)
@@ -95,7 +95,7 @@ def test_digest_follows_the_marks(fresh):
     api.suppress(address())
     one = eventually(
         lambda: (node.status()["marks"]["digest"] != empty and node.status()["marks"]["digest"]),
-        "another digest", 10)
+        "another digest")
     node.kill()
     node.run()
     assert node.status()["marks"]["digest"] == one
