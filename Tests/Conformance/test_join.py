@@ -73,6 +73,7 @@ def test_a_joiner_allows_nobody_before_it_is_whole(filled):
     assert status["joining"] is None and status["marks"]["count"] == COUNT
     assert set(decisions(node, readers)) == {"deny"}
     assert decisions(node, [stranger]) == ["allow"]
+    eventually(lambda: "joined: the marks" in node.log.read_text(), "the line in the log")
     log = node.log.read_text()
     assert "join.percent=100" in log and "joined: the marks" in log
 

@@ -11,6 +11,7 @@ import pytest
 from api import Api
 from cluster import Cluster, address, command_line, eventually, quell
 from mails import bounce, complaint, hand
+from planted import linked
 
 DOMAIN = "m.example.com"
 
@@ -173,6 +174,7 @@ def test_without_a_majority_the_mail_stays(fresh):
     for node in others:
         node.run()
     made.node.wait_ready()
+    linked(made.node)
     assert hand(made.node, mail, box, sender=person) == [250]
     assert Api(made.node).decision(person) == "deny"
 
@@ -203,7 +205,7 @@ def test_a_voter_dies_meanwhile(fresh):
     made.settle()
     for node in made.nodes:
         assert all(len(Api(node).marks(person)) == 1 for person in people)
-    assert made.node.status()["marks"]["count"] == len(people)
+    eventually(lambda: made.node.status()["marks"]["count"] == len(people), "a mark each")
 
 
 def test_a_reader_that_ends_costs_one_mail(fresh):

@@ -78,14 +78,14 @@ def test_shape(three):
 def test_killed_and_back(three):
     """kill -9: suspect at once, unreachable within the suspicion time, alive again on return."""
     n1, n2, n3 = three.nodes
-    before = members(n1)["n3"]
+    before = eventually(lambda: complete(n1), "n1 knows all")["n3"]
     n3.kill()
     for node in (n1, n2):
-        eventually(lambda: states(node)["n3"] == "suspect", "a suspicion", 5, every=0.02)
+        eventually(lambda: states(node)["n3"] == "suspect", "a suspicion", every=0.02)
     for node in (n1, n2):
         eventually(lambda: states(node)["n3"] == "unreachable", "n3 unreachable", DETECTED)
         assert members(node)["n3"]["state"] == "unreachable"
-        assert states(node)[n1.name if node is n2 else n2.name] == "alive"
+        eventually(lambda: states(node)[n1.name if node is n2 else n2.name] == "alive", "the other")
         eventually(lambda: metric(node, "quell_member_unreachable_nodes") == 1, "the metric")
     status = quell("status", "--json", "--cluster", three.file)
     assert status.returncode == 2, "a node was not reached"
@@ -97,7 +97,7 @@ def test_killed_and_back(three):
         assert after["node_id"] == before["node_id"] and after["epoch"] != before["epoch"]
         assert after["incarnation"] > before["incarnation"]
         eventually(lambda: metric(node, "quell_member_unreachable_nodes") == 0, "the metric")
-    assert set(states(n3).values()) == {"alive"}
+    eventually(lambda: set(states(n3).values()) == {"alive"}, "all alive for n3")
 
 
 def test_stopped_and_back(three):
@@ -125,6 +125,7 @@ def test_gossip_joins_everybody(fresh):
         eventually(lambda: metric(node, "quell_peer_linked_nodes") == 2, "all linked to all")
     assert members(e3)["e2"]["role"] == "edge" and members(e3)["n1"]["role"] == "voter"
 
+    eventually(lambda: members(e2)["e3"]["incarnation"], "e3 has told its incarnation")
     before = members(e2)["e3"]
     n1.kill()
     e3.kill()

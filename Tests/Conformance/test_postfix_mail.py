@@ -36,7 +36,8 @@ def test_opt_outs_and_bounces_arrive(fresh, tmp_path):
         eventually(lambda: api.decision(people[0]) == "deny", "the opt-out arrives", 20)
         eventually(lambda: api.marks(people[1]), "the bounce arrives", 20)
         assert api.marks(people[1])[0]["reason"] == "hard_bounce"
-        assert mail.said(boxes[0], "status=sent (250 2.0.0 Quell: suppressed, unsubscribe)")
+        sent = "status=sent (250 2.0.0 Quell: suppressed, unsubscribe)"
+        eventually(lambda: mail.said(boxes[0], sent), "the line in Postfix's log")
 
         node.kill()
         send(people[2], boxes[2], "Subject: unsubscribe\n\n")

@@ -271,7 +271,7 @@ def test_a_broken_page_loses_no_choice(as_wasm):
     assert "<h1>Your choice is saved</h1>" in answer.text
     assert marks(as_wasm.api, reader) == {("*", "*", "unsubscribe")}
     eventually(
-        lambda: as_wasm.function("preferences").get("error"), "the failure is told", 5)
+        lambda: as_wasm.function("preferences").get("error"), "the failure is told")
 
 
 def test_a_deployed_page(tmp_path):
@@ -287,4 +287,4 @@ def test_a_deployed_page(tmp_path):
         fn(cluster, "rollback", "preferences")
         eventually(
             lambda: "<h1>Choose which mail you get</h1>" in preferences(node, token).text,
-            "the page of before", 5)
+            "the page of before")

@@ -12,7 +12,8 @@ import time
 import pytest
 
 from api import Api, one_click
-from cluster import BINARY, ROOT, address, call, eventually, exchange, free_block, quell, split
+from cluster import (
+    BINARY, DEADLINE, ROOT, address, call, eventually, exchange, free_block, quell, split)
 
 import http.client
 
@@ -29,10 +30,10 @@ def said(node, path):
         doors = [call(door, "GET", path) for door in (node.admin, node.http)]
         told = {(answer.status, answer.text) for answer in doors}
         return told.pop() if len(told) == 1 else None
-    return eventually(agreed, f"one answer to {path} on both ports", 5)
+    return eventually(agreed, f"one answer to {path} on both ports")
 
 
-def becomes(node, path, status, word, seconds=10):
+def becomes(node, path, status, word, seconds=DEADLINE):
     """Waits until both doors say this status, in these words."""
     def is_said():
         answer = said(node, path)
@@ -129,7 +130,7 @@ def test_full_disk(fresh, tmp_path):
     assert said(node, CHECKS) == (200, "ready\n"), "checks need no room"
     before = len(fault.failed)
     # The node tries by itself, and still fails.
-    eventually(lambda: len(fault.failed) > before + 1, "another trial of the disk", 10)
+    eventually(lambda: len(fault.failed) > before + 1, "another trial of the disk")
     assert said(node, OPT_OUTS)[0] == 503
     assert 'quell_node_writable_state 0' in call(node.admin, "GET", "/metrics").text
     fault.end()

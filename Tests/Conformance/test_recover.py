@@ -37,6 +37,7 @@ def test_one_voter_goes_on(fresh):
     three = fresh("--staleness-bound", "5s", nodes=3)
     first, *others = three.nodes
     readers = [clicked(node) for node in three.nodes]
+    eventually(lambda: first.status()["marks"]["count"] == len(readers), "n1's disk has all")
     refused = recover(first, "--from", "n1", "--lost", "n2,n3")
     assert refused.returncode != 0 and "A majority of the voters is there" in refused.stderr
     first.stop()

@@ -16,17 +16,18 @@ def three(tmp_path_factory):
         yield made
 
 
-def names(cluster, node, cursor, count=1):
-    """The `ref` of each line behind a cursor, by person; waits for so many."""
+def names(cluster, node, cursor, people):
+    """The `ref` of each line behind a cursor, by person; waits for those of these addresses."""
+    wanted = set(Api(node).ok("POST", "/v1/people", {"addresses": people})["people"])
     found = {}
 
     def enough():
         nonlocal cursor
         marks, cursor = changes(node, cluster.api_key, cursor, wait="1s")
         found.update({mark["person"]: mark["ref"] for mark in marks})
-        return len(found) >= count
+        return wanted <= found.keys()
 
-    eventually(enough, f"{count} people")
+    eventually(enough, f"{len(people)} people")
     return found
 
 
@@ -44,11 +45,12 @@ def test_a_link_says_whom_it_is_about(three):
         "refs": ["customer 4711", None, "ü" * 32]})["links"]
     assert [len(link["token"]) for link in links] == [176, 88, 176]
     assert len(links[0]["headers"]["List-Unsubscribe"]) < 870
-    _, cursor = changes(three.nodes[2], three.api_key, "$")
+    cursors = {node: changes(node, three.api_key, "$")[1] for node in three.nodes}
     for link in links:
         assert one_click(three.nodes[1], link["token"] + "%3E").status == 200
-    found = names(three, three.nodes[2], cursor, 3)
-    assert [found[person(api, who)] for who in people] == ["customer 4711", None, "ü" * 32]
+    for node, cursor in cursors.items():
+        found = names(three, node, cursor, people)
+        assert [found[person(api, who)] for who in people] == ["customer 4711", None, "ü" * 32]
     [mark] = eventually(lambda: "ref" in other.marks(people[0])[0] and other.marks(people[0]),
                         "the state has it")
     assert mark["ref"] == "customer 4711"
@@ -65,7 +67,7 @@ def test_a_suppression_may_say_it_and_the_last_word_counts(three):
         api.ok("POST", "/v1/suppressions", body, headers={"Idempotency-Key": who})
         for _ in range(2))
     assert first["id"] == again["id"]
-    assert names(three, node, cursor) == {person(api, who): "A-1"}
+    assert names(three, node, cursor, [who]) == {person(api, who): "A-1"}
     api.ok("POST", "/v1/suppressions", {**body, "ref": "A-2"})
     api.ok("POST", "/v1/suppressions", {"address": who, "stream": "marketing"})
     eventually(lambda: api.marks(who)[0].get("ref") == "A-2", "the last word")
@@ -79,7 +81,7 @@ def test_a_suppression_may_say_it_and_the_last_word_counts(three):
     _, cursor = changes(node, three.api_key, "$")
     [mark] = api.marks(who)
     assert api.consent(who, mark["ids"], topic="*").status == 200
-    assert names(three, node, cursor) == {person(api, who): "A-2"}
+    assert names(three, node, cursor, [who]) == {person(api, who): "A-2"}
 
 
 def test_a_list_may_say_it(three, tmp_path):
@@ -93,7 +95,7 @@ def test_a_list_may_say_it(three, tmp_path):
     flags = ("--cluster", three.file, "--stream", "marketing", "--ref-column")
     done = quell("import", file, *flags, "kundennummer")
     assert done.returncode == 0 and f"{file}:9: 1 suppressed" in done.stderr, done
-    found = names(three, three.nodes[1], cursor, len(people))
+    found = names(three, three.nodes[1], cursor, people)
     digests = api.ok("POST", "/v1/people", {"addresses": people})["people"]
     assert [found[digest] for digest in digests] == [
         None if n == 7 else f"K{n}" for n in range(len(people))]
@@ -128,7 +130,7 @@ def test_a_node_that_was_away_has_it(three):
     three.settle()
     digests = api.ok("POST", "/v1/people", {"addresses": people})["people"]
     expected = {digest: f"M{n}" for n, digest in enumerate(digests)}
-    assert names(three, away, cursor, 40).items() >= expected.items()
+    assert names(three, away, cursor, people).items() >= expected.items()
     away.stop()
     away.run()
     state, cursor = {}, "0"

@@ -6,8 +6,9 @@ from concurrent.futures import ThreadPoolExecutor
 from api import Api
 from cluster import address, eventually
 from fn import admin
+from planted import linked
 from test_members import is_live
-from test_settings import owes_nothing
+from test_settings import check, owes_nothing
 
 CHANGES = [
     ("POST", "/v1/tenants", {"name": "acme"}),
@@ -40,11 +41,13 @@ def test_asking_again_makes_no_majority(fresh):
             node.signal(signal.SIGCONT)
     assert tries == [[503] * len(CHANGES)] * 2
     first.wait_ready()
+    linked(*three.nodes)
     assert ask() == [200] * len(CHANGES)
     assert ask() == [200] * len(CHANGES), "again is harmless"
     # A key's text is stored nowhere: whoever did not hear it asks once more.
     told = admin(three, first, "POST", "/v1/keys", KEY)
     assert (untold.status, told.status) == (503, 200), told
+    eventually(lambda: check(others[0], told.json()["key"]) == 200, "n2 has the key")
     eventually(lambda: Api(others[0], told.json()["key"]).decision(address()) == "allow", "the key")
     assert admin(three, first, "POST", "/v1/keys", KEY).status == 409, "it is told once"
 
@@ -77,4 +80,5 @@ def test_a_tenant_added_on_two_sides_of_a_cut_keeps_its_opt_outs(fresh):
     first.run()
     eventually(lambda: all(owes_nothing(node) for node in three.nodes), "all hold the same")
     for node in three.nodes:
+        eventually(lambda node=node: check(node, key) == 200, f"{node.name} has the key")
         assert Api(node, key).decision(reader) == "deny", node.name

@@ -134,6 +134,13 @@ def answers(node, told):
         "the deployed function answers")
 
 
+def denies(node, readers):
+    """True once a node that has just started denies all of them; it may never allow one."""
+    said = {each["decision"] for each in Api(node).check_many(readers)}
+    assert "allow" not in said, node.name
+    return said == {"deny"}
+
+
 def test_finalize_moves_its_log_and_loses_nothing(sample):
     """Until `quell upgrade finalize` the log stays where that release finds it. Afterwards it is
     written in segments, and what was taken before and after is there when all nodes are killed."""
@@ -150,15 +157,16 @@ def test_finalize_moves_its_log_and_loses_nothing(sample):
             assert one_click(first, Api(first).token(reader)).status == 200
         assert segments() == [0, 0, 0]
         cluster.finalize()
-        assert min(segments()) >= 2
+        eventually(lambda: min(segments()) >= 2, "segments on every node")
         for reader in readers[10:]:
             assert one_click(first, Api(first).token(reader)).status == 200
         for node in cluster.nodes:
             node.kill()
         start(cluster)
         for node in cluster.nodes:
-            found = Api(node).check_many(readers)
-            assert {each["decision"] for each in found} == {"deny"}, found
+            eventually(lambda node=node: denies(node, readers), f"{node.name} denies all")
+            eventually(lambda node=node: len(exported(Api(node), told["marks"]))
+                       >= len(told["marks"]) + len(readers), f"{node.name} exports all")
             rows = exported(Api(node), told["marks"])
             assert set(told["marks"]) <= set(rows)
             assert len(rows) == len(told["marks"]) + len(readers)

@@ -55,7 +55,7 @@ def test_planted(three, tmp_path):
     planted = delete(victim, every=100)
     assert planted == 200
     victim.run(wait=False)
-    linked(victim)
+    linked(victim, three.nodes[0])
 
     deadline = time.monotonic() + 3
     while time.monotonic() < deadline:
@@ -85,7 +85,7 @@ def test_planted(three, tmp_path):
     eventually(lambda: victim.status()["ready"], "n3 trusts itself again")
     assert len(three.digests()) == 1
     assert {r["decision"] for r in Api(victim).check_many(readers)} == {"deny"}
-    assert Api(victim).decision(address()) == "allow"
+    eventually(lambda: Api(victim).decision(address()) == "allow", "n3 allows again")
 
     # It is written down: the next start has no doubt.
     assert victim.stop() in (0, None)

@@ -63,7 +63,7 @@ def connected(tmp_path_factory):
         deploy(cluster, shipped("webhook", folder))
         made = Connected(cluster, folder)
         # Secrets are settings: they reach the serving loops with the next word of the node's.
-        eventually(lambda: made.send(made.sns, {"eventType": "Open"}).status == 200, "secrets", 5)
+        eventually(lambda: made.send(made.sns, {"eventType": "Open"}).status == 200, "secrets")
         yield made
 
 
@@ -245,7 +245,7 @@ def test_the_first_version_of_sns(connected, tmp_path):
     log = fn(connected.cluster, "logs", "webhook")
     assert "curl -s https://sns.eu-west-1.amazonaws.com/SimpleNotificationService-0a1b.pem" in log
     connected.set("SNS_CERTIFICATE", connected.sns.certificate + older.certificate)
-    eventually(lambda: connected.send(older, report).status == 200, "the certificate", 5)
+    eventually(lambda: connected.send(older, report).status == 200, "the certificate")
     assert connected.send(connected.sns, report).status == 200
 
 
@@ -343,6 +343,6 @@ def test_secrets_are_named_and_never_told(connected):
     event = {"event-data": {"event": "opened", "recipient": "a@example.org"}}
     assert connected.send(connected.mailgun, event).status == 200
     verb("rm", "MAILGUN_SIGNING_KEY")
-    eventually(lambda: connected.send(connected.mailgun, event).status == 401, "the end", 5)
+    eventually(lambda: connected.send(connected.mailgun, event).status == 401, "the end")
     connected.set("MAILGUN_SIGNING_KEY", connected.mailgun.key)
-    eventually(lambda: connected.send(connected.mailgun, event).status == 200, "the key", 5)
+    eventually(lambda: connected.send(connected.mailgun, event).status == 200, "the key")

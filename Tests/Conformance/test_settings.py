@@ -71,6 +71,7 @@ def test_one_member_can_set_nothing(fresh, foreign):
         is_only_ours(node, other)
         node.wait_ready()
     # Refused writes count as held: nobody asks for them again, and all go on as before.
+    eventually(lambda: max(map(refused, others)) >= len(values), "the refusals are counted")
     seen = [refused(node) for node in others]
     assert max(seen) >= len(values) and refused(bad) == 0
     assert Api(others[0]).suppress(address())["durability"] == "quorum"

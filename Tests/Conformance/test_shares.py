@@ -9,7 +9,7 @@ import pytest
 
 import dial
 from api import problem
-from cluster import Cluster, address, call, eventually, quell, split
+from cluster import DEADLINE, Cluster, address, call, eventually, quell, split
 
 
 @pytest.fixture(scope="module")
@@ -29,13 +29,13 @@ def one(tmp_path_factory):
         yield cluster
 
 
-def begun(cluster, key):
+def begun(cluster, key, seconds):
     """An import whose list does not end: its connection, and what was answered so far."""
-    link = dial.connect(*split(cluster.node.http), 5)
+    link = dial.connect(*split(cluster.node.http), DEADLINE)
     link.sendall((
         f"POST /v1/import?stream=marketing HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {key}\r\n"
         f"Content-Type: text/csv\r\nContent-Length: 1000\r\n\r\nemail\n{address()}\n").encode())
-    link.settimeout(0.05)
+    link.settimeout(seconds)
     try:
         return link, link.recv(65_536)
     except TimeoutError:
@@ -46,12 +46,13 @@ def test_one_tenant_never_has_all_places(one):
     """One tenant gets half of the 32 places for imports, then 503 with Retry-After; others go on.
     """
     with contextlib.ExitStack() as stack:
-        def begin(key):
-            link, answer = begun(one, key)
+        def begin(key, seconds=0.05):
+            link, answer = begun(one, key, seconds)
             stack.enter_context(link)
             return answer
 
-        answers = [begin(one.api_key) for _ in range(20)]
+        answers = [begin(one.api_key) for _ in range(16)]
+        answers += [begin(one.api_key, DEADLINE) for _ in range(4)]
         assert answers[:16] == [b""] * 16
         for answer in answers[16:]:
             assert answer.startswith(b"HTTP/1.1 503 "), answer

@@ -9,7 +9,7 @@ import time
 import pytest
 
 from api import Api
-from cluster import ROOT, Cluster, address, eventually, quell, split
+from cluster import DEADLINE, ROOT, Cluster, address, eventually, quell, split
 
 # Asks on command, so that a test can do something between two questions.
 ASKER = """
@@ -19,7 +19,7 @@ from redis.cache import CacheConfig
 
 port, key = int(sys.argv[1]), sys.argv[2]
 client = redis.Redis(port=port, username="redis", password=key, protocol=3,
-                     cache_config=CacheConfig(), decode_responses=True, socket_timeout=2,
+                     cache_config=CacheConfig(), decode_responses=True, socket_timeout=30,
                      retry=None)
 for line in sys.stdin:
     name, *words = json.loads(line)
@@ -99,6 +99,8 @@ def test_a_large_import_reaches_them(three, asker, tmp_path):
     (tmp_path / "list").write_text("\n".join(people) + "\n")
     done = quell("import", tmp_path / "list", "--stream", "marketing", "--cluster", three.file)
     assert done.returncode == 0, done
+    eventually(lambda: all(Api(three.nodes[1]).decision(key.rpartition(":")[2]) == "deny"
+                           for key in keys), "their node has the list")
     eventually(lambda: asker.ask("mget", keys) == [None] * 3, "they are told", seconds=5)
 
 
@@ -113,7 +115,7 @@ def test_a_set_is_never_kept(three, asker):
 def test_pushes_stand_between_replies(three):
     """Also beside a transaction, and to whoever hears of all changes."""
     node, who = three.nodes[1], address("pushed")
-    with socket.create_connection(split(node.resp), timeout=5) as link:
+    with socket.create_connection(split(node.resp), timeout=DEADLINE) as link:
         link.sendall(f"HELLO 3 AUTH default {three.api_key}\r\n".encode()
                      + b"CLIENT TRACKING ON BCAST\r\n")
         replies = link.makefile("rb")

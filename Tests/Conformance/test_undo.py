@@ -20,7 +20,7 @@ def test_undo_on_the_result_page(api, node):
     assert api.decision(reader) == "deny"
     answer = submit(node, undo, f"/u/{token}")
     assert answer.status == 200 and answer.media_type == "text/html", answer
-    eventually(lambda: api.decision(reader) == "allow", "the undo is seen", 5)
+    eventually(lambda: api.decision(reader) == "allow", "the undo is seen")
 
     one_click(node, token)
     assert api.decision(reader) == "deny"
@@ -93,7 +93,7 @@ def test_click_and_undo_again_and_again(api, node):
         page = press(node, token)
         assert api.decision(reader) == "deny"
         submit(node, Page(page.text).form("undo"), f"/u/{token}")
-        eventually(lambda: api.decision(reader) == "allow", "the undo is seen", 5)
+        eventually(lambda: api.decision(reader) == "allow", "the undo is seen")
 
 
 def test_undo_of_all_mail_leaves_the_older_topic(api, node):
@@ -106,7 +106,7 @@ def test_undo_of_all_mail_leaves_the_older_topic(api, node):
     page = submit(node, everything, f"/u/{token}")
     assert api.decision(reader, topic="offers") == "deny"
     submit(node, Page(page.text).form("undo"), f"/u/{token}")
-    eventually(lambda: api.decision(reader, topic="offers") == "allow", "all mail is back", 5)
+    eventually(lambda: api.decision(reader, topic="offers") == "allow", "all mail is back")
     assert api.decision(reader) == "deny", "but for what was stopped before"
 
 
@@ -119,7 +119,7 @@ def test_undo_behind_a_pause(api, node):
     undo = Page(press(node, token).text).form("undo")
     assert api.check(reader)["reason"] == "unsubscribe"
     submit(node, undo, f"/u/{token}")
-    eventually(lambda: api.check(reader)["reason"] == "pause", "the pause is back", 5)
+    eventually(lambda: api.check(reader)["reason"] == "pause", "the pause is back")
 
 
 def test_undo_on_a_receipts_link(api, node):

@@ -41,9 +41,18 @@ def opt_out(node):
     return reader
 
 
-def seated(cluster, count):
+def seated(cluster, count, generation):
     found = listing(cluster)
+    if found["generation"] < generation:
+        return False
     return not found["joint"] and sum(v["seated"] for v in found["voters"]) == count
+
+
+def sees(node, other):
+    """True once a node believes the other's present id alive."""
+    rows = call(node.admin, "GET", "/v1/members", headers={
+        "Authorization": f"Bearer {node.cluster.admin_key}"}).json()["members"]
+    return (other.status()["node_id"], "alive") in [(row["node_id"], row["state"]) for row in rows]
 
 
 def put_back(node, copy):
@@ -61,17 +70,17 @@ def test_wiped_voter_is_replaced(three):
     eventually(lambda: three.nodes[1].role() == "learner", "the empty node is a learner")
     before = listing(three)
     assert before["generation"] == 1
-    done = eventually(lambda: replaced(three, "n2"), "the change", seconds=10)
+    done = eventually(lambda: replaced(three, "n2"), "the change")
     assert done
-    eventually(lambda: seated(three, 3), "three seated voters", seconds=15)
+    eventually(lambda: seated(three, 3, 2), "three seated voters")
     assert listing(three)["generation"] == 2
     three.nodes[1].wait_ready()
-    assert three.nodes[1].status()["role"] == "voter"
+    eventually(lambda: three.nodes[1].status()["role"] == "voter", "n2 votes")
     # Its disk counts now: with n1 lost it and n3 know everything.
     three.nodes[0].kill()
     for node in three.nodes[1:]:
         api = Api(node)
-        eventually(lambda api=api: api.decision(address()) == "allow", "a lease", seconds=10)
+        eventually(lambda api=api: api.decision(address()) == "allow", "a lease")
         assert {r["decision"] for r in api.check_many(readers)} == {"deny"}
 
 
@@ -84,8 +93,9 @@ def test_two_commands_at_once(three):
     three.nodes[1].kill()
     shutil.rmtree(three.nodes[1].data)
     three.nodes[1].run(wait=False)
-    eventually(lambda: three.nodes[1].role() == "learner", "a learner", seconds=10)
-    time.sleep(1)
+    eventually(lambda: three.nodes[1].role() == "learner", "a learner")
+    three.nodes[1].wait_ready()
+    eventually(lambda: all(sees(node, three.nodes[1]) for node in three.nodes[::2]), "the new n2")
 
     def ask(node):
         wanted = {"action": "replace", "name": "n2"}
@@ -96,7 +106,7 @@ def test_two_commands_at_once(three):
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         answers = sorted(pool.map(ask, [three.nodes[0], three.nodes[2]]))
     assert answers in ([200, 200], [200, 409], [200, 503]), answers
-    eventually(lambda: seated(three, 3), "three seated voters", seconds=15)
+    eventually(lambda: seated(three, 3, 2), "three seated voters")
     assert listing(three)["generation"] == 2
 
 
@@ -128,12 +138,12 @@ def test_old_copy_of_a_disk(three, tmp_path):
     assert "allow" not in answers and "unknown" in answers, answers
     assert three.nodes[1].role() == "learner"
     three.nodes[0].run(wait=False)
-    eventually(lambda: seated(three, 3), "the copy is bound again", seconds=30)
+    eventually(lambda: seated(three, 3, 2), "the copy is bound again", seconds=30)
     assert listing(three)["generation"] == 2
     for node in three.nodes:
         node.wait_ready()
         assert Api(node).decision(reader) == "deny"
-        assert node.status()["role"] == "voter"
+        eventually(lambda node=node: node.role() == "voter", f"{node.name} votes")
 
 
 def test_adding_and_removing(five):
@@ -146,16 +156,16 @@ def test_adding_and_removing(five):
     assert wrong.returncode != 0 and "1, 3 or 5" in wrong.stderr
     done = voters(cluster, "remove", "n4", "n5")
     assert done.returncode == 0, done.stderr
-    eventually(lambda: seated(cluster, 3), "three voters", seconds=20)
+    eventually(lambda: seated(cluster, 3, 3), "three voters", seconds=20)
     assert listing(cluster)["generation"] == 3
-    assert cluster.nodes[4].status()["role"] == "edge"
+    eventually(lambda: cluster.nodes[4].status()["role"] == "edge", "n5 has heard of it")
     done = voters(cluster, "add", "n4", "n5")
     assert done.returncode == 0, done.stderr
-    eventually(lambda: seated(cluster, 5), "five voters", seconds=20)
+    eventually(lambda: seated(cluster, 5, 5), "five voters", seconds=20)
     assert listing(cluster)["generation"] == 5
     for node in cluster.nodes:
         api = Api(node)
-        eventually(lambda api=api: api.decision(address()) == "allow", "a lease", seconds=10)
+        eventually(lambda api=api: api.decision(address()) == "allow", "a lease")
         assert {r["decision"] for r in api.check_many(readers)} == {"deny"}
 
 

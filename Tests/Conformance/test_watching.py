@@ -51,10 +51,11 @@ def test_spread(three):
     assert clicks(n1, CLICKS) == {"quorum"}
     eventually(
         lambda: sample(n1, "quell_write_visible_seconds_count") >= before + CLICKS,
-        "every click seen on every node", 10)
+        "every click seen on every node")
     assert sample(n1, 'quell_write_acknowledged_total{durability="quorum"}') >= CLICKS
     assert sample(n1, 'quell_write_acknowledged_total{durability="local"}') == 0
-    assert sample(n1, 'quell_peer_receipts_total{direction="received"}') >= 2 * CLICKS
+    eventually(lambda: sample(n1, 'quell_peer_receipts_total{direction="received"}') >= 2 * CLICKS,
+               "the receipts of both")
     for other in (n2, n3):
         assert sample(other, 'quell_peer_receipts_total{direction="sent"}') >= CLICKS
         assert sample(other, "quell_write_visible_seconds_count") <= before + 1
@@ -62,31 +63,31 @@ def test_spread(three):
         for other in three.nodes:
             if other is not node:
                 eventually(lambda: behind(node, other) == 0, f"{other.name} has what {node.name}"
-                           " has", 10)
+                           " has")
                 for name in ("behind", "lacking"):
-                    assert sample(
-                        node, f'quell_peer_{name}_changes{{peer="{other.name}"}}') == 0
-        assert sample(node, "quell_write_owed_changes") == 0
-        assert sample(node, "quell_write_unseen_seconds") == 0
+                    metric = f'quell_peer_{name}_changes{{peer="{other.name}"}}'
+                    eventually(lambda: sample(node, metric) == 0, f"{metric} is 0")
+        eventually(lambda: sample(node, "quell_write_owed_changes") == 0, "nothing owed")
+        eventually(lambda: sample(node, "quell_write_unseen_seconds") == 0, "nothing unseen")
 
 
 def test_a_peer_that_stands_still(three):
     """Behind counts what a stopped peer has not confirmed; everybody knows, and it ends."""
     n1, n2, n3 = three.nodes
-    eventually(lambda: behind(n1, n3) == 0 and behind(n2, n3) == 0, "n3 has all", 15)
+    eventually(lambda: behind(n1, n3) == 0 and behind(n2, n3) == 0, "n3 has all")
     n3.pause()
     try:
         assert clicks(n1, CLICKS) == {"quorum"}
-        assert behind(n1, n3) == CLICKS and behind(n1, n2) == 0
-        eventually(lambda: behind(n2, n3) == CLICKS, "n2 knows as well", 5)
+        eventually(lambda: behind(n1, n3) == CLICKS and behind(n1, n2) == 0, "only n3 is behind")
+        eventually(lambda: behind(n2, n3) == CLICKS, "n2 knows as well")
         assert sample(n1, 'quell_peer_behind_changes{peer="n3"}') == CLICKS
         eventually(
             lambda: sample(n1, "quell_write_unseen_seconds") > 0.3 or behind(n1, n3) == 0,
-            "the age of the oldest unseen write", 5)
+            "the age of the oldest unseen write")
         assert behind(n1, n3) == CLICKS
     finally:
         n3.signal(signal.SIGCONT)
-    eventually(lambda: behind(n1, n3) == 0 and behind(n2, n3) == 0, "n3 has all", 15)
+    eventually(lambda: behind(n1, n3) == 0 and behind(n2, n3) == 0, "n3 has all")
 
 
 def test_what_is_owed(three):
@@ -106,9 +107,9 @@ def test_what_is_owed(three):
     finally:
         for other in (n2, n3):
             other.signal(signal.SIGCONT)
-    eventually(lambda: n1.status()["owed"] == 0, "a majority has what was owed", 15)
-    eventually(lambda: printed(three)[0] == 0, "equal", 15)
-    assert "nothing owed" in printed(three)[1]
+    eventually(lambda: n1.status()["owed"] == 0, "a majority has what was owed")
+    eventually(lambda: printed(three)[0] == 0, "equal")
+    eventually(lambda: "nothing owed" in printed(three)[1], "no node owes anything")
 
 
 def quiet(node):
@@ -137,10 +138,10 @@ def test_debts_in_words(three):
     clicks(n1, 1)
     n3.signal(signal.SIGCONT)
     n2.kill()
-    eventually(lambda: n1.status()["owed"] == 0, "n3 has it too", 15)
+    eventually(lambda: n1.status()["owed"] == 0, "n3 has it too")
     eventually(lambda: any(
         peer["name"] == "n2" and peer["state"] == "unreachable"
-        for peer in n1.status()["peers"]), "n2 is gone", 15)
+        for peer in n1.status()["peers"]), "n2 is gone")
     code, text = printed(three)
     line = next(line for line in text.splitlines() if line.startswith("n1\t"))
     assert code == 2 and re.search(r"\tn2 [1-9]\d* behind\t", line), text

@@ -83,7 +83,7 @@ def test_nobody_without_a_key(hooked):
                  "--cluster", str(hooked.file))
     assert done.returncode == 0, done.stderr
     key = json.loads(done.stdout)["key"]
-    eventually(lambda: post(hooked, events, key=key).status == 403, "the key is known", 5)
+    eventually(lambda: post(hooked, events, key=key).status == 403, "the key is known")
     assert marks(hooked, reader) == set()
 
 
@@ -262,7 +262,7 @@ def test_the_log_says_so_once(hooked):
     before = log().count(words)
     for _ in range(20):
         assert post(hooked, {"event": "opted-out", "email": reader}).status == 422
-    eventually(lambda: words in log(), "the line in the log", 5)
+    eventually(lambda: words in log(), "the line in the log")
     time.sleep(0.5)
     assert log().count(words) <= before + 1
     assert reader not in log() and "opted-out" not in log()

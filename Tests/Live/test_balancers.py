@@ -11,6 +11,7 @@ import ssl
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -179,18 +180,24 @@ def test_two_of_three_voters_stand_still(three, balanced, figure, full):
               Api(three.node).links([address() for _ in range(60 if full else 20)])]
     context = ssl._create_unverified_context()
     times = []
+
+    def click(token):
+        begun = time.monotonic()
+        link = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=context)
+        link.request("POST", "/u/" + token, ONE_CLICK, {"Content-Type": FORM})
+        answer = link.getresponse()
+        assert answer.status == 200, (answer.status, answer.read())
+        assert answer.getheader("Quell-Durability") == "local"
+        link.close()
+        return time.monotonic() - begun
+
     try:
         for node in three.nodes[1:]:
             node.pause()
-        for token in tokens:
-            begun = time.monotonic()
-            link = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=context)
-            link.request("POST", "/u/" + token, ONE_CLICK, {"Content-Type": FORM})
-            answer = link.getresponse()
-            assert answer.status == 200, (answer.status, answer.read())
-            assert answer.getheader("Quell-Durability") == "local"
-            times.append(time.monotonic() - begun)
-            link.close()
+        # In waves: the first meets a balancer that knows nothing, the next one that has noticed.
+        with ThreadPoolExecutor(10) as pool:
+            for first in range(0, len(tokens), 10):
+                times += pool.map(click, tokens[first:first + 10])
     finally:
         for node in three.nodes[1:]:
             node.signal(signal.SIGCONT)

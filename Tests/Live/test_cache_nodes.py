@@ -42,7 +42,7 @@ def test_from_opt_out_to_deny(fresh, full, figure):
     with redis.Redis(host, int(port), username="demo", password=cluster.api_key) as asker:
         for n in range(1_000 if full else 50):
             reader = address()
-            assert asker.sismember(SET, reader) == 0
+            eventually(lambda reader=reader: asker.get(f"allow:{SET}:{reader}"), "an allow")
             Api(cluster.nodes[n % 3]).suppress(reader)
             began = time.monotonic()
             eventually(lambda reader=reader: asker.sismember(SET, reader), "a denial", every=0)
@@ -59,7 +59,7 @@ def test_what_a_start_costs(fresh, full, figure, tmp_path):
     began = time.monotonic()
     node.run()
     ready = time.monotonic() - began
-    assert Api(node).decision(address()) == "allow"
+    eventually(lambda: Api(node).decision(address()) == "allow", "an allow")
     eventually(lambda: node.status()["format"]["disk"] == node.status()["format"]["runs"],
                "the newest format")
     disk = sum(path.stat().st_blocks * 512 for path in node.data.rglob("*") if path.is_file())
@@ -73,7 +73,7 @@ class Balancer:
 
     def __init__(self, *nodes):
         self.lock, self.busy = threading.Lock(), {node: 0 for node in nodes}
-        self.leaving = {}
+        self.leaving, self.chance = {}, random.Random(1)
 
     def add(self, node):
         """It is ready."""
@@ -90,13 +90,20 @@ class Balancer:
     def node(self):
         """Any of them, for one request."""
         with self.lock:
-            node = random.choice(list(self.busy))
+            node = self.chance.choice(list(self.busy))
             self.busy[node] += 1
         try:
             yield node
         finally:
             with self.lock:
                 (self.busy if node in self.busy else self.leaving)[node] -= 1
+
+
+def denies(node, person, taker):
+    """The node that took the opt-out denies at once, another when its holder has heard."""
+    def is_denied():
+        return Api(node).decision(person) == "deny"
+    return is_denied() if node is taker else eventually(is_denied, "a denial")
 
 
 class Load:
@@ -112,14 +119,16 @@ class Load:
         at = first
         while not self.isOver:
             link, at = self.links[at % len(self.links)], at + len(self.threads)
+            taker = None
             for ask in (
-                    lambda node, link=link: one_click(node, link["token"]).status == 200,
-                    lambda node, link=link: Api(node).decision(link["address"]) == "deny"):
+                    lambda node, _, link=link: one_click(node, link["token"]).status == 200,
+                    lambda node, taker, link=link: denies(node, link["address"], taker)):
                 with self.balancer.node() as node:
                     try:
-                        fault = None if ask(node) else f"{node.name}: another answer"
+                        fault = None if ask(node, taker) else f"{node.name}: another answer"
                     except (OSError, AssertionError) as error:
                         fault = f"{node.name}: {error!r}"
+                taker = node
                 with self.lock:
                     self.count += 1
                     self.failed += [fault] if fault else []

@@ -40,6 +40,7 @@ class Post:
             flags=(("--holds", "cache"),))
         # Odd while its requests may fail.
         self.turn = 0
+        self.chance = random.Random(name)
 
     def is_well(self, turn):
         """Whether a request that began in this turn may not fail."""
@@ -60,7 +61,8 @@ class Post:
 
     def holder(self):
         """The relay to a voter that it is linked to."""
-        return self.wires[random.choice(self.node.status()["peers"])["name"]]
+        peers = eventually(lambda: self.node.status()["peers"], "a holder")
+        return self.wires[self.chance.choice(peers)["name"]]
 
     @contextlib.contextmanager
     def held(self, way, *wires):

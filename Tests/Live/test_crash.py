@@ -6,18 +6,29 @@ import subprocess
 import lmdb
 
 from api import Api
+from cluster import eventually
 from load import Storm, lost, readers_with_tokens
 
 CLIENTS = 64
 
 
+def stormed(node, tokens, clients, seconds, strike):
+    """A storm that is struck after the time, but not before there is something to lose."""
+    storm = Storm(node, tokens)
+
+    def later():
+        eventually(lambda: len(storm.acknowledged) >= 25, "the storm reaches the node")
+        strike()
+    return storm.run(clients, seconds, later)
+
+
 def test_kill_under_load(logged, full, figure):
     """20 rounds of `kill -9` under 64 concurrent one-click clients: acknowledged and lost: 0."""
-    made = logged()
+    made, dice = logged(), random.Random(1)
     node, everyone, total = made.node, [], 0
     for round_ in range(20 if full else 4):
         readers, tokens = readers_with_tokens(Api(node), 4_000)
-        storm = Storm(node, tokens).run(CLIENTS, random.uniform(0.05, 1.0), node.kill)
+        storm = stormed(node, tokens, CLIENTS, dice.uniform(0.05, 1.0), node.kill)
         kept = [readers[person] for person in storm.acknowledged]
         everyone += kept
         total += len(kept)
@@ -30,15 +41,15 @@ def test_kill_under_load(logged, full, figure):
 
 def test_kill_during_replay(logged, full, figure):
     """A node killed while it starts again loses nothing either."""
-    made = logged()
+    made, dice = logged(), random.Random(1)
     node = made.node
     readers, tokens = readers_with_tokens(Api(node), 4_000)
-    storm = Storm(node, tokens).run(CLIENTS, 1.0, node.kill)
+    storm = stormed(node, tokens, CLIENTS, 1.0, node.kill)
     kept = [readers[person] for person in storm.acknowledged]
     for _ in range(20 if full else 5):
         child = node.run(wait=False)
         try:
-            child.wait(timeout=random.uniform(0.001, 0.15))
+            child.wait(timeout=dice.uniform(0.001, 0.15))
         except subprocess.TimeoutExpired:
             pass
         node.kill()
@@ -76,14 +87,14 @@ def test_trimmed_log(fresh, figure):
     node, everyone, trims = made.node, [], []
     for _ in range(3):
         readers, tokens = readers_with_tokens(Api(node), 500)
-        storm = Storm(node, tokens).run(8, 0.3, lambda: None)
+        storm = stormed(node, tokens, 8, 0.3, lambda: None)
         everyone += [readers[person] for person in storm.acknowledged]
         assert node.stop() in (0, None)
         trims.append(trimmed(node.data / "log.mdb"))
         node.run()
         assert lost(node, everyone) == 0, "a clean stop checkpoints to the log's end"
         readers, tokens = readers_with_tokens(Api(node), 500)
-        storm = Storm(node, tokens).run(8, 0.3, node.kill)
+        storm = stormed(node, tokens, 8, 0.3, node.kill)
         assert storm.acknowledged
         everyone += [readers[person] for person in storm.acknowledged]
         node.run()

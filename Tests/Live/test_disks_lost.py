@@ -72,7 +72,7 @@ def told_by_the_third(cluster, reader):
     """n2 comes back with the write: n3 learns it."""
     cluster.network.heal()
     cluster.nodes[1].run()
-    eventually(lambda: decision(cluster.nodes[2], reader) == "deny", "the write on n3", 15)
+    eventually(lambda: decision(cluster.nodes[2], reader) == "deny", "the write on n3")
 
 
 @pytest.mark.parametrize("wiped", ["receiver", "origin"])

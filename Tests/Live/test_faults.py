@@ -53,7 +53,7 @@ def one_fault(made, fault, error):
     kept, refused = send_until(node, readers, tokens, fault)
     struck = bool(fault.failed)
     if struck and error == "EIO":
-        eventually(lambda: not is_running(node.pid), "the node ends after its first EIO", 15)
+        eventually(lambda: not is_running(node.pid), "the node ends after its first EIO")
         node.reap()
     elif is_running(node.pid):
         try:
@@ -61,7 +61,7 @@ def one_fault(made, fault, error):
             # the environment: then unknown for a moment, and the node must end, as after EIO.
             assert allowed(node, kept) == 0, "an acknowledged opt-out is allowed"
         except OSError:
-            eventually(lambda: not is_running(node.pid), "the node ends when LMDB panics", 15)
+            eventually(lambda: not is_running(node.pid), "the node ends when LMDB panics")
             node.reap()
     if is_running(node.pid):
         node.kill()
@@ -115,7 +115,7 @@ def test_full_disk_recovers(logged, library, tmp_path):
 
     def taken():
         return one_click(node, tokens[-1]).status == 200
-    eventually(taken, "opt-outs are taken again", 15)
+    eventually(taken, "opt-outs are taken again")
     assert lost(node, kept + [readers[-1]]) == 0
     node.kill()
     node.run()

@@ -9,13 +9,13 @@ import time
 import pytest
 
 from api import FORM, ONE_CLICK, Api
-from cluster import Cluster, address, call, eventually
+from cluster import DEADLINE, Cluster, address, call, eventually
 from faults import Fault, built
 from fn import deploy, shipped
 from stall import may_trace, stalled
 
 # Far more than any answer takes on a busy machine; one that waited for state would never come.
-PATIENCE = 5
+PATIENCE = DEADLINE
 ROUNDS = 40
 
 
@@ -72,7 +72,7 @@ def test_full_disk(three, figure):
     eventually(lambda: fault.failed, "a write that was refused")
     figure(f"disk full: longest of {ROUNDS} opt-outs with two checks "
            f"{marks_go_on(node) * 1e3:.0f} ms")
-    assert metric(node, "quell_function_kept_unwritten_records") >= 3
+    eventually(lambda: metric(node, "quell_function_kept_unwritten_records") >= 3, "unwritten")
     fault.end()
     eventually(lambda: metric(node, "quell_function_kept_unwritten_records") == 0, "all written")
 

@@ -44,7 +44,7 @@ def test_import_killed_into_two_clusters(fresh, full, figure, tmp_path):
         # Behind the first rows that this cluster has, or the next would find no journal of it.
         eventually(
             lambda: child.poll() is not None or text(journal) != before, "rows", every=0.001)
-        time.sleep(random.uniform(0, whole / 8))
+        time.sleep(random.Random(round_).uniform(0, whole / 8))
         child.kill()
         said = child.communicate()[1]
         cut += child.returncode != 0

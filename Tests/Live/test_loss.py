@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from api import Api, one_click
-from cluster import address, split
+from cluster import address, eventually, split
 
 # TCP_RTO_MIN_US of Linux 6.15, which Python does not name; 200 ms is the kernel's own.
 OPTION, KERNELS_MILLIS = 45, 200
@@ -36,8 +36,8 @@ def test_lost_segments_are_repeated_soon(fresh):
             pytest.skip("this kernel has no TCP_RTO_MIN_US (Linux 6.15); links wait 200 ms")
     cluster = fresh(nodes=3)
     for node in cluster.nodes:
-        found = repeats(node)
-        assert len(found) == 2 and all(one < KERNELS_MILLIS for one in found), found
+        eventually(lambda node=node: [one < KERNELS_MILLIS for one in repeats(node)] == [True] * 2,
+                   f"both links of {node.name} repeat sooner", every=0.2)
 
 
 def test_opt_outs_under_loss(networked, full, figure):

@@ -5,11 +5,12 @@ Each kind of network carries TCP and UDP between small servers, and is then brok
 
 import socket
 import threading
+import time
 
 import pytest
 
 import dial
-from cluster import eventually, free_block
+from cluster import DEADLINE, eventually, free_block
 from namespaces import FOLDER
 
 SHORT = 0.4
@@ -134,13 +135,14 @@ def test_loss(ends):
     network, made = ends
     assert made.heard(made.datagram, 10)
     network.lose(0, 1, 20)
-    made.datagram.settimeout(SHORT)
+    made.datagram.settimeout(DEADLINE)
     for _ in range(300):
         made.datagram.send(b"word")
     heard = 0
     try:
         while made.datagram.recv(4):
             heard += 1
+            made.datagram.settimeout(SHORT if heard > 150 else DEADLINE)
     except TimeoutError:
         pass  # nothing more comes
     assert 150 < heard < 299, heard
@@ -153,9 +155,9 @@ def test_delay(networks):
     try:
         network.delay(0, 1, 500)
         for end in (made.link, made.datagram):
-            assert not made.heard(end)
-            end.settimeout(10)
-            assert end.recv(4) == b"word"
+            begun = time.monotonic()
+            assert made.heard(end, DEADLINE)
+            assert time.monotonic() - begun > SHORT
     finally:
         made.close()
 

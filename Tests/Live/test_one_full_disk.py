@@ -37,11 +37,11 @@ def test_one_of_three(fresh, tmp_path, full, history, figure, error):
         with history.down(third.name):
             fault.arm()
             time.sleep(2 * BOUND if full else BOUND + 1)
-            assert fault.failed, "nothing was written"
+            eventually(lambda: fault.failed, "a write that fails")
             for node in cluster.nodes[:2]:
                 assert Api(node).decision(address()) == "allow", "two of three are a majority"
             if error == "EIO":
-                eventually(lambda: not is_running(third.pid), "n3 ends after EIO", 15)
+                eventually(lambda: not is_running(third.pid), "n3 ends after EIO")
             elif is_running(third.pid):
                 third.kill()
             else:

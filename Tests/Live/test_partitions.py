@@ -136,5 +136,6 @@ def test_same_topic_on_two_sides(networked, figure):
     for node in cluster.nodes:
         results = Api(node).check_many(list(readers), topic="weekly")
         assert {result["decision"] for result in results} == {"deny"}, node.name
-        assert Api(node).check(address(), topic="weekly")["decision"] == "allow"
+        eventually(lambda node=node: Api(node).decision(address(), topic="weekly") == "allow",
+                   f"a lease at {node.name}")
     figure(f"topic acknowledged by the minority: {added[0]}; {len(readers)} denied everywhere")

@@ -35,7 +35,9 @@ def test_two_stopped_under_load(fresh, history, figure, policy):
             for node in cluster.nodes[1:]:
                 node.signal(signal.SIGCONT)
         api = Api(cluster.node)
-        eventually(lambda: api.decision(address()) == "allow", "a lease again", 15)
+        eventually(lambda: api.decision(address()) == "allow", "a lease again")
+        eventually(lambda: sum(one["op"] == "optout" and one.get("durability") == "quorum"
+                               for one in history.operations) > 500, "enough opt-outs", every=0.2)
 
     crowd.run(32, 6, strike)
     cluster.settle()

@@ -15,7 +15,8 @@ import pytest
 
 from api import Api
 from cluster import eventually
-from load import Storm, lost, readers_with_tokens
+from load import lost, readers_with_tokens
+from test_crash import stormed
 
 EXT4_IOC_SHUTDOWN = 0x8004587D
 NO_LOG_FLUSH = struct.pack("I", 2)
@@ -46,7 +47,7 @@ class Disk:
 
     def unplug(self):
         """Unmounts, once nobody uses it."""
-        eventually(lambda: not run("umount", self.mount), "umount", 15)
+        eventually(lambda: not run("umount", self.mount), "umount")
 
     def cut(self):
         """From this instant nothing reaches the image."""
@@ -87,12 +88,12 @@ def test_the_rig_loses_unsynced_bytes(disk):
 def test_power_cut(disk, logged, full, figure):
     """One power-cut round as in the reliability notes: lost 0."""
     made = logged(directory=disk.mount)
-    node, everyone = made.node, []
+    node, everyone, dice = made.node, [], random.Random(1)
     try:
         for _ in range(10 if full else 1):
             os.sync()  # the directory that `dev` made is not what is cut here
             readers, tokens = readers_with_tokens(Api(node), 4_000)
-            storm = Storm(node, tokens).run(32, random.uniform(0.3, 1.0), disk.cut)
+            storm = stormed(node, tokens, 32, dice.uniform(0.3, 1.0), disk.cut)
             everyone += [readers[person] for person in storm.acknowledged]
             node.kill()
             disk.unplug()

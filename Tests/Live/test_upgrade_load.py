@@ -97,6 +97,7 @@ def test_rolling_upgrade(fresh, full, figure):
             lambda: quell("upgrade", "finalize", "--cluster", cluster.file).returncode == 0,
             "finalized", every=0.5)
         time.sleep(5 if full else 1)
+        eventually(lambda: sum(client.served for client in clients) > 1_000, "enough requests")
     finally:
         for client in clients:
             client.stopping = True
