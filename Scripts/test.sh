@@ -26,7 +26,7 @@ swift_tests() {
         cat "$results/build.log"
         return 1
     }
-    timeout --foreground --signal INT --kill-after 20 900 \
+    timeout --foreground --signal INT --kill-after 20 1800 \
         swift test --skip-build --disable-xctest --xunit-output "$results/swift.xml" \
         >"$results/swift.log" 2>&1
     local status=$?

@@ -67,3 +67,8 @@ extension Person {
         out.append(bigEndian: recipient.low)
     }
 }
+
+extension MarkKey {
+    /// Where this hard bounce stands while it is on probation.
+    public var probation: MarkKey { MarkKey(person: person, scope: scope, reason: .softBounce) }
+}

@@ -316,6 +316,11 @@ def test_people_of_a_large_list_are_denied_at_once(three, tmp_path):
                  three.file)
     assert done.returncode == 0, done
     asked = readers[::7] + [address() for _ in range(100)]
+    # One voter may be behind the majority, and be the holder that answers.
+    for voter in three.nodes:
+        eventually(lambda voter=voter: all(
+            result["decision"] == "deny" for result in Api(voter).check_many(readers[6::7])), "all")
+        voter.status()
     decisions = [result["decision"] for result in Api(three.caches[0]).check_many(asked)]
     assert decisions == ["deny"] * 10_000 + ["allow"] * 100
 

@@ -151,7 +151,7 @@ def test_an_address_that_comes_later(fresh, service, tmp_path):
     api, words = Api(cluster.node), command(cluster, service, "sendgrid", tmp_path)
     known, late, back = (f"{name}@people.example" for name in ("known", "late", "back"))
     file.write_text(known)
-    assert "newz" in quell(*words, "--topic", "newz").stderr
+    assert "Unknown topic" in quell(*words, "--topic", "newz").stderr
     ids = {one: api.suppress(one)["id"] for one in (known, late, back)}
     with running(words):
         owes(tmp_path, 2)

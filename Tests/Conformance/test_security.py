@@ -189,6 +189,7 @@ def test_another_tenants_key(tenants):
     """Another tenant's key finds neither streams nor people of this one, whatever it asks."""
     own, reader = Api(tenants.node), address()
     own.suppress(reader)
+    own.suppress(address(), reason="hard_bounce")
     ids = own.ids(reader)
     place = {"stream": "marketing", "topic": "news"}
     query = f"stream=marketing&topic=news&address={reader}"
@@ -202,6 +203,8 @@ def test_another_tenants_key(tenants):
         "suppress-post": ("", {**place, "address": reader}, 404),
         "history-get": (f"?address={reader}", None, 200),
         "consent-post": ("", {**place, **consent}, 404),
+        "undo-post": ("", {"reason": "hard_bounce", "domain": "*", "from": "2020-01-01",
+                           "to": "2099-01-01", "apply": True}, 200),
         "links-post": ("", {**place, "addresses": [reader]}, 404),
         "imports-post": ("?stream=marketing", [reader], 404), "export-get": ("", None, 200),
         "changes-get": ("", None, 200), "people-post": ("", {"addresses": [reader]}, 200)}
@@ -216,6 +219,9 @@ def test_another_tenants_key(tenants):
                 assert set(answer.json()) == {"cursor", "staleness_ms"}, "no line, only the end"
             elif operation["operationId"] == "people-post":
                 assert answer.json() != own.send("POST", "/v1/people", body).json()
+            elif operation["operationId"] == "undo-post":
+                assert answer.json()["kept"] == 0
+                assert own.ok("POST", "/v1/undo", body)["kept"] == 1
             elif status == 200:
                 assert answer.body in (b"", b'{"marks":[]}') \
                     or answer.json().get("history") == [], answer

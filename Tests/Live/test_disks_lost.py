@@ -126,16 +126,16 @@ def test_wiped_with_its_receipt_in_flight(networked, figure):
     isolate(cluster.network, 2)
     reader = address()
     token = Api(second).token(reader)
-    cluster.network.delay(0, 1, 1_500)
+    cluster.network.delay(0, 1, 1_200)
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         begun = time.monotonic()
         answering = pool.submit(one_click, second, token)
         eventually(lambda: decision(first, reader) == "deny", "the write on n1")
-        time.sleep(0.1)  # its commit takes a millisecond
+        eventually(lambda: first.status()["marks"]["count"] == 1, "on its disk")
         first.kill()
         wipe(first)
-        first.run(wait=False)
         wiped = time.monotonic() - begun
+        first.run(wait=False)
         answer = answering.result()
         answered = time.monotonic() - begun
     assert answer.status == 200 and answer.header("quell-durability") == "quorum", answer

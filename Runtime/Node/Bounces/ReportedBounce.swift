@@ -49,11 +49,6 @@ extension Mark {
     }
 }
 
-extension MarkKey {
-    /// Where this hard bounce stands while it is on probation.
-    var probation: MarkKey { MarkKey(person: person, scope: scope, reason: .softBounce) }
-}
-
 extension ServingLoop {
     /// The tag of a domain in any spelling; nil for what is none.
     func tag(ofDomain name: some Sequence<UInt8>, _ tenant: KnownTenant) -> DomainTag? {

@@ -118,6 +118,13 @@ struct Promises: Sendable {
         for (n, draft) in write.drafts.enumerated() where n < dots.count {
             let source: Source
             switch draft {
+            // The holder has put it on probation, under another key.
+            case .suppress(let key, _, _)
+            where key.reason == .hardBounce
+                && marks.contains(where: {
+                    $0.key == key.probation && $0.mark?.hasSeen(dots.dot(n)) == true
+                }):
+                continue
             case .suppress(_, let known, _): source = known
             case .list(let list): source = list.source
             case .consent, .register, .refs: continue
