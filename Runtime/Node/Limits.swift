@@ -85,6 +85,8 @@ enum Limits {
     /// Nanoseconds for which a consent waits for what it names: with its own write it stays within
     /// that deadline.
     static let earlyConsentNanos: UInt64 = Cluster.Limits.acknowledgeDeadlineNanos * 3 / 4
+    /// Failed dials that the log is not told of again: four causes for each of 1,024 members.
+    static let dialFailuresCount: Int = 4_096
     /// Consents that wait so: each is looked at in every turn.
     static let earlyConsentsCount: Int = 256
     /// Mails that wait for the process that reads them, of 256 KiB at most: half a second of it.

@@ -50,6 +50,8 @@ struct Doctor: ParsableCommand {
         let path = config ?? InstalledNode.configuration
         if config != nil || FileManager.default.fileExists(atPath: path) {
             found += MachineCheck.findings(configuration: path)
+        } else if !json {
+            note("note: keys, disk and clock of a node are looked at with --config FILE")
         }
         found += MachineCheck.variables() + MachineCheck.engine()
         do { found += try ClusterCheck.findings(try target.adminDoors()) } catch {
@@ -103,7 +105,7 @@ enum MachineCheck {
             if name == "recovery.key" {
                 found.append(
                     .warning(
-                        "\(path) opens every backup: move it to where a lost site takes it not"
+                        "\(path) opens every backup: move it away from the nodes and their site"
                     )
                 )
             }

@@ -79,6 +79,7 @@ struct FirstConfiguration: ParsableArguments {
             let name = other.name
             print("copy \(keys)/cluster.key to \(name), then the same with --name \(name)")
         }
+        if publicURL == nil { print("set public_url there before this node makes links for mail") }
         let hasUnit = isPackage && FileManager.default.fileExists(atPath: "/run/systemd/system")
         print(hasUnit ? "systemctl enable --now quell" : "quell serve --config \(place)")
     }
@@ -103,6 +104,13 @@ struct FirstConfiguration: ParsableArguments {
             }
             guard parts.count == 2, parts.allSatisfy({ !$0.isEmpty }) else {
                 throw Failure(.usage, "--voters: `\(item)` is no voter; write n1=10.0.0.1,n2=...")
+            }
+            guard parts[1].count(where: { $0 == ":" }) != 1 else {
+                throw Failure(
+                    .usage,
+                    "--voters: `\(item)` has a port; write hosts alone, on one machine 127.0.0.11 "
+                        + "and so on"
+                )
             }
             found.append((parts[0], parts[1]))
         }

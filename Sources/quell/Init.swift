@@ -40,7 +40,7 @@ struct Init: ParsableCommand {
         print("\(directory)/deployer.key  signs functions; for whoever deploys them")
         print("\(directory)/recovery.key  opens backups; move it away from every node, now")
         print("\(directory)/recovery.pub  its public half, for the node that founds the cluster")
-        print("Without recovery.key no backup can be read. Keep it where a lost site takes it not.")
+        print("Without recovery.key no backup can be read. Keep it away from all nodes.")
     }
 }
 

@@ -25,6 +25,7 @@ import Node
         Crash.tellNothing()
         do {
             var command = try parseAsRoot()
+            if !(command is Doctor) { noteMisspelled() }
             try command.run()
         } catch let failure as Failure {
             end(failure.code.rawValue, "quell: \(failure.description)")
@@ -33,6 +34,14 @@ import Node
             // Help and version are no failures, and go to standard output.
             if code.isSuccess { exit(withError: error) }
             end(code.rawValue, fullMessage(for: error))
+        }
+    }
+
+    /// A variable that is passed over may mean another cluster, or a weaker bound.
+    private static func noteMisspelled() {
+        let all = Variables.misspelled(in: ProcessInfo.processInfo.environment, within: 2)
+        for case (let name, let meant?) in all {
+            note("quell: \(name) is not read; did you mean \(meant)?")
         }
     }
 

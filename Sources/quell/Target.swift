@@ -148,14 +148,20 @@ extension Target.Doors {
         _ body: (QuellClient) throws(ClientError) -> R
     ) throws(Failure) -> R {
         var last = "no node is named"
+        var ofCache: ClientError?
         for address in ordered {
             do throws(ClientError) {
                 return try body(try QuellClient(address: address, key: key, limits: limits))
             } catch {
-                guard case .unreachable(let why) = error else { throw Failure(error) }
-                last = why
+                switch error {
+                case .unreachable(let why): last = why
+                // A cache node, which has done nothing.
+                case .refused(503, _, let why) where why.contains("holds all"): ofCache = error
+                default: throw Failure(error)
+                }
             }
         }
+        if let ofCache { throw Failure(ofCache) }
         throw Failure(.unreachable, "\(last); is the node running?")
     }
 }

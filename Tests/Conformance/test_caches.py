@@ -273,6 +273,8 @@ def test_what_it_cannot_do_is_said(three):
             ("GET", "/v1/export", None), ("GET", "/v1/suppressions?address=a@example.org", None),
             ("POST", "/v1/consents", {})):
         assert "ask one that holds all" in problem(api.send(method, path, body), 503)["detail"]
+    both = {"QUELL_URL": f"{node.http},{three.node.http}", "QUELL_API_KEY": three.api_key}
+    assert quell("show", address(), env=both).returncode == 0, "the next node is asked"
     headers = {"Authorization": f"Bearer {three.admin_key}", "Content-Type": "application/json"}
     for method, path in (("POST", "/v1/tenants"), ("POST", "/v1/repair"), ("GET", "/v1/voters")):
         refused = call(node.admin, method, path, b"{}" if method == "POST" else None, headers)
@@ -400,6 +402,47 @@ def test_without_holders_nobody_is_allowed(three):
         eventually(lambda: api.send("GET", "/readyz").status == 503, "not ready")
     eventually(lambda: api.send("GET", "/readyz").status == 200, "ready")
     eventually(lambda: api.decision(reader) == "allow", "an answer")
+
+
+def test_without_a_majority_a_balancer_sends_clicks_elsewhere(three):
+    """A voter would take them as `local`; here they are refused, so it must not say ready."""
+    def status():
+        return call(three.caches[0].http, "GET", "/readyz?for=unsubscribe").status
+
+    with paused(*three.nodes[1:]):
+        eventually(lambda: status() == 503, "not ready for opt-outs")
+    eventually(lambda: status() == 200, "ready for them")
+
+
+def test_holders_that_answer_a_hello_late(three):
+    """It has gone on to others meanwhile; it ends with two links, and keeps them."""
+    peers = [node.entry["peer"] for node in three.nodes]
+    node = joiner(three, "patient", "z1", *peers, flags=(("--holds", "cache"),), run=False)
+    with paused(*three.nodes):
+        node.run(wait=False)
+        time.sleep(1.7)
+    node.wait_ready()
+
+    def is_calm():
+        before = node.log.read_text()
+        time.sleep(2)
+        return node.log.read_text() == before and len(node.status()["peers"]) == 2
+
+    eventually(is_calm, "no more links that come and go")
+    assert node.stop() == 0
+
+
+@pytest.mark.parametrize("holds", ["cache", "all"])
+def test_another_cluster_key_is_named(three, tmp_path, holds):
+    """By the node that gets no link, where its operator looks; so is a misspelled variable."""
+    (tmp_path / "other.key").write_text("ab" * 32)
+    node = joiner(three, f"lost-{holds}", "z1", three.node.entry["peer"], run=False,
+                  flags=(("--holds", holds), ("--cluster-key", tmp_path / "other.key")))
+    node.run(env={"QUELL_STALENES_BOUND": "5s"}, wait=False)
+    eventually(lambda: "another cluster key" in node.log.read_text(), "the cause in the log")
+    eventually(lambda: "--join" in call(node.admin, "GET", "/readyz").text, "and in /readyz")
+    assert "did you mean QUELL_STALENESS_BOUND" in node.log.read_text()
+    node.kill()
 
 
 def test_a_holder_that_dies_costs_no_answer(three):

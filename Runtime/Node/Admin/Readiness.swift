@@ -25,7 +25,7 @@ enum Unready: Int {
         damaged, learner
     case joining, closed, held
     case noLease, stale, functions, evicted
-    case noHolder
+    case noHolder, unlinked
 
     /// For the operator; after "not ready: ".
     var words: String {
@@ -49,6 +49,7 @@ enum Unready: Int {
         case .noLease: "no lease: a majority of voters has not confirmed what is shown here"
         case .stale: "the lease is older than the staleness bound"
         case .noHolder: "none of the nodes in --join answers and has a lease; see the log"
+        case .unlinked: "no link to a node of --join; the log says why"
         case .functions: "the active `check` is not here yet; see `quell fn status`"
         }
     }
@@ -82,7 +83,9 @@ extension NodeLoop {
     /// What is against opt-outs here; nil while a local commit works.
     var unwritable: Unready? {
         if let cause = common { return cause }
-        if let holders { return holders.isLinked ? nil : .noHolder }
+        if let holders {
+            return holders.takesWrites(now: Clock.bootNanoseconds()) ? nil : .noHolder
+        }
         if isLogFull { return .full }
         if peers.isCloned { return .cloned }
         return view.isFull ? .shedding : nil
@@ -93,7 +96,9 @@ extension NodeLoop {
         if metrics.failed.now == 1 { return .failed }
         if peers.isEvicted { return .evicted }
         if listening.count < doors.count { return .starting }
-        return catalog.isUsable ? nil : .noCatalog
+        if catalog.isUsable { return nil }
+        let isLinked = holders?.isLinked ?? !peers.peers.isEmpty
+        return isLinked || config.join.isEmpty ? .noCatalog : .unlinked
     }
 
     /// Tells the serving loops; once a tick, and whenever an answer turns.

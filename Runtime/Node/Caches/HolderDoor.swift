@@ -46,6 +46,7 @@ final class HolderDoor: PeerService {
     private var server: PeerServer?
     private var linked: [PeerLinkID: PeerIdentity] = [:]
     private var choice: HolderChoice
+    private var failures = DialFailures()
     /// What this turn says to each loop, in order.
     private var said: [[LoopMessage]]
     /// Loops that missed something.
@@ -91,8 +92,13 @@ final class HolderDoor: PeerService {
     /// Whether somebody without a mark would be allowed now.
     func mayAllow(now: UInt64) -> Bool { isOpen && machine.mayAllow(now: now) }
 
-    /// Whether an opt-out can be handed to somebody.
+    /// Whether some holder is linked.
     var isLinked: Bool { !linked.isEmpty }
+
+    /// Whether a holder has reached a majority lately: without one, opt-outs are refused here.
+    func takesWrites(now: UInt64) -> Bool {
+        machine.asOfNanos.map { now <= $0 + Limits.answerDeadlineNanos } ?? false
+    }
 
     /// Age of what an answer would rest on.
     func reachNanos(now: UInt64) -> UInt64? { machine.reachNanos(now: now) }
@@ -146,6 +152,11 @@ final class HolderDoor: PeerService {
         let now = Clock.bootNanoseconds()
         let links = choice.dialed.map { holder in
             server.link(host: holder.host, port: holder.port).map { CacheLink(raw: $0.raw) }
+        }
+        // A holder that stood still may answer a hello long after it was replaced, and would take
+        // the place of a chosen one.
+        for stray in linked.keys where !links.contains(CacheLink(raw: stray.raw)) {
+            server.end(stray)
         }
         let isUp = links.map { $0.map { machine.isProving($0, now: now) } ?? false }
         let serving = links.map { $0.flatMap { machine.distance(ofServing: $0, now: now) } }
@@ -347,15 +358,8 @@ final class HolderDoor: PeerService {
     func stranger(from address: [UInt8], _ why: PeerEnd) {}
 
     func failed(address: [UInt8], _ why: PeerEnd) {
-        switch why {
-        case .wrongKey, .otherCluster, .otherProtocol, .garbage, .forged, .malformed, .farewell:
-            node.log.notice(
-                "no link to a holder",
-                ["address": String(decoding: address, as: UTF8.self), "cause": "\(why)"]
-            )
-        // Dials of nodes that are down come back every second; they are no news.
-        default: break
-        }
+        guard let facts = failures.news(address, why, isAlone: !isLinked) else { return }
+        node.log.notice("no link to a holder", facts)
     }
 }
 

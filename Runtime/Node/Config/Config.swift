@@ -68,6 +68,8 @@ public struct Config: Sendable {
     public var backupKeepCount: Int
     /// People of one domain who bounce within ten minutes before it is on probation; 0 for never.
     public var massBouncesCount: Int
+    /// Whether somebody has said where links lead.
+    public var hasPublicURL: Bool
     /// Nanoseconds between background repairs; 0 for never.
     public var repairIntervalNanos: UInt64
     /// Bytes of pages that are taken in a second.
@@ -182,6 +184,7 @@ public struct Config: Sendable {
             default: "24h",
             in: Limits.backupEveryNanos
         )
+        hasPublicURL = reader.isSet(.publicURL)
         massBouncesCount = try reader.number(
             .massBounces,
             default: 1_000,

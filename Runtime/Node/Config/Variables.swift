@@ -13,7 +13,8 @@ public enum Variables {
 
     /// Variables that nothing reads, each with the one that was probably meant.
     public static func misspelled(
-        in environment: [String: String]
+        in environment: [String: String],
+        within edits: Int = 3
     ) -> [(name: String, meant: String?)] {
         let known = ConfigKey.allCases.map(\.variable) + others
         return environment.keys.sorted().compactMap { name in
@@ -22,7 +23,7 @@ public enum Variables {
             else { return nil }
             let near = known.map { (name: $0, distance: editDistance($0, name)) }
                 .min { $0.distance < $1.distance }
-            return (name, near.flatMap { $0.distance <= 3 ? $0.name : nil })
+            return (name, near.flatMap { $0.distance <= edits ? $0.name : nil })
         }
     }
 

@@ -191,6 +191,9 @@ final class NodeLoop: Turn {
         ) { [unowned self] in tick() }
         if let key = catalog.sketchKey { store.adopt(key) }
         if catalog.registers.isEmpty { bootstrap() }
+        if !config.hasPublicURL, !config.join.isEmpty {
+            log.warning("links made here lead to this node alone; set public_url as on the others")
+        }
         joiningBegins()
         lifeBegins()
         deploys.open(peers) { [unowned self] in deployed($0) }

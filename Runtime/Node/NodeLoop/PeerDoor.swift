@@ -115,8 +115,7 @@ final class PeerDoor: PeerService {
     /// Bytes of the pages that came.
     private(set) var pageBytes: UInt64 = 0
     private var strangers = Strangers()
-    /// Addresses whose name the resolver did not know, told once each.
-    private var unknownNames: Set<[UInt8]> = []
+    private var failures = DialFailures()
     /// Ids under which two nodes answer.
     private var clones = Clones()
     private var own = NodeID(raw: 0)
@@ -409,16 +408,8 @@ final class PeerDoor: PeerService {
         if case .failed(-ECONNREFUSED) = why { members?.refused(address: address) }
         if case .otherProtocol(let theirs) = why { return refuse(address, theirs) }
         if why == .farewell(.evicted) { members?.evicted() }
-        // Dials of nodes that are down come back every second; they are no news.
-        switch why {
-        case .nameUnknown where !unknownNames.insert(address).inserted: return
-        case .nameUnknown, .wrongKey, .otherCluster, .garbage, .forged, .malformed, .cloned: break
-        default: return
-        }
-        log.notice(
-            "no link",
-            ["address": String(decoding: address, as: UTF8.self), "cause": "\(why)"]
-        )
+        guard let facts = failures.news(address, why, isAlone: links.isEmpty) else { return }
+        log.notice("no link", facts)
     }
 
     /// Told once for each address, and shown for as long as it does not link.

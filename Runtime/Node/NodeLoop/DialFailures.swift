@@ -1,0 +1,31 @@
+// Why an address gives no link, for the log: once for each cause, with what to look at.
+//
+// A node with another cluster key hangs up without a word, as it does on any stranger. That and a
+// closed port are the life of a network, and news only to a node that has no link at all.
+
+import Servers
+
+/// What the log has heard; a plain value.
+struct DialFailures {
+    private var told: Set<[String: String]> = []
+
+    /// What the log should hear of a dial that failed; nil for nothing.
+    mutating func news(_ address: [UInt8], _ why: PeerEnd, isAlone: Bool) -> [String: String]? {
+        let help: String
+        switch why {
+        case .nameUnknown: help = "no address has this name"
+        case .garbage: help = "no peer port of Quell, which is the base port + 3"
+        case .wrongKey, .forged, .otherCluster: help = "another cluster, or another cluster key"
+        case .malformed, .cloned, .otherProtocol: help = "see that node's log"
+        case .failed, .peerClosed, .handshakeTime:
+            guard isAlone else { return nil }
+            help = "it is down, this is not its peer port, or it has another cluster key"
+        default: return nil
+        }
+        let facts = [
+            "address": String(decoding: address, as: UTF8.self), "cause": "\(why)", "help": help,
+        ]
+        if told.count >= Limits.dialFailuresCount { told = [] }
+        return told.insert(facts).inserted ? facts : nil
+    }
+}
