@@ -10,6 +10,8 @@ public struct Undone: Sendable {
     public let onProbation: Int64
     /// Hard bounces of that time that stay, for something else stands behind them.
     public let kept: Int64
+    /// Marks of the domain that went on probation at another time, and stay there.
+    public let outside: Int64
     /// What the histories call it; nil for a preview.
     public let operation: String?
     /// The answer as it came.
@@ -34,12 +36,13 @@ extension QuellClient {
         }
         let json = try ask(request)
         guard let hard = json["hard_bounces"]?.integer, let soft = json["on_probation"]?.integer,
-            let kept = json["kept"]?.integer
+            let kept = json["kept"]?.integer, let outside = json["outside"]?.integer
         else { throw unexpected("counts of bounces") }
         return Undone(
             hardBounces: hard,
             onProbation: soft,
             kept: kept,
+            outside: outside,
             operation: json["operation"]?.string,
             json: json.text
         )

@@ -30,7 +30,9 @@ enum StopWords {
 
     private static func isStop(_ line: ArraySlice<UInt8>, words most: Int) -> Bool {
         let words = Words(line)
-        if words.count <= most, words.say(requests), !words.say(denials) { return true }
+        if words.count <= most, words.say(requests) || words.say(sentences), !words.say(denials) {
+            return true
+        }
         guard line.count <= 100 else { return false }
         // Other alphabets have no words of ASCII.
         let text = String(decoding: line.trimmed, as: UTF8.self).lowercased()
@@ -40,7 +42,9 @@ enum StopWords {
     /// Letters with accents are blanks here, as in `Words`.
     private static let requests: [Phrase] = [
         " unsubscribe ", " opt out ", " optout ", " remove me ", " take me off ", " stop sending ",
-        " stop emailing ", " stop mailing ", " cancel my subscription ",
+        " stop emailing ", " stop mailing ", " cancel my subscription ", " be unsubscribed ",
+        " unsub ", " unsubcribe ", " unsuscribe ", " unsubscibe ", " unsubsribe ", " unsubscrib ",
+        " un subscribe ", " opt me out ", " delete me ", " be removed from ", " leave me alone ",
         " abmelden ", " abbestellen ", " austragen ", " d sabonner ", " d sabonnement ",
         " d sinscrire ", " d sinscription ", " darse de baja ", " dar de baja ", " darme de baja ",
         " cancelar suscripci", " cancellami ", " disiscri", " cancelar inscri",
@@ -48,11 +52,34 @@ enum StopWords {
         " avregistrera ", " avprenumerera ",
     ]
 
+    /// Each beginning with each end.
+    private static let sentences: [Phrase] = [
+        (
+            ["stop", "quit"],
+            ["writing to me", "writing me", "contacting me", "spamming", "e mailing"]
+        ),
+        (
+            ["do not", "don t", "dont", "never"],
+            [
+                "email me", "e mail me", "mail me", "contact me", "write to me", "write me",
+                "send me any", "send me these", "want these", "wish to receive", "want to receive",
+            ]
+        ),
+        (["no longer"], ["wish to receive", "want to receive", "want these"]),
+        (["no more", "stop these", "stop the", "stop all"], ["emails", "e mails", "newsletters"]),
+        (["remove my", "delete my"], ["email from", "email address", "address from"]),
+    ].flatMap { (beginnings: [String], ends: [String]) in
+        beginnings.flatMap { first in ends.map { Phrase(stringLiteral: " \(first) \($0) ") } }
+    }
+
     private static let denials: [Phrase] = [
         " re ", " how ", " why did ", " not unsubscribe ", " don t unsubscribe ",
         " didn t unsubscribe ", " never unsubscribe ", " want to unsubscribe my ",
         " not want to unsubscribe ", " don t want to unsubscribe ", " nicht abmelden ",
-        " ne pas me d sabonner ",
+        " ne pas me d sabonner ", " not stop ", " don t stop ", " never stop ", " not remove ",
+        " don t remove ", " not delete ", " don t delete ", " not want to be unsubscribed ",
+        " don t want to be unsubscribed ", " not want to be removed ", " don t want to be removed ",
+        " you never ", " you don t ", " you do not ",
     ]
 
     private static let lines: Set<String> = [

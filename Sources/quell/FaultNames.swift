@@ -75,6 +75,11 @@ struct FaultNames {
             why = "no such time zone, or none that the kit has"
         }
         guard let own = frames.first(where: \.isOwn) else { return why }
+        // Inlined code of Swift's library may bear the line of its caller, under its own name.
+        let isInlined = ["specialized Sequence.", "specialized Collection.", "swift_"].contains {
+            own.function.hasPrefix($0)
+        }
+        if isInlined { return "\(why) in \(own.file):\(own.line)" }
         return "\(why) in \(own.function), \(own.file):\(own.line)"
     }
 

@@ -365,7 +365,7 @@ struct FnBan: ParsableCommand {
                 """
                 Nothing serves \(done.name) now: there was no version before it.
                 `quell fn rollback \(done.name) --to DIGEST` lets another one serve; \
-                `quell fn list` shows them.
+                `quell fn versions \(done.name)` shows them.
                 """
             )
         }

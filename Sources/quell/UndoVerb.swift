@@ -21,7 +21,7 @@ struct UndoVerb: ParsableCommand {
     @Option(name: .long, help: "What follows the @; * for every domain.") var domain: String
     @Option(name: .long, help: "When the first one arrived: a time, or a day in UTC.")
     var from: String
-    @Option(name: .long, help: "When the last one did; a day counts to its end.") var to: String
+    @Option(name: .long, help: "A minute after the last one, or its day.") var to: String
     @Flag(name: .long, help: "Take them back.") var apply: Bool = false
     @Flag(name: .long, help: "Print JSON.") var json: Bool = false
     @OptionGroup var target: Target
@@ -43,6 +43,11 @@ struct UndoVerb: ParsableCommand {
                 print("\(counts) are taken back, operation \(operation)")
             } else {
                 print("\(counts) would be taken back; nothing is changed without --apply")
+            }
+            if done.outside > 0 {
+                print(
+                    "\(done.outside) more went on probation outside this window; widen it for them"
+                )
             }
             if done.kept > 0 {
                 print(

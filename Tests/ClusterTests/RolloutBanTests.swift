@@ -62,6 +62,7 @@ struct RolloutBanTests {
             #expect(site.activated.suffix(2) == ["greet 1 g4", "greet 3 g5"])
         }
         #expect(story.state(4, at: 1) == nil)
+        #expect(story.registers["greet"]?.activation.before == [digest(1)])
     }
 
     // MARK: bans

@@ -20,6 +20,7 @@ from botocore.credentials import Credentials
 
 from api import Api
 from cluster import BINARY, eventually, quell
+from mails import bounce, hand
 
 PATHS = {"sendgrid": "/v3/asm/groups/42/suppressions", "mailgun": "/v3/example.com/unsubscribes",
          "postmark": "/message-streams/news/suppressions", "ses": "/v2/email/suppression/addresses"}
@@ -163,3 +164,21 @@ def test_an_address_that_comes_later(fresh, service, tmp_path):
         owes(tmp_path, 0)
         eventually((tmp_path / "place.lifted").exists, "a word of who was lifted")
     assert service.listed == {known, late}
+    done = quell(*words, "--topic", "news")
+    assert done.returncode == 78 and "a --state of its own" in done.stderr, done
+
+
+def test_a_reported_bounce_waits_once(fresh, service, tmp_path):
+    """For 11 minutes, however often the program starts meanwhile."""
+    cluster, dead = fresh("--mail-domain", "m.example.com"), "dead@people.example"
+    words, file = command(cluster, service, "sendgrid", tmp_path), tmp_path / "place.owed"
+    (tmp_path / "people.csv").write_text(dead)
+    path = Api(cluster.node).links([dead])[0]["return_path"]
+    assert hand(cluster.node, bounce("550 5.1.1 User unknown"), path) == [250]
+    with running(words):
+        owes(tmp_path, 1)
+    due = file.read_text().splitlines()[1].split()[0]
+    assert int(due) > time.time() + 600 and not service.times
+    file.write_text(file.read_text().replace(due, str(int(due) - 660)))
+    with running(words):
+        eventually(lambda: service.listed == {dead}, "its time is over")

@@ -108,7 +108,9 @@ def test_a_provider_calls_everybody_unknown(three, firing):
     eventually(lambda: "QuellMassBounces" in firing(), "the alert", 90, every=0.3)
     assert any("december.example" in node.log.read_text() for node in three.nodes)
 
-    counts = {"hard_bounces": 0, "on_probation": COUNT + 1, "kept": 1}
+    counts = {"hard_bounces": 0, "on_probation": COUNT + 1, "kept": 1, "outside": 0}
+    early = ("--from", "2020-01-01T00:00:00+0000", "--to", "2020-01-02")
+    assert undo(three, "december.example", *early, code=1)["outside"] == COUNT + 1
     assert undo(three, "December.Example", *EVER) == {"applied": False, "operation": None, **counts}
     assert reasons(three.node, people) == {"soft_bounce": COUNT}
     began = time.monotonic()

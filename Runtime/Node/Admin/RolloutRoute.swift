@@ -95,11 +95,11 @@ extension NodeLoop {
             return try propose(name, .goBack(try published(name, text)), by: asker, exchange)
         }
         guard let now = catalog.activation(of: name)?.activation else {
-            throw Refused(.notFound, "No version of \(name) is active.")
+            throw inactive(name)
         }
         if now.trial != nil { return try propose(name, .endTrial, by: asker, exchange) }
         guard now.digest != nil || !now.before.isEmpty else {
-            throw Refused(.notFound, "No version of \(name) is active.")
+            throw inactive(name)
         }
         let notices = deploys.machine.notices
         // An older one may have been forgotten since.
@@ -126,8 +126,12 @@ extension NodeLoop {
         let name = try parameter(call, "name")
         guard let now = catalog.activation(of: name)?.activation,
             now.digest != nil || now.trial != nil
-        else { throw Refused(.notFound, "No version of \(name) is active.") }
+        else { throw inactive(name) }
         return try propose(name, .serve(nil), by: FunctionAsker(admin), exchange)
+    }
+
+    private func inactive(_ name: String) -> Refused {
+        Refused(.notFound, "No version of \(name) is active; `quell fn list` has the names.")
     }
 
     /// The digest of a version that this node has, by 8 digits of it or more.

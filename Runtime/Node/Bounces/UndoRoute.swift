@@ -29,7 +29,7 @@ extension ServingLoop {
             throw Refused(.badRequest, "Send `reason`, `domain`, `from`, `to`, and `apply`: true.")
         }
         guard try body.required("reason") == Reason.hardBounce.name else {
-            throw Refused(.badRequest, "Only the reason `hard_bounce` is taken back by a window.")
+            throw Refused(.badRequest, "`reason` is `hard_bounce`, also for those on probation.")
         }
         let name = try body.required("domain")
         let domain = name == "*" ? nil : tag(ofDomain: name.utf8, asker.tenant)
@@ -37,7 +37,9 @@ extension ServingLoop {
             throw Refused(.unprocessable, "`domain` is what follows the @ of an address, or `*`.")
         }
         let from = try body.moment("from", ofDay: "T00:00:00Z")
-        let to = try body.moment("to", ofDay: "T23:59:59.999Z")
+        // A second, like a day, counts to its end.
+        let rest: UInt64 = try body.required("to").contains(".") ? 0 : 999
+        let to = try body.moment("to", ofDay: "T23:59:59Z") + rest
         guard from <= to else { throw Refused(.unprocessable, "`to` lies before `from`.") }
         guard view.mayAllow(now()) else {
             throw Refused(.unavailable, "This node may lack bounces; ask one that is ready.")
@@ -75,6 +77,7 @@ final class UndoJob: StateJob {
     private var hardCount: Int = 0
     private var probationCount: Int = 0
     private var keptCount: Int = 0
+    private var outsideCount: Int = 0
 
     init(
         _ exchange: Exchange,
@@ -120,6 +123,10 @@ final class UndoJob: StateJob {
         return !isWaiting
     }
 
+    private func isOfDomain(_ said: SuppressingDot) -> Bool {
+        said.domain != nil && (domain == nil || said.domain == domain)
+    }
+
     private func walk(_ tenant: KnownTenant, on loop: ServingLoop) throws {
         var marks: [(key: MarkKey, mark: Mark?)] = []
         try loop.view.forEachMark(of: tenant.id, after: last, limit: Limits.exportPerTurnCount) {
@@ -131,7 +138,12 @@ final class UndoJob: StateJob {
             let isHard = key.reason == .hardBounce
             guard isHard || key.reason == .softBounce else { continue }
             let inWindow = mark.suppressions.filter { millis.contains($0.time.wallMillis) }
-            let meant = inWindow.filter { $0.domain != nil && $0.domain == domain ?? $0.domain }
+            let meant = inWindow.filter(isOfDomain)
+            if !isHard, meant.count < mark.suppressions.count(where: isOfDomain),
+                mark.isSuppressed(atSeconds: loop.now().wallMillis / 1_000)
+            {
+                outsideCount += 1
+            }
             if isHard, meant.count < mark.suppressions.count {
                 if !meant.isEmpty || inWindow.contains(where: { $0.domain == nil }) {
                     keptCount += 1
@@ -178,6 +190,7 @@ final class UndoJob: StateJob {
             json.field("hard_bounces", hardCount)
             json.field("on_probation", probationCount)
             json.field("kept", keptCount)
+            json.field("outside", outsideCount)
             json.endObject()
         }
     }
@@ -186,7 +199,11 @@ final class UndoJob: StateJob {
 extension JSONValue {
     /// A time in milliseconds since 1970; a day alone means this time of it.
     fileprivate func moment(_ name: String, ofDay time: String) throws -> UInt64 {
-        let text = try required(name)
+        var text = try required(name)
+        // The log writes its offset without a colon.
+        if text.count == 24, text.dropLast(4).last.map({ "+-".contains($0) }) == true {
+            text.insert(":", at: text.index(text.endIndex, offsetBy: -2))
+        }
         guard let millis = Timestamp.parse(text.utf8.count == 10 ? text + time : text) else {
             throw Refused(
                 .unprocessable,

@@ -74,7 +74,7 @@ extension PublicRoute: DescribedRoutes {
                 ),
                 answer: .object([
                     "applied": .flag, "operation": Shape.id.orNull, "hard_bounces": .count,
-                    "on_probation": .count, "kept": .count,
+                    "on_probation": .count, "kept": .count, "outside": .count,
                 ]),
                 .unprocessable
             )

@@ -154,7 +154,9 @@ extension ServingLoop: LMTPService {
         case .stop:
             if let claims = linked(reading) { return suppress(claims, .unsubscribe) }
             guard let claims = author(reading, of: mailbox) else {
-                return .unproven("who asks? use the unsubscribe link of the message")
+                return .unproven(
+                    "who asks, about which mail? use the unsubscribe link of the message"
+                )
             }
             return suppress(claims, .unsubscribe)
         }

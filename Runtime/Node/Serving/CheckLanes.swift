@@ -124,7 +124,7 @@ struct CheckLanes {
             if !trial.isCanary {
                 compare(trial.version, run, &comparisons)
             } else if isAnswered(&side, trial.version, run) {
-                follow(side, trial.version, &decisions, &counted, &postponed)
+                follow(side, trial.version, run, &decisions, &counted, &postponed)
             } else if let serving = checking.serving {
                 _ = serve(&side, serving, run, &decisions, &counted, &postponed)
             } else {
@@ -157,7 +157,7 @@ struct CheckLanes {
             }
             return false
         }
-        follow(lane, serving, &decisions, &counted, &postponed)
+        follow(lane, serving, run, &decisions, &counted, &postponed)
         return true
     }
 
@@ -183,6 +183,7 @@ struct CheckLanes {
     private func follow(
         _ lane: borrowing CheckLane,
         _ version: ServedVersion,
+        _ run: CheckRun,
         _ decisions: inout [Decision],
         _ counted: inout [CountedAllow],
         _ postponed: inout [Int: UInt64]
@@ -193,7 +194,11 @@ struct CheckLanes {
             let index = lane.indices[place]
             let said = lane.call.decision(place)
             if said == .allow, decisions[index] != .allow { overruled += 1 }
-            if said == .deny, lane.call.most(place) != nil { isUncounted = true }
+            if said == .deny, decisions[index] == .allow, lane.call.most(place) != nil {
+                // The function's fault, not the person's word: the message waits.
+                isUncounted = true
+                postponed[index] = run.nowMillis + Limits.checkRetryMillis
+            }
             if decisions[index] == .allow, let millis = lane.call.notBefore(place) {
                 postponed[index] = millis
             }

@@ -179,6 +179,10 @@ extension Rollout {
                 // Behind what the nodes came with there is nothing.
                 older: before.isEmpty ? [] : rest.filter { $0 != digest && $0 != before[0] }
             )
+        case .goBack(let digest?)
+        where digest == left[name] && active?.before.contains(digest) != true:
+            // A rollback is taken back: what it had gone back to is the way back again.
+            return next(name, .serve(digest))
         case .goBack(let digest):
             let before = active?.before ?? []
             // One that never served here, or longer ago, stands before all of them.

@@ -129,7 +129,8 @@ struct Forward: ParsableCommand {
                 AddressBook(path: addresses, column: column, doors: doors),
                 topic: topic == "*" ? nil : topic,
                 isTransactional: mailClass == "transactional",
-                state: state ?? ""
+                state: state ?? "",
+                name: "\(to) \(stream) \(topic ?? "*") \(mailClass ?? "")"
             )
         }
         do throws(ClientError) {

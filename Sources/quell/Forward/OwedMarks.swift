@@ -1,7 +1,8 @@
 // Marks that a service's list should have and does not have yet; they outlive this program.
 //
-//     +PERSON STREAM TOPIC REASON      owed
-//     -PERSON STREAM TOPIC REASON      listed, or lifted
+//     URL STREAM TOPIC CLASS                first line: to which list, and what belongs there
+//     SECONDS PERSON STREAM TOPIC REASON    owed from this time on
+//     - PERSON STREAM TOPIC REASON          listed, or lifted
 //
 // The file grows by lines, and a start writes it anew with what is left. A last line that was cut
 // off does not count: the place in the feed had not moved past it.
@@ -25,27 +26,44 @@ extension OwedMark {
 /// All of them.
 struct OwedMarks {
     private let path: String
-    private(set) var marks: Set<OwedMark> = []
+    /// With the time from which each is owed.
+    private(set) var marks: [OwedMark: Date] = [:]
     private var unwritten: String = ""
 
-    init(path: String) throws(Failure) {
+    /// Refuses the file of another list, which would begin behind all that the first one has got.
+    init(path: String, list: String) throws(Failure) {
         self.path = path
+        var found: [OwedMark: Date] = [:]
         if FileManager.default.fileExists(atPath: path) {
-            let bytes = try Files.read(path, limitBytes: Files.size(path))
-            for line in bytes.split(separator: 0x0A, omittingEmptySubsequences: false).dropLast() {
-                let mark = OwedMark(words: String(decoding: line.dropFirst(), as: UTF8.self))
-                if line.first == 0x2B { marks.insert(mark) } else { marks.remove(mark) }
+            let lines = try Files.read(path, limitBytes: Files.size(path))
+                .split(separator: 0x0A, omittingEmptySubsequences: false).dropLast()
+                .map { String(decoding: $0, as: UTF8.self) }
+            guard lines.first == list else {
+                throw Failure(
+                    .configuration,
+                    "\(path): is of `\(lines.first ?? "")`; give this list a --state of its own"
+                )
+            }
+            for line in lines.dropFirst() {
+                let time = line.prefix { $0 != " " }
+                let mark = OwedMark(words: String(line.dropFirst(time.count + 1)))
+                found[mark] = UInt32(time).map { Date(timeIntervalSince1970: TimeInterval($0)) }
             }
         }
-        try Files.replace(path, marks.flatMap { "+\($0.words)\n".utf8 }, mode: 0o600)
+        for (mark, time) in found { insert(mark, from: time) }
+        try Files.replace(path, Array("\(list)\n\(unwritten)".utf8), mode: 0o600)
+        unwritten = ""
     }
 
-    mutating func insert(_ mark: OwedMark) {
-        if marks.insert(mark).inserted { unwritten += "+\(mark.words)\n" }
+    /// One that is owed already keeps its time.
+    mutating func insert(_ mark: OwedMark, from time: Date) {
+        guard marks[mark] == nil else { return }
+        marks[mark] = time
+        unwritten += "\(Int(time.timeIntervalSince1970)) \(mark.words)\n"
     }
 
     mutating func remove(_ mark: OwedMark) {
-        if marks.remove(mark) != nil { unwritten += "-\(mark.words)\n" }
+        if marks.removeValue(forKey: mark) != nil { unwritten += "- \(mark.words)\n" }
     }
 
     /// Puts what has changed on the disk.

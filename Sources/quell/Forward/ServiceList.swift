@@ -37,17 +37,16 @@ final class ServiceList: Destination {
         _ book: AddressBook,
         topic: String?,
         isTransactional: Bool,
-        state: String
+        state: String,
+        name: String
     ) throws(Failure) {
         self.service = service
         self.book = book
         self.topic = topic
         self.isTransactional = isTransactional
         liftedPath = state + ".lifted"
-        owed = try OwedMarks(path: state + ".owed")
-        for mark in owed.marks {
-            due[mark] = Date() + (mark.isBounce ? ServiceList.bounceSeconds : 0)
-        }
+        owed = try OwedMarks(path: state + ".owed", list: name)
+        due = owed.marks
         try self.book.read()
     }
 
@@ -57,7 +56,7 @@ final class ServiceList: Destination {
         if book.isOutdated {
             // Those who are known do not wait for a file that is being replaced.
             do { try book.read() } catch { note("quell: \(error)") }
-            for mark in owed.marks where due[mark] == nil { due[mark] = Date() }
+            due = owed.marks
         }
         if !isNoted { try owe(marks.map(FeedLine.init)) }
         isNoted = true
@@ -84,13 +83,13 @@ final class ServiceList: Destination {
         for line in lines where concerns(line) {
             let mark = OwedMark(line)
             if line.suppressed {
-                owed.insert(mark)
                 let isReported = mark.isBounce && ["mail", "function"].contains(line.source)
-                due[mark] = Date() + (isReported ? ServiceList.bounceSeconds : 0)
+                owed.insert(mark, from: Date() + (isReported ? ServiceList.bounceSeconds : 0))
+                due[mark] = owed.marks[mark]
             } else {
+                if owed.marks[mark] == nil { lifted += book[line.person] }
                 owed.remove(mark)
                 due[mark] = nil
-                lifted += book[line.person]
             }
         }
         try owed.keep()
