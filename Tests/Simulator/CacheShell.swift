@@ -18,7 +18,7 @@ enum CacheAction {
     /// A stopped one goes on.
     case resume(Int)
     /// A frame arrives at a cache node.
-    case toCache(CacheLink, CacheMessage, Shown?)
+    case toCache(CacheLink)
     /// A frame arrives at a holder.
     case toHolder(Int, CacheLink, CacheMessage)
     /// A holder learns that a link came up.
@@ -75,6 +75,10 @@ struct Pipe {
     /// when nothing does, and frames on their way.
     var lastArrival: [UInt64] = [0, 0]
     var cutUntil: [UInt64] = [0, 0]
+    /// What is on its way there.
+    ///
+    /// It arrives in this order, however cuts overlap.
+    var toCache: [(CacheMessage, Shown?)] = []
     var flying = [0, 0]
     var isFull = false
 }

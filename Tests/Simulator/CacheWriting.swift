@@ -136,7 +136,8 @@ extension World {
             remembered: known,
             isUndone: isUndone
         )
-        guard let dots = shell.core?.request(write.id)?.dots else { return }
+        // The life that minted it may have ended within that very step, before it was noted here.
+        guard let dots = (shell.core?.request(write.id) ?? known)?.dots else { return }
         if isAgain, isCovered, let known, known.dots != dots {
             ledger.fail("click: \(dots.dot(0)) denies anew what \(known.dots.dot(0)) did")
         }

@@ -37,7 +37,7 @@ extension World {
             guard runs(action, caches[index], life) else { return }
             connect(caches[index])
         case .resume(let index): resume(caches[index])
-        case .toCache(let link, let message, let shown): deliver(action, link, message, shown)
+        case .toCache(let link): deliver(action, link)
         case .toHolder(let index, let link, let message):
             guard let pipe = pipes[link] else { return }
             if now < pipe.cutUntil[1] { return timeline.at(pipe.cutUntil[1], .cache(action)) }
@@ -184,7 +184,8 @@ extension World {
             if !isHealing, shell.holderDice.thousandths(swarm.lossThousandths) { return }
         }
         let shown = shown(with: message, shell, caches[pipe.cache])
-        fly(link, 0, recoded(message)) { .toCache(link, $0, shown) }
+        pipes[link]?.toCache.append((recoded(message), shown))
+        fly(link, 0, .toCache(link))
         let isFull = pipe.flying[0] + 1 >= swarm.cacheRoom
         if isFull, !pipe.isFull {
             pipes[link]?.isFull = true
@@ -194,18 +195,13 @@ extension World {
     }
 
     /// A frame leaves; it arrives after all before it.
-    private func fly(
-        _ link: CacheLink,
-        _ direction: Int,
-        _ message: CacheMessage,
-        _ arrival: (CacheMessage) -> CacheAction
-    ) {
+    private func fly(_ link: CacheLink, _ direction: Int, _ arrival: CacheAction) {
         guard let pipe = pipes[link] else { return }
         let delay = caches[pipe.cache].dice.within(20_000...(20_000 + swarm.delayMicros * 1_000))
         let moment = max(now + delay, pipe.lastArrival[direction] + 1, pipe.cutUntil[direction])
         pipes[link]?.lastArrival[direction] = moment
         pipes[link]?.flying[direction] += 1
-        timeline.at(moment, .cache(arrival(message)))
+        timeline.at(moment, .cache(arrival))
     }
 
     /// Through the bytes and back.
@@ -260,7 +256,7 @@ extension World {
             guard let pipe = pipes[link], pipe.flying[1] < swarm.cacheRoom,
                 isHealing || !cache.dice.thousandths(swarm.lossThousandths)
             else { return }
-            fly(link, 1, recoded(message)) { .toHolder(pipe.holder, link, $0) }
+            fly(link, 1, .toHolder(pipe.holder, link, recoded(message)))
         case .end(let link):
             reset(link, &cache.dice)
             lose(cache, link)
@@ -306,16 +302,13 @@ extension World {
         step(cache, .missed(ticket, query))
     }
 
-    private func deliver(
-        _ action: CacheAction,
-        _ link: CacheLink,
-        _ message: CacheMessage,
-        _ shown: Shown?
-    ) {
+    private func deliver(_ action: CacheAction, _ link: CacheLink) {
         guard let pipe = pipes[link] else { return }
         if now < pipe.cutUntil[0] { return timeline.at(pipe.cutUntil[0], .cache(action)) }
         let cache = caches[pipe.cache]
         guard runs(action, cache, nil) else { return }
+        let (message, shown) = pipe.toCache[0]
+        pipes[link]?.toCache.removeFirst()
         pipes[link]?.flying[0] -= 1
         if pipe.isFull, pipe.flying[0] <= swarm.cacheRoom / 2 {
             pipes[link]?.isFull = false

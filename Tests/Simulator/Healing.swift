@@ -38,7 +38,8 @@ extension World {
             if difference() == nil { return healed(after: round, since: generation) }
             tend(round: round)
             if round % 4 == 0 { restartOutdated() }
-            if round == Self.mendingRounds { replaceUnmended() }
+            // A damaged node may have to wait for a joiner, who pulls everything first.
+            if round == Self.mendingRounds + pullRounds { replaceUnmended() }
         }
         ledger.fail("not healed in \(bound / 2) s: \(difference() ?? "")")
     }
@@ -46,10 +47,12 @@ extension World {
     /// Half seconds until all agree: 10 s for deadlines of gate and pulls, and the time in which
     /// a node pulls everything once, page by page: a round trip, the commit of the page and that of
     /// the record which closes a pull, and the checkpoint that a full backlog waits for.
-    private var healingRoundsBound: Int {
+    private var healingRoundsBound: Int { 20 + pullRounds + changesBound + repairBound }
+
+    private var pullRounds: Int {
         let micros = 2 * (20 + swarm.delayMicros) + 2 * (250 + swarm.commitMicros) + 5_000
         let pages = ledger.writesCount / swarm.bounds.pageDotsCount + 1
-        return 20 + pages * Int(micros) / 500_000 + changesBound + repairBound
+        return pages * Int(micros) / 500_000
     }
 
     /// Half seconds for repair: a round of the background with every other node and one that it
@@ -61,7 +64,7 @@ extension World {
         let pause = Cluster.Limits.joinPauseNanos + swarm.repairMillis * millisecond
         let joiner =
             Cluster.Limits.joinPatienceNanos + UInt64(Cluster.Limits.joinTriesCount) * pause
-        let replaced = swarm.damageMillis > 0 ? 2 * Self.mendingRounds : 0
+        let replaced = swarm.damageMillis > 0 ? 2 * Self.mendingRounds + pullRounds : 0
         return replaced + rounds + Int(joiner / 500_000_000)
     }
 
