@@ -217,6 +217,9 @@ class Node:
         with contextlib.suppress(ProcessLookupError):
             self.signal(signal.SIGKILL)
         self.reap()
+        if any(self.data.glob("functions/*.qfn")):
+            eventually(lambda: not processes_naming(f"{self.data}/functions/"),
+                       "the end of its compiler, which writes there")
 
     def reap(self, seconds=DEADLINE):
         """Waits for the end of the process; returns its exit status where it is our child."""

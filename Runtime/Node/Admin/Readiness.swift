@@ -49,7 +49,7 @@ enum Unready: Int {
         case .noLease: "no lease: a majority of voters has not confirmed what is shown here"
         case .stale: "the lease is older than the staleness bound"
         case .noHolder: "none of the nodes in --join answers and has a lease; see the log"
-        case .unlinked: "no link to a node of --join; the log says why"
+        case .unlinked: "no tenant yet, and no link to a node of --join; the log says why"
         case .functions: "the active `check` is not here yet; see `quell fn status`"
         }
     }

@@ -56,6 +56,10 @@ final class Forwarder {
     func run(_ doors: Target.Doors, stream: String?) throws -> Never {
         var limits = ClientLimits()
         limits.answerMillis = (Forwarder.waitSeconds + 15) * 1_000
+        if destination.hasWork {
+            try send([], cursor)
+            try count()
+        }
         var at = 0
         while true {
             do throws(ClientError) {
