@@ -29,7 +29,7 @@ enum StopWords {
     }
 
     private static func isStop(_ line: ArraySlice<UInt8>, words most: Int) -> Bool {
-        let words = Words(line)
+        let words = Words(line).without(asides)
         if words.count <= most, words.say(requests) || words.say(sentences), !words.say(denials) {
             return true
         }
@@ -76,14 +76,20 @@ enum StopWords {
         " re ", " how ", " why did ", " not unsubscribe ", " don t unsubscribe ",
         " didn t unsubscribe ", " never unsubscribe ", " want to unsubscribe my ",
         " not want to unsubscribe ", " don t want to unsubscribe ", " nicht abmelden ",
-        " ne pas me d sabonner ", " not stop ", " don t stop ", " never stop ", " not remove ",
+        " ne pas me d sabonner ",
+    ]
+
+    /// These take their own words out of a line; the rest of it may still ask.
+    private static let asides: [Phrase] = [
+        " you re ", " not stop ", " don t stop ", " never stop ", " not remove ",
         " don t remove ", " not delete ", " don t delete ", " not want to be unsubscribed ",
         " don t want to be unsubscribed ", " not want to be removed ", " don t want to be removed ",
         " you never ", " you don t ", " you do not ",
     ]
 
     private static let lines: Set<String> = [
-        "stop", "please stop", "stop please", "stop, please", "baja", "отписаться",
+        "stop", "please stop", "stop please", "stop, please", "stop it", "stop now", "stop this",
+        "stop all", "baja", "отписаться",
         "отпишите меня", "配信停止", "退订", "退訂", "수신거부",
     ]
 }

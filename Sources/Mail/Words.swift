@@ -58,6 +58,16 @@ struct Words: Equatable {
         return nil
     }
 
+    /// The same with a dash in the place of each of these whole words.
+    func without(_ phrases: [Phrase]) -> Words {
+        var rest = self
+        for phrase in phrases {
+            guard let at = rest.place(of: phrase) else { continue }
+            rest.bytes.replaceSubrange(at..<at + phrase.bytes.count, with: " - ".utf8)
+        }
+        return rest
+    }
+
     func say(_ phrases: [Phrase]) -> Bool { phrases.contains { place(of: $0) != nil } }
 
     func end(with phrase: Phrase) -> Bool { bytes.suffix(phrase.bytes.count) == phrase.bytes[...] }

@@ -111,7 +111,7 @@ def running(words):
 def owes(folder, count):
     """Waits until the metrics say so."""
     file = folder / "forward.prom"
-    eventually(lambda: file.exists() and f"owed_marks {count}\n" in file.read_text(), "the count")
+    eventually(lambda: file.exists() and f"owed_marks {count}\n" in file.read_text(), "it", 90)
 
 
 @pytest.mark.parametrize("kind", PATHS)
@@ -169,16 +169,22 @@ def test_an_address_that_comes_later(fresh, service, tmp_path):
 
 
 def test_a_reported_bounce_waits_once(fresh, service, tmp_path):
-    """For 11 minutes, however often the program starts meanwhile."""
-    cluster, dead = fresh("--mail-domain", "m.example.com"), "dead@people.example"
+    """For 11 minutes, however often the program starts; and is not listed if lifted meanwhile."""
+    cluster = fresh("--mail-domain", "m.example.com")
+    api, dead, alive = Api(cluster.node), "dead@people.example", "alive@people.example"
     words, file = command(cluster, service, "sendgrid", tmp_path), tmp_path / "place.owed"
-    (tmp_path / "people.csv").write_text(dead)
-    path = Api(cluster.node).links([dead])[0]["return_path"]
-    assert hand(cluster.node, bounce("550 5.1.1 User unknown"), path) == [250]
+    (tmp_path / "people.csv").write_text(f"{dead}\n{alive}\n")
+    for link in api.links([dead, alive]):
+        assert hand(cluster.node, bounce("550 5.1.1 User unknown"), link["return_path"]) == [250]
     with running(words):
-        owes(tmp_path, 1)
-    due = file.read_text().splitlines()[1].split()[0]
-    assert int(due) > time.time() + 600 and not service.times
-    file.write_text(file.read_text().replace(due, str(int(due) - 660)))
+        owes(tmp_path, 2)
+    for due in [line.split()[0] for line in file.read_text().splitlines()[1:]]:
+        assert int(due) > time.time() + 600 and not service.times
+        file.write_text(file.read_text().replace(f"\n{due} ", f"\n{int(due) - 660} "))
+    ids = api.ids(alive, "*", "hard_bounce")
+    assert api.consent(alive, ids, "*", "*", "hard_bounce").status == 200
+    behind = f"/v1/changes?after={(tmp_path / 'place').read_text().strip()}"
+    eventually(lambda: '"suppressed":false' in api.send("GET", behind).text, "it is in the feed")
     with running(words):
-        eventually(lambda: service.listed == {dead}, "its time is over")
+        owes(tmp_path, 0)
+    assert service.listed == {dead}

@@ -10,7 +10,9 @@ import Testing
         arguments: [
             "Stop writing to me", "I would like to be unsubscribed.", "Do not email me again",
             "unsubcribe", "Don’t contact me!", "No more e-mails, please",
-            "I no longer wish to receive this", "Please remove my email address",
+            "I no longer wish to receive this", "Please remove my email address", "STOP NOW",
+            "Unsubscribe me, you do not have my permission", "You're spamming, unsubscribe me",
+            "These emails never stop, unsubscribe me", "Unsubscribe me but don't delete my account",
         ]
     )
     func requests(_ line: String) { #expect(StopWords.isStop(text: Array(line.utf8))) }

@@ -283,6 +283,7 @@ final class HolderDoor: PeerService {
 
     func linked(_ link: PeerLinkID, _ peer: PeerIdentity) {
         guard peer.holdsAll else { return server?.end(link) ?? () }
+        if !isLinked { failures = DialFailures() }
         linked[link] = peer
         let name = String(decoding: peer.name, as: UTF8.self)
         node.log.notice(

@@ -16,7 +16,8 @@ struct DialFailures {
         case .nameUnknown: help = "no address has this name"
         case .garbage: help = "no peer port of Quell, which is the base port + 3"
         case .wrongKey, .forged, .otherCluster: help = "another cluster, or another cluster key"
-        case .malformed, .cloned, .otherProtocol: help = "see that node's log"
+        case .malformed, .cloned, .otherProtocol, .farewell(.cloned), .farewell(.evicted):
+            help = "see that node's log"
         case .failed, .peerClosed, .handshakeTime:
             guard isAlone else { return nil }
             help = "it is down, this is not its peer port, or it has another cluster key"

@@ -314,6 +314,7 @@ final class PeerDoor: PeerService {
     // MARK: in
 
     func linked(_ link: PeerLinkID, _ peer: PeerIdentity) {
+        if links.isEmpty { failures = DialFailures() }
         if !peer.holdsAll, let guests { return guests.linked(link, peer) }
         // The places beyond are those of cache nodes.
         guard links.count < PeerOptions().links else { return server?.end(link) ?? () }

@@ -34,6 +34,8 @@ protocol Destination: AnyObject {
     /// - Returns: what became of it.
     /// - Throws: what no repetition mends.
     func deliver(_ marks: [[UInt8]], place: String) throws -> Delivery
+    /// With the next batch it has heard all that has happened.
+    func caughtUp()
     /// The next batch is another one.
     func settled()
 }
@@ -43,6 +45,7 @@ extension Destination {
     var owedCount: Int { 0 }
     var hasWork: Bool { false }
     func place() throws(ClientError) -> String? { nil }
+    func caughtUp() {}
     func settled() {}
 }
 

@@ -56,10 +56,7 @@ final class Forwarder {
     func run(_ doors: Target.Doors, stream: String?) throws -> Never {
         var limits = ClientLimits()
         limits.answerMillis = (Forwarder.waitSeconds + 15) * 1_000
-        if destination.hasWork {
-            try send([], cursor)
-            try count()
-        }
+        var isFirst = true
         var at = 0
         while true {
             do throws(ClientError) {
@@ -67,13 +64,15 @@ final class Forwarder {
                 let node = try QuellClient(address: address, key: doors.key, limits: limits)
                 line = []
                 while failure == nil {
-                    // The first answer ends at once: it has the place from which "now" counts.
-                    let hasPlace = !cursor.isEmpty && cursor != "$"
+                    // The first answer ends at once: it has the place from which "now" counts, and
+                    // says when what came meanwhile is told.
+                    let hasPlace = !cursor.isEmpty && cursor != "$" && !isFirst
                     try node.changes(
                         after: cursor,
                         stream: stream,
                         waitSeconds: hasPlace ? Forwarder.waitSeconds : 0
                     ) { self.take($0) }
+                    isFirst = false
                 }
             } catch {
                 if failure == nil {
@@ -107,7 +106,9 @@ final class Forwarder {
     /// Sends what was gathered, and writes down the place behind it.
     private func deliver() throws {
         guard let last = marks.last else { return }
-        guard let place = try JSONDecoder().decode(Place.self, from: Data(last)).cursor else {
+        let end = try JSONDecoder().decode(Place.self, from: Data(last))
+        if end.stalenessMillis != nil { destination.caughtUp() }
+        guard let place = end.cursor else {
             throw Failure(.internal, "a line of the feed has no cursor")
         }
         // The last line of an answer is about a place alone.
@@ -125,6 +126,13 @@ final class Forwarder {
 
     private struct Place: Decodable {
         let cursor: String?
+        /// Where nothing more is on its way.
+        let stalenessMillis: Int?
+
+        enum CodingKeys: String, CodingKey {
+            case cursor
+            case stalenessMillis = "staleness_ms"
+        }
     }
 
     private func isMark(_ line: [UInt8]) -> Bool {

@@ -15,6 +15,8 @@ final class ServiceList: Destination {
     private static let bounceSeconds: TimeInterval = 660
     /// Seconds until what was refused is tried again: the fault may be the account's.
     private static let refusedSeconds: TimeInterval = 600
+    /// Seconds between two such tries, so that they leave room for new opt-outs.
+    private static let retrySeconds: TimeInterval = 2
 
     private let service: MailService
     private let topic: String?
@@ -26,6 +28,9 @@ final class ServiceList: Destination {
     private var due: [OwedMark: Date] = [:]
     /// The batch is owed already: a repetition goes on where it stopped.
     private var isNoted: Bool = false
+    /// When the feed was last read to its end: what waited beyond that may have been lifted.
+    private var current: Date = .distantPast
+    private var lastRetry: Date = .distantPast
     private var saidCount: Int = 0
 
     let marksCount: Int = 1_000
@@ -50,19 +55,19 @@ final class ServiceList: Destination {
         try self.book.read()
     }
 
+    func caughtUp() { current = Date() }
     func settled() { isNoted = false }
 
     func deliver(_ marks: [[UInt8]], place: String) throws -> Delivery {
         if book.isOutdated {
             // Those who are known do not wait for a file that is being replaced.
             do { try book.read() } catch { note("quell: \(error)") }
-            due = owed.marks
+            due.merge(owed.marks) { known, _ in known }
         }
         if !isNoted { try owe(marks.map(FeedLine.init)) }
         isNoted = true
-        let now = Date()
         var all: [OwedMark] = []
-        for (mark, time) in due where time <= now {
+        for (mark, time) in due where time <= current {
             if book[mark.person].isEmpty { due[mark] = nil } else { all.append(mark) }
         }
         for first in stride(from: 0, to: all.count, by: service.addressesCount) {
@@ -85,9 +90,9 @@ final class ServiceList: Destination {
             if line.suppressed {
                 let isReported = mark.isBounce && ["mail", "function"].contains(line.source)
                 owed.insert(mark, from: Date() + (isReported ? ServiceList.bounceSeconds : 0))
-                due[mark] = owed.marks[mark]
+                due[mark] = isReported ? owed.marks[mark] : .distantPast
             } else {
-                if owed.marks[mark] == nil { lifted += book[line.person] }
+                lifted += book[line.person]
                 owed.remove(mark)
                 due[mark] = nil
             }
@@ -118,7 +123,8 @@ final class ServiceList: Destination {
                 return try list(marks.prefix(half)) ?? list(marks.dropFirst(half))
             case .refused(let why):
                 for mark in marks { note("quell: the service refuses \(mark.person): \(why)") }
-                again = Date() + ServiceList.refusedSeconds
+                lastRetry = max(lastRetry + ServiceList.retrySeconds, Date())
+                again = lastRetry + ServiceList.refusedSeconds
             }
         }
         for mark in marks {
