@@ -15,6 +15,8 @@ from namespaces import Namespaces, run
 # What a bare Debian lacks and an operator has: the machines have no network but their own.
 INCLUDED = ("systemd,systemd-sysv,dbus,adduser,curl,libuv1,liblmdb0,libidn2-0,sudo,iproute2,procps,"
             "openssh-server,openssh-client,openssl,ca-certificates,haproxy,keepalived")
+# What the package recommends: the machines reach no mirror.
+INCLUDED += ",libgmime-3.0-0"
 
 
 class Debian:
