@@ -126,7 +126,7 @@ def test_the_old_disk_of_a_replaced_voter_serves_nobody(fresh):
     shutil.move(node.data, old)
     node.run(wait=False)
     eventually(lambda: run(three, "voters", "replace", "n3").returncode == 0, "the change")
-    eventually(lambda: seated(three, 3), "three seated voters")
+    eventually(lambda: seated(three, 3, 2), "three seated voters")
     node.stop()
     shutil.rmtree(node.data)
     shutil.move(old, node.data)
