@@ -120,7 +120,8 @@ def test_what_is_no_address_is_left_out(hooked):
 
 def test_8192_people_and_no_more(hooked):
     """One request suppresses up to 8,192 people; more is 413, and nobody is suppressed."""
-    people = [address() for _ in range(8_193)]
+    # Of many domains: so many bounces of one would go on probation.
+    people = [address().replace("@", f"@d{n % 16}.") for n in range(8_193)]
     few = [{"event": "bounce", "email": person} for person in people[:8_192]]
     assert post(hooked, few).text == "8192 staged.\n"
     assert {result["reason"] for result in Api(hooked.node).check_many(people[:8_192])} == {
