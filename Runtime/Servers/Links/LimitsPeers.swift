@@ -34,6 +34,9 @@ extension Limits {
     /// and room for what later versions add.
     static let peerReadyBytes = 64
 
+    /// Keys that a peer may show at once: it accepts two, and a later release might take more.
+    static let peerProofsCount = 8
+
     /// Links, those dialed included. Nodes push to 32 peers (DESIGN 7); 128 leaves room for each
     /// of them twice while both dial, and for repair between any two of a larger cluster. If all of
     /// them are full both ways, that is 128 MiB unread and 256 MiB unsent.

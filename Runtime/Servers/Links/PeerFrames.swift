@@ -25,6 +25,8 @@ enum PeerFrameKind: UInt8 {
     case cloned = 5
     /// The service's bytes that may be lost, and that wait for nobody who waits.
     case aside = 6
+    /// The keys that the sender accepts, each with its proof (PeerProofs.swift).
+    case keys = 7
 }
 
 /// The head of a frame.

@@ -87,6 +87,7 @@ extension PeerLink {
             acceptor: isDialer ? hello.random : random
         )
         let ours = isDialer ? PeerDirection.fromDialer : .fromAcceptor
+        proofs = PeerProofs(schedule, ours: ours)
         let own = server.identity.origin
         let its = hello.identity.origin
         seals.sealer = FrameSealer(schedule.cipher(.frames, ours, sender: own))
@@ -145,6 +146,7 @@ extension PeerLink {
         case .cloned where phase == .linked:
             guard let peer, PeerIdentity.isAddress(body) else { throw .malformed }
             server.reportOurClone(by: peer.node, at: body.indices.map { body[$0] })
+        case .keys where phase == .linked: try takeProofs(body)
         case nil where phase == .linked:
             server.counters.unknownFrames += 1
         default:

@@ -15,6 +15,7 @@
 //
 // Two keys are accepted at once. To rotate: first every node accepts the next key beside the
 // current one, then every node makes it its current one, then the last one is dropped.
+// Links that stand go on through all of it (PeerProofs.swift).
 
 internal import Crypto
 internal import Suppression
@@ -51,6 +52,16 @@ public struct PeerSecret: Sendable {
         self.key = key
     }
 
+    /// What only a holder of this key can make of these bytes.
+    func proof(of binding: [UInt8]) -> [UInt8] {
+        Array(HMAC<SHA256>.authenticationCode(for: binding, using: key))
+    }
+
+    /// Compares in constant time.
+    func isProof(_ code: [UInt8], of binding: [UInt8]) -> Bool {
+        HMAC<SHA256>.isValidAuthenticationCode(code, authenticating: binding, using: key)
+    }
+
     /// A key that takes both this one and the agreed secret to know, under the same number.
     func joined(_ agreed: SharedSecret, use: [UInt8]) -> PeerSecret {
         let joined = unsafe key.withUnsafeBytes { salt in
@@ -78,6 +89,8 @@ public struct PeerKeys: Sendable {
         self.current = current
         self.other = other
     }
+
+    var all: [PeerSecret] { other.map { [current, $0] } ?? [current] }
 
     /// The accepted key of this number.
     func accepted(_ id: UInt32) -> PeerSecret? {
@@ -128,6 +141,17 @@ struct PeerSchedule {
     let secret: PeerSecret
     let dialer: HandshakeRandom
     let acceptor: HandshakeRandom
+
+    /// Bytes that are those of one direction of this connection, and of nothing else.
+    func binding(_ direction: PeerDirection) -> [UInt8] {
+        var text = Array("quell-link-proof-1".utf8)
+        for random in [dialer, acceptor] {
+            text.append(bigEndian: random.high)
+            text.append(bigEndian: random.low)
+        }
+        text.append(direction.rawValue)
+        return text + secret.proof(of: text)
+    }
 
     /// The cipher of a channel in one direction.
     ///

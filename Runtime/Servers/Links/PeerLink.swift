@@ -36,6 +36,8 @@ final class PeerLink {
     var phase = Phase.greeting
     var peer: PeerIdentity?
     var seals = PeerSeals()
+    /// Which keys either end has shown; nil before the hellos.
+    var proofs: PeerProofs?
     var output: [UInt8] = []
     var roundTripNanos: UInt64?
     /// Milliseconds at which it was linked; nil before.

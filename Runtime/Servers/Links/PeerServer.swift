@@ -23,7 +23,7 @@ public final class PeerServer {
             precondition(identity.origin == oldValue.origin, "a server is one life of a node")
         }
     }
-    /// What the next hellos may be sealed under; links that stand keep their keys.
+    /// What the next hellos may be sealed under; `accept` also judges links that stand.
     public var keys: PeerKeys
 
     let loop: Loop
@@ -281,6 +281,7 @@ public final class PeerServer {
             if passed > Limits.peerPauseMilliseconds { link.forgive(passed) }
             link.sweep()
         }
+        if keys.other != nil { showKeys() }
         for index in targets.indices {
             if let dial = targets[index].dial {
                 if now > dial.deadline { dial.stream?.close() }

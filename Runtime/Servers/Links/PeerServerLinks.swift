@@ -64,6 +64,7 @@ extension PeerServer {
         if let index = targets.firstIndex(where: { $0.link == link.id }) {
             targets[index].peer = peer.origin
         }
+        showKeys()
         service.linked(link.id, peer)
     }
 
