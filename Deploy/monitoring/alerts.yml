@@ -427,7 +427,7 @@ groups:
           description: >-
             A member of the cluster has sent an admin, deployer, API key or other setting without the
             signature of an admin. It was not believed. Whoever sent it has the cluster key: the log
-            line names the node. Take that node off the network, then look at its disk and its keys.
+            line names the node. Take that node off the network, then change the cluster key.
             First: `quell members`; it names the id in the log line of {{ $labels.instance }}.
 
       - alert: QuellVisibleLate

@@ -68,6 +68,8 @@ struct KnownTenant: Sendable {
     var streams: NameTable<KnownStream> = NameTable()
     /// What functions may use for it, by name.
     var secrets: [String: [UInt8]] = [:]
+    /// The link secrets of which it has a key that was not retired by itself.
+    var linkSecretIDs: Set<UInt64> = []
 
     /// The words for a scope, `*` for a wildcard; nil for an id that no register names.
     func words(of scope: Scope) -> (stream: [UInt8], topic: [UInt8])? {
@@ -114,8 +116,14 @@ struct NameTable<Value: Sendable>: Sendable {
 final class Catalog: Sendable {
     /// Every register by name, for the next generation of each.
     let registers: [[UInt8]: Register]
-    /// Whose registers are believed.
-    let signatories: Signatories
+    /// Public keys of the admins who sign; nil until the founder is known.
+    private let signers: [[UInt8]]?
+    /// Which cluster keys count here.
+    let clusterKeys: ClusterKeys
+    /// Opens the rest; nil until it is known.
+    let secret: ClusterSecret?
+    /// What the keys of links are derived from, the oldest first.
+    let linkSecrets: [KnownLinkSecret]
     private let tenants: [TenantID: KnownTenant]
     private let keys: [UInt64: KnownKey]
     private let admins: [[UInt8]]
@@ -154,17 +162,29 @@ final class Catalog: Sendable {
     /// Builds from registers.
     ///
     /// - Parameters:
-    ///   - signatories: have judged them.
-    ///   - clusterKey: opens the cluster secret, which opens the rest.
-    init(registers: [[UInt8]: Register], signatories: Signatories, clusterKey: ClusterKey) {
+    ///   - signatories: say which count.
+    ///   - file: opens the cluster secret, which opens the rest.
+    ///   - opened: that secret, where a key that is gone has opened it before.
+    init(_ signatories: Signatories, _ file: ClusterKeyFile, opened: ClusterSecret?) {
+        let registers = signatories.believed
+        let clusterKeys = ClusterKeys(file, registers)
+        let secret = opened ?? clusterKeys.secret
         var builder = CatalogBuilder(eras: Eras(registers.values))
+        builder.signers = signatories.roster?.admins
         for register in registers.values.sorted(by: { $0.name.lexicographicallyPrecedes($1.name) })
         {
             builder.sort(register)
         }
-        builder.build(clusterKey: clusterKey)
+        if let secret {
+            builder.build(secret)
+        } else if clusterKeys.isSealed {
+            builder.unusable.append("cluster/secret")
+        }
         self.registers = registers
-        self.signatories = signatories
+        self.clusterKeys = clusterKeys
+        self.secret = secret
+        signers = signatories.roster?.admins
+        linkSecrets = builder.linkSecrets
         tenants = builder.tenants
         keys = builder.keys
         admins = builder.admins
@@ -179,7 +199,7 @@ final class Catalog: Sendable {
         linkRoutes = builder.linkRoutes
         bans = builder.bans
         eras = builder.eras
-        recoveryLocks = builder.recoveryLocks
+        recoveryLocks = signatories.recoveryKeys.suffix(1).compactMap { RecoveryLock($0) }
         sleepingAdminsCount = builder.sleepingAdminsCount
         backupMillis = builder.backupMillis
         let banned = Set(builder.bans.map(\.digest))
@@ -232,9 +252,11 @@ final class Catalog: Sendable {
         return FunctionAsker(key, right, register)
     }
 
-    /// Whether an admin's bearer text hashes to this.
-    func isAdmin(hash: [UInt8]) -> Bool {
-        admins.reduce(false) { $0 || constantTimeEqual($1, hash) }
+    /// Whether this key opens the admin port.
+    func isAdmin(_ key: AdminKey) -> Bool {
+        let hash = key.hash
+        return admins.reduce(false) { $0 || constantTimeEqual($1, hash) }
+            && signers?.contains(key.publicKey) == true
     }
 
     /// Whether a sender could use this node at all: tenant, API key and token key are there.
@@ -247,7 +269,8 @@ final class Catalog: Sendable {
 /// Sorts registers by kind first, because topics need their streams and streams their tenants.
 struct CatalogBuilder {
     let eras: Eras
-    var recoveryLocks: [RecoveryLock] = []
+    var signers: [[UInt8]]?
+    var linkSecrets: [KnownLinkSecret] = []
     var sleepingAdminsCount = 0
     var backupMillis: UInt64?
     var tenants: [TenantID: KnownTenant] = [:]
@@ -264,7 +287,7 @@ struct CatalogBuilder {
     var prefixes: [String] = []
     var linkRoutes: [FunctionRoute] = []
     var bans: [KnownBan] = []
-    private var sealedSecret: [UInt8] = []
+    private var sealedLinkSecrets: [Register] = []
     private var byRank: [[(register: Register, setting: Setting)]] = Array(
         repeating: [],
         count: 4
@@ -284,17 +307,14 @@ struct CatalogBuilder {
             setting = known
         } catch { return reject(register) }
         switch setting {
-        case .clusterSecret(let sealed): sealedSecret = sealed
+        case .linkSecret: sealedLinkSecrets.append(register)
         case .voters(let set): voters = set
         case .format(let number): format = number
-        case .admin(_, let hash, _):
-            guard !register.final else { return }
+        case .admin(let publicKey, let hash, _):
+            guard signers?.contains(publicKey) == true else { return }
             if eras.isAsleep(register) { sleepingAdminsCount += 1 } else { admins.append(hash) }
-        case .recovery(let publicKey):
-            guard !register.final, let lock = RecoveryLock(publicKey) else { return }
-            recoveryLocks.append(lock)
         case .backup(let millis): backupMillis = millis
-        case .era, .accept: break
+        case .era, .accept, .clusterSecret, .clusterKey, .recovery, .signers: break
         case .key(let tenant, let name, let hash, let scopes, let right):
             // What was revoked after the copy was made must not lift anything again.
             let awake = eras.isAsleep(register) ? scopes.intersection(.harmless) : scopes
@@ -323,14 +343,8 @@ struct CatalogBuilder {
         }
     }
 
-    mutating func build(clusterKey: ClusterKey) {
-        let secret: ClusterSecret
-        do {
-            secret = try clusterKey.open(sealedSecret)
-        } catch {
-            if !sealedSecret.isEmpty { unusable.append("cluster/secret") }
-            return
-        }
+    mutating func build(_ secret: ClusterSecret) {
+        linkSecrets = [KnownLinkSecret](sealedLinkSecrets, secret)
         sketchKey = SketchKey(bytes: secret.derivedKey("sketch-1"))
         clusterID = CatalogBuilder.prefix(secret.derivedKey("cluster-id-1")) | 1
         for (register, setting) in byRank.joined() {
@@ -352,7 +366,11 @@ struct CatalogBuilder {
                 name: Array(name.utf8),
                 isDeleted: register.final,
                 digester: Digester(pepper),
-                ring: TokenKeyRing(tenant: id, secret: secret)
+                ring: TokenKeyRing(
+                    tenant: id,
+                    secret: secret,
+                    later: linkSecrets.dropFirst().map(\.secret)
+                )
             )
         case .stream(let tenant, let id, let name, let streamClass):
             let entry = KnownStream(
@@ -372,11 +390,13 @@ struct CatalogBuilder {
         case .tokenKey(let tenant, let id, let createdSeconds, let sealed):
             let opened = try secret.open(sealed, for: .tokenMaster, register: register.name)
             guard let master = TokenMaster(opened) else { throw .malformed }
+            let origin = linkSecrets.origin(of: master, tenant, id: id)
+            if let origin, !register.final { tenants[tenant]?.linkSecretIDs.insert(origin.id) }
             tenants[tenant]?.ring.add(
                 TokenKey(
                     id: id,
                     createdSeconds: createdSeconds,
-                    isRetired: register.final,
+                    isRetired: register.final || origin?.isRetired == true,
                     master: master,
                     tenant: tenant
                 )
@@ -390,7 +410,7 @@ struct CatalogBuilder {
                 tenants[tenant]?.secrets[name] = opened
             }
         case .key, .admin, .clusterSecret, .voters, .format, .deployer, .function, .ban,
-            .prefix, .recovery, .backup, .era, .accept:
+            .prefix, .recovery, .backup, .era, .accept, .clusterKey, .linkSecret, .signers:
             break
         }
     }

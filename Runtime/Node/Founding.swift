@@ -69,7 +69,7 @@ extension NodeLoop {
             let registers = try Keys.founding(
                 config,
                 slots,
-                clusterKey,
+                catalog.clusterKeys.current,
                 isFinalized: isFinalized
             )
             hasFounded = true

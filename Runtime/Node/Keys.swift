@@ -9,7 +9,7 @@ import Token
 
 enum Keys {
     /// Reads the cluster key, or says how to make one.
-    static func clusterKey(_ config: Config) throws(NodeFailure) -> ClusterKey {
+    static func clusterKeys(_ config: Config) throws(NodeFailure) -> ClusterKeyFile {
         let path = config.clusterKeyFile
         guard let bytes = KeyFile.read(path) else {
             throw .configuration(
@@ -17,7 +17,7 @@ enum Keys {
                     + "--cluster-key D/cluster.key"
             )
         }
-        guard let key = ClusterKey(hex: bytes.span) else {
+        guard let key = ClusterKeyFile(text: bytes) else {
             throw .configuration("\(KeyFile.spoken(path)): no cluster key; expected 64 hex digits")
         }
         return key
@@ -27,9 +27,9 @@ enum Keys {
     static func firstRegisters(
         _ config: Config,
         _ opened: Opened,
-        _ clusterKey: ClusterKey
+        _ keys: ClusterKeys
     ) throws(NodeFailure) -> [Register] {
-        if !opened.registers.isEmpty { return try unlocked(config, opened, clusterKey) }
+        if !opened.registers.isEmpty { return try unlocked(config, opened, keys) }
         guard opened.restored == nil || !config.join.isEmpty else {
             throw .configuration(
                 "\(config.dataDirectory): restored and without registers; use an empty directory"
@@ -52,7 +52,7 @@ enum Keys {
             lowestEpoch: opened.epoch,
             zone: config.zone
         )
-        return try founding(config, [slot], clusterKey, isFinalized: true)
+        return try founding(config, [slot], keys.current, isFinalized: true)
     }
 
     private static func adminKey(_ config: Config) throws(NodeFailure) -> AdminKey {
@@ -101,7 +101,7 @@ enum Keys {
         }
         // Without it nobody can back the cluster up before an operator names one.
         if let lock = recoveryLock(config) {
-            settings.append(.recovery(publicKey: lock.publicKey))
+            settings.append(.recovery(after: admin.publicKey, key: lock.bytes))
         }
         return settings.map { setting in
             admin.signed(
@@ -117,18 +117,19 @@ enum Keys {
     private static func unlocked(
         _ config: Config,
         _ opened: Opened,
-        _ clusterKey: ClusterKey
+        _ keys: ClusterKeys
     ) throws(NodeFailure) -> [Register] {
-        for register in opened.registers {
-            do {
-                guard case .clusterSecret(let sealed) = try Setting(register) else { continue }
-                _ = try clusterKey.open(sealed)
-            } catch {
-                throw .configuration(
-                    "\(config.clusterKeyFile): does not open \(config.dataDirectory); "
-                        + "it belongs to another cluster"
-                )
-            }
+        guard !keys.isRetired else {
+            throw .configuration(
+                "\(config.clusterKeyFile): its key was retired; copy the file of another node"
+            )
+        }
+        // One that was stopped while it joined may lack the secret under a later key as yet.
+        guard keys.secret != nil || !keys.isSealed || opened.isJoining else {
+            throw .configuration(
+                "\(config.clusterKeyFile): does not open \(config.dataDirectory); it belongs to "
+                    + "another cluster, or lacks the key that this node had when it stopped"
+            )
         }
         return []
     }

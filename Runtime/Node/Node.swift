@@ -44,7 +44,8 @@ struct NodeParts {
     let metrics = NodeMetrics()
     /// To what functions keep.
     let state = StateDoor()
-    let clusterKey: ClusterKey
+    let keyFile: ClusterKeyFile
+    let signatories: Signatories
     let identity: Opened
     let log: NodeLog
     let catalog: Catalog
@@ -60,7 +61,7 @@ struct NodeParts {
         mailbox: Mailbox<NodeMessage>,
         reports: Mailbox<StoreEvent>,
         doors: [LoopDoor],
-        clusterKey: ClusterKey,
+        keyFile: ClusterKeyFile,
         identity: Opened,
         log: NodeLog
     ) throws {
@@ -70,19 +71,14 @@ struct NodeParts {
         self.mailbox = mailbox
         self.reports = reports
         self.doors = doors
-        self.clusterKey = clusterKey
+        self.keyFile = keyFile
         self.identity = identity
         self.log = log
-        firstRegisters = try Keys.firstRegisters(config, identity, clusterKey)
         var signatories = Signatories()
-        let sorted = signatories.sort(identity.registers) { $0.isWhollySigned }
-        refused = sorted.refused
-        let registers = sorted.believed.map { ($0.name, $0) }
-        catalog = Catalog(
-            registers: Dictionary(registers, uniquingKeysWith: { $0.wins(over: $1) ? $0 : $1 }),
-            signatories: signatories,
-            clusterKey: clusterKey
-        )
+        refused = signatories.keep(identity.registers.map(\.unfiled)) { $0.isWhollySigned }
+        self.signatories = signatories
+        catalog = Catalog(signatories, keyFile, opened: nil)
+        firstRegisters = try Keys.firstRegisters(config, identity, catalog.clusterKeys)
         let voters = try NodeParts.voters(config, catalog, firstRegisters)
         life = LifeWatch(
             last: identity.lastNote,
@@ -137,10 +133,10 @@ public enum Node {
         ignoreBrokenPipe()
         boundLookups()
         let log = NodeLog(name: config.name, level: config.logLevel)
-        let clusterKey = try Keys.clusterKey(config)
+        let keyFile = try Keys.clusterKeys(config)
         let ending: Ending?
         do {
-            ending = try start(config, clusterKey, log)
+            ending = try start(config, keyFile, log)
         } catch let failure as NodeFailure {
             throw failure
         } catch let error as LoopError {
@@ -163,14 +159,14 @@ public enum Node {
 
     private static func start(
         _ config: Config,
-        _ clusterKey: ClusterKey,
+        _ keyFile: ClusterKeyFile,
         _ log: NodeLog
     ) throws -> Ending? {
         let loop = try Loop()
         let mailbox = try Mailbox<NodeMessage>(loop: loop, bound: Limits.nodeMailboxCount)
         let reports = try Mailbox<StoreEvent>(loop: loop, bound: Limits.storeReportsCount)
         do {
-            return try serve(config, clusterKey, log, loop, mailbox, reports)
+            return try serve(config, keyFile, log, loop, mailbox, reports)
         } catch {
             // A loop must close empty; on this path nothing but the mailboxes is open.
             mailbox.close()
@@ -182,7 +178,7 @@ public enum Node {
 
     private static func serve(
         _ config: Config,
-        _ clusterKey: ClusterKey,
+        _ keyFile: ClusterKeyFile,
         _ log: NodeLog,
         _ loop: Loop,
         _ mailbox: Mailbox<NodeMessage>,
@@ -219,7 +215,7 @@ public enum Node {
                 mailbox: mailbox,
                 reports: reports,
                 doors: threads.map(\.door),
-                clusterKey: clusterKey,
+                keyFile: keyFile,
                 identity: opened,
                 log: log
             )

@@ -134,6 +134,9 @@ enum AdminRoute: RouteTable {
     case secrets, setSecret, endSecret
     case linkKeys, addLinkKey, endLinkKey
     case adminKeys, addAdminKey, endAdminKey
+    case linkSecrets, addLinkSecret, endLinkSecret
+    case clusterKeys, useClusterKey, endClusterKey
+    case recoveryKeys, addRecoveryKey, endRecoveryKey
     case recovery, changeRecovery
     case backupPiece, backup
 
@@ -200,6 +203,15 @@ enum AdminRoute: RouteTable {
         case .linkKeys: Route("/v1/link-keys", .get, .admin)
         case .addLinkKey: Route("/v1/link-keys", .post, .admin)
         case .endLinkKey: Route("/v1/link-keys", .delete, .admin)
+        case .linkSecrets: Route("/v1/link-secrets", .get, .admin)
+        case .addLinkSecret: Route("/v1/link-secrets", .post, .admin)
+        case .endLinkSecret: Route("/v1/link-secrets", .delete, .admin)
+        case .clusterKeys: Route("/v1/cluster-keys", .get, .admin)
+        case .useClusterKey: Route("/v1/cluster-keys", .post, .admin)
+        case .endClusterKey: Route("/v1/cluster-keys", .delete, .admin)
+        case .recoveryKeys: Route("/v1/recovery-keys", .get, .admin)
+        case .addRecoveryKey: Route("/v1/recovery-keys", .post, .admin)
+        case .endRecoveryKey: Route("/v1/recovery-keys", .delete, .admin)
         case .adminKeys: Route("/v1/admin-keys", .get, .admin)
         case .addAdminKey: Route("/v1/admin-keys", .post, .admin)
         case .endAdminKey: Route("/v1/admin-keys", .delete, .admin)

@@ -21,25 +21,62 @@ public struct AdminKeyRow: Sendable {
     }
 }
 
+/// The keys of operators, and what the recovery key signs to change them.
+public struct AdminKeys: Sendable {
+    /// The keys.
+    public let listing: Listing<AdminKeyRow>
+    /// In hexadecimal digits.
+    public let roster: String
+    /// Of the next roster.
+    public let generation: UInt64
+    /// The settings that rest on the key that was asked about.
+    public let signed: [String]
+}
+
 extension QuellClient {
-    /// All keys of operators.
-    public func adminKeys() throws(ClientError) -> Listing<AdminKeyRow> {
-        let json = try ask(Request(.get, "/v1/admin-keys"))
-        return try listing(json, "admin_keys", AdminKeyRow.init)
+    /// All keys of operators; with an id, also what that one has signed.
+    public func adminKeys(id: String? = nil) throws(ClientError) -> AdminKeys {
+        var query: [(StaticString, String)] = []
+        if let id { query.append(("id", id)) }
+        let json = try ask(Request(.get, "/v1/admin-keys", query: query))
+        guard let roster = json["roster"]?.string, let generation = json["generation"]?.integer
+        else { throw unexpected("roster") }
+        return AdminKeys(
+            listing: try listing(json, "admin_keys", AdminKeyRow.init),
+            roster: roster,
+            generation: UInt64(clamping: generation),
+            signed: json["signed"]?.array?.compactMap(\.string) ?? []
+        )
     }
 
-    /// Makes one.
-    public func addAdminKey(name: String) throws(ClientError) -> MintedKey {
-        var request = Request(post: "/v1/admin-keys") { $0.field("name", name) }
-        request.isRepeatable = false
-        let json = try ask(request)
-        guard let key = json["key"]?.string else { throw unexpected("key") }
-        return MintedKey(key: key, json: json.text)
+    /// Names one, with the recovery key's signature of the roster that has it.
+    public func addAdminKey(
+        name: String,
+        publicKey: String,
+        hash: String,
+        generation: UInt64,
+        signature: String
+    ) throws(ClientError) -> KeyChange {
+        try changeKey(
+            Request(post: "/v1/admin-keys") { json in
+                json.field("name", name)
+                json.field("public_key", publicKey)
+                json.field("hash", hash)
+                json.field("generation", generation)
+                json.field("signature", signature)
+            }
+        )
     }
 
-    /// Lets one count no more.
-    public func retireAdminKey(id: String) throws(ClientError) -> Changed {
-        let query: [(StaticString, String)] = [("id", id)]
-        return try change(Request(.delete, "/v1/admin-keys", query: query))
+    /// Lets one count no more, with the recovery key's signature of the roster without it.
+    public func retireAdminKey(
+        id: String,
+        generation: UInt64,
+        signature: String
+    ) throws(ClientError) -> KeyChange {
+        let query: [(StaticString, String)] = [
+            ("id", id), ("generation", String(generation)), ("signature", signature),
+        ]
+        return try changeKey(Request(.delete, "/v1/admin-keys", query: query))
     }
 }

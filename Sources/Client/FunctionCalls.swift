@@ -329,12 +329,17 @@ public struct DeployerRow: Sendable {
     public let name: String
     /// Ended for ever.
     public let isRevoked: Bool
+    /// Versions with its signature that serve or are on trial.
+    public let runs: [(name: String, digest: String)]
 
     init?(_ json: JSONValue) {
         guard let key = json["key"]?.string, let name = json["name"]?.string else { return nil }
         self.key = key
         self.name = name
         isRevoked = json["revoked"]?.bool ?? false
+        runs = (json["runs"]?.array ?? []).map {
+            ($0["name"]?.string ?? "", $0["digest"]?.string ?? "")
+        }
     }
 }
 

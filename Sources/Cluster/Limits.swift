@@ -1,5 +1,7 @@
 // Every bound of the machines in one place: unit in the name, derivation beside it.
 
+import Suppression
+
 /// Bounds of the machines.
 public enum Limits {
     /// Writes that may wait for their acknowledgment at once on one node. 64 connections of 64
@@ -20,6 +22,14 @@ public enum Limits {
     /// Generations that nobody signs end below this: a change a second for a century, and whoever
     /// signs one can go above it.
     public static let unsignedGenerationsEnd: UInt64 = 1 << 32
+    /// Admin keys that a roster names, and retired ones that it remembers: 34 bytes each.
+    public static let rosterKeysCount = 128
+    /// Bytes of a setting's name: on a disk 68 more stand before it (Filing.swift).
+    public static let settingNameBytes = Suppression.Limits.registerNameBytes - 68
+    /// Bytes of a setting's value: with name and signature it fits a change on any disk.
+    public static let settingBytes = Suppression.Limits.changeBytes - 1_024
+    /// Milliseconds since 1970 in the register of a key end below this, the year 4199.
+    public static let keyMillisEnd: UInt64 = 1 << 46
     /// Bytes of a charter: the register of ten voters with names and zones of 64 bytes.
     public static let charterBytes = 2_048
     /// Rounds of ballots end below this.

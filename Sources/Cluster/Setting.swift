@@ -8,7 +8,10 @@
 //     key/T/NAME                           hash 32 B | scopes u16 | what it deploys
 //     token-key/T/K                        created u64 seconds | sealed master
 //     admin/PUBLICKEY                      hash 32 B of the bearer text | name, but for the first
-//     cluster/secret                       sealed secret
+//     cluster/secret                       sealed secret | admins beside the founder, if any
+//     cluster-key/K                        id u64 | in use since, milliseconds u64 | sealed secret
+//     link-secret/K                        id u64 | created u64 | u8 1 once backed up | sealed
+//     signers/FOUNDER                      as in Roster.swift
 //     voters                               as in Voters.swift, then its charter (Charter.swift)
 //     format                               u16: written on every disk from now on (upgrade)
 //     deployer/PUBLICKEY                   name
@@ -16,7 +19,7 @@
 //     ban/DIGEST                           digest 32 B | name of the function
 //     secret/T/NAME                        name | sealed value, empty for one that is no more
 //     prefix/PATH                          path | u8 1, or 0 for one that is allowed no more
-//     recovery/PUBLICKEY                   public key: whose holder can read backups
+//     recovery/PUBLICKEY                   that key | both public halves of the one it names
 //     backup                               when it was made, milliseconds u64
 //     era/E                                number u32 | whole until, milliseconds u64
 //     accept/E                             number u32
@@ -99,8 +102,14 @@ public enum Setting: Equatable, Sendable {
     case tokenKey(TenantID, id: UInt32, createdSeconds: UInt64, sealedMaster: [UInt8])
     /// An admin, by public key and by the hash of the bearer text; the first key has no name.
     case admin(publicKey: [UInt8], hash: [UInt8], name: String = "")
-    /// The cluster secret, sealed under the cluster key.
-    case clusterSecret(sealed: [UInt8])
+    /// The cluster secret, sealed under the first cluster key, and who signs beside the founder.
+    case clusterSecret(sealed: [UInt8], admins: [[UInt8]] = [])
+    /// The cluster secret under a later cluster key; final and empty for one that is retired.
+    case clusterKey(id: UInt64, usedMillis: UInt64, sealed: [UInt8])
+    /// What token masters are derived from, in the place of the cluster secret that seals it.
+    case linkSecret(id: UInt64, createdMillis: UInt64, isBackedUp: Bool, sealed: [UInt8])
+    /// The admin keys that sign.
+    case signers(Roster)
     /// The voters in force.
     case voters(VoterSet)
     /// The format of disks that every member reads.
@@ -115,8 +124,8 @@ public enum Setting: Equatable, Sendable {
     case ban(ArtifactDigest, name: String)
     /// Functions may have paths of their own below this one, such as `/pages`.
     case prefix(String, isAllowed: Bool)
-    /// To whom backups are sealed, by public key.
-    case recovery(publicKey: [UInt8])
+    /// The recovery key, by both public halves, that the founder or the one before it names.
+    case recovery(after: [UInt8], key: [UInt8])
     /// When a backup was last made and proved.
     case backup(madeMillis: UInt64)
     /// The cluster began again from a copy that has everything up to a moment (Era.swift).
@@ -140,6 +149,9 @@ public enum Setting: Equatable, Sendable {
             case .tokenKey(let tenant, let id, _, _): "token-key/" + hex(tenant.raw) + "/" + hex(id)
             case .admin(let publicKey, _, _): "admin/" + publicKey.map { hex($0) }.joined()
             case .clusterSecret: "cluster/secret"
+            case .clusterKey(let id, _, _): "cluster-key/" + hex(id)
+            case .linkSecret(let id, _, _, _): "link-secret/" + hex(id)
+            case .signers(let roster): "signers/" + hex(roster.founder)
             case .voters: String(decoding: Setting.votersName, as: UTF8.self)
             case .format: "format"
             case .deployer(let publicKey, _):
@@ -149,7 +161,7 @@ public enum Setting: Equatable, Sendable {
             case .ban(let digest, _): "ban/" + digest.bytes.map { hex($0) }.joined()
             // The path begins with the slash.
             case .prefix(let path, _): "prefix" + path
-            case .recovery(let publicKey): "recovery/" + publicKey.map { hex($0) }.joined()
+            case .recovery(let after, _): "recovery/" + hex(after)
             case .backup: "backup"
             case .era(let era, _): "era/" + hex(era.number)
             case .accept(let era): "accept/" + hex(era.number)
@@ -191,7 +203,19 @@ public enum Setting: Equatable, Sendable {
             out.append(field: publicKey)
             out.append(field: hash)
             if !name.isEmpty { out.append(field: Array(name.utf8)) }
-        case .clusterSecret(let sealed): out.append(field: sealed)
+        case .clusterSecret(let sealed, let admins):
+            out.append(field: sealed)
+            if !admins.isEmpty { out.append(keys: admins) }
+        case .clusterKey(let id, let usedMillis, let sealed):
+            out.append(bigEndian: id)
+            out.append(bigEndian: usedMillis)
+            out.append(field: sealed)
+        case .linkSecret(let id, let createdMillis, let isBackedUp, let sealed):
+            out.append(bigEndian: id)
+            out.append(bigEndian: createdMillis)
+            out.append(isBackedUp ? 1 : 0)
+            out.append(field: sealed)
+        case .signers(let roster): roster.encode(into: &out)
         case .voters(let voters):
             voters.encode(into: &out)
             if !voters.charter.isEmpty { out.append(field: voters.charter) }
@@ -214,7 +238,9 @@ public enum Setting: Equatable, Sendable {
         case .prefix(let path, let isAllowed):
             out.append(field: Array(path.utf8))
             out.append(isAllowed ? 1 : 0)
-        case .recovery(let publicKey): out.append(field: publicKey)
+        case .recovery(let after, let key):
+            out.append(field: after)
+            out.append(field: key)
         case .backup(let madeMillis): out.append(bigEndian: madeMillis)
         case .era(let era, let wholeMillis):
             out.append(bigEndian: era.number)
@@ -272,7 +298,25 @@ public enum Setting: Equatable, Sendable {
             let hash = try cursor.secret(bytes)
             let name = cursor.offset < bytes.count ? try cursor.name(bytes) : ""
             self = .admin(publicKey: publicKey, hash: hash, name: name)
-        case "cluster": self = .clusterSecret(sealed: try cursor.secret(bytes))
+        case "cluster":
+            let sealed = try cursor.secret(bytes)
+            let admins = cursor.offset < bytes.count ? try cursor.keys(bytes) : []
+            self = .clusterSecret(sealed: sealed, admins: admins)
+        case "cluster-key":
+            let id = try cursor.u64(bytes)
+            let used = try cursor.u64(bytes, below: Limits.keyMillisEnd)
+            self = .clusterKey(id: id, usedMillis: used, sealed: try cursor.secret(bytes))
+        case "link-secret":
+            let id = try cursor.u64(bytes)
+            let created = try cursor.u64(bytes, below: Limits.keyMillisEnd)
+            let isBackedUp = try cursor.flag(bytes)
+            self = .linkSecret(
+                id: id,
+                createdMillis: created,
+                isBackedUp: isBackedUp,
+                sealed: try cursor.secret(bytes)
+            )
+        case "signers": self = .signers(try Roster(bytes, at: &cursor))
         case "voters": self = .voters(try register.voters(at: &cursor))
         case "format": self = .format(try cursor.u16(bytes))
         case "deployer":
@@ -298,7 +342,11 @@ public enum Setting: Equatable, Sendable {
         case "prefix":
             let path = try cursor.name(bytes)
             self = .prefix(path, isAllowed: try cursor.flag(bytes))
-        case "recovery": self = .recovery(publicKey: try cursor.secret(bytes))
+        case "recovery":
+            let after = try cursor.secret(bytes)
+            let key = try cursor.secret(bytes)
+            guard key.count == 64 else { throw .malformed }
+            self = .recovery(after: after, key: key)
         case "backup": self = .backup(madeMillis: try cursor.u64(bytes))
         case "era":
             let era = Era(number: try cursor.u32(bytes))
@@ -319,6 +367,8 @@ extension ByteCursor {
         try field(bytes, limit: 128)
     }
 }
+
+func hex(_ bytes: [UInt8]) -> String { bytes.map { hex($0) }.joined() }
 
 private func hex<N: FixedWidthInteger & UnsignedInteger>(_ value: N) -> String {
     let digits = String(value, radix: 16)

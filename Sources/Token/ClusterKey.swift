@@ -81,6 +81,8 @@ public struct ClusterSecret: Equatable, Sendable {
         case tokenMaster = "quell-sealed-token-master-1"
         /// What functions may use, and the keys of their callers.
         case functionSecret = "quell-sealed-function-secret-1"
+        /// What token masters are derived from, once this secret may be known to others.
+        case linkSecret = "quell-sealed-link-secret-1"
         /// A key that deploys functions.
         case deployKey = "quell-sealed-deploy-key-1"
     }

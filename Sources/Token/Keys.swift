@@ -86,7 +86,7 @@ public struct AdminKey: Sendable {
 public struct SettingSigner: Sendable {
     private let signing: Curve25519.Signing.PrivateKey
 
-    fileprivate init(_ secret: [UInt8], _ purpose: String) {
+    init(_ secret: [UInt8], _ purpose: String) {
         let seed = SealingKey.bytes(secret, [], purpose)
         do {
             signing = try Curve25519.Signing.PrivateKey(rawRepresentation: seed)

@@ -1,6 +1,8 @@
 // Every bound of this module in one place: unit in the name, derivation beside it.
 
 enum Limits {
+    /// Keys that cluster.key keeps: 65 bytes each, within the 1,024 of a key's file.
+    static let clusterKeysCount = 15
     /// Marks that one undo token may name: 32 topics that a page offers, and the eight effects that
     /// its function may add.
     static let undoItemsCount = 40

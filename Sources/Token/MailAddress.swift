@@ -163,11 +163,10 @@ extension TokenKeyRing {
     public func openMailbox(_ text: [UInt8], nowMillis: UInt64) throws(TokenError) -> MailClaims {
         guard let (purpose, bytes) = SealedMailbox.read(text) else { throw .malformed }
         let id = bytes[..<4].reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-        let key = purpose == .unsubscribe ? try linkKey(id) : try trusted(id)
+        let keys = purpose == .unsubscribe ? try linkKeys(id) : [try trusted(id)]
         let header = [purpose.rawValue] + bytes[..<4]
-        guard let plain = key.mailbox.open(Array(bytes[4...]), header: header) else {
-            throw .forged
-        }
+        let opened = keys.compactMap { $0.mailbox.open(Array(bytes[4...]), header: header) }
+        guard let plain = opened.first else { throw .forged }
         var cursor = ByteCursor()
         do {
             let high = try cursor.u64(plain.span)

@@ -1,7 +1,8 @@
 // The recovery key: what opens a backup when nothing else is left.
 //
 //     recovery.key    `qr_` + 43 characters: 32 random bytes, kept away from every node
-//     recovery.pub    64 hexadecimal digits: its X25519 public key, which every node may know
+//     recovery.pub    128 hexadecimal digits: its X25519 and its Ed25519 public key, which every
+//                     node may know. The first seals backups, the second says who signs settings
 //
 // A backup holds the cluster's secret, so it is sealed to the public half: a node makes what it
 // cannot read again, and whoever steals a backup, or a node's disk and a backup, has no more than
@@ -9,7 +10,6 @@
 // ChaCha20-Poly1305; the bulk of a file has a key of its own, which alone is sealed like this.
 
 internal import Crypto
-import Suppression
 
 #if canImport(FoundationEssentials)
     // Crypto hands out bytes as `Data`; it goes no further than this file.
@@ -21,7 +21,7 @@ import Suppression
 private let suite = HPKE.Ciphersuite.Curve25519_SHA256_ChachaPoly
 private let purpose = "quell-backup-key-1"
 
-/// The secret half: for restoring, and for nothing else.
+/// The secret half: for restoring, and for saying who signs.
 public struct RecoveryKey: Sendable {
     static let prefix = Array("qr_".utf8)
     private let secret: [UInt8]
@@ -52,8 +52,11 @@ public struct RecoveryKey: Sendable {
 
     /// The public half.
     public var lock: RecoveryLock {
-        RecoveryLock(publicKey: Array(agreement.publicKey.rawRepresentation))
+        RecoveryLock(unchecked: Array(agreement.publicKey.rawRepresentation) + signer.publicKey)
     }
+
+    /// What it names admin keys with, and its own successor.
+    public var signer: SettingSigner { SettingSigner(secret, "quell-recovery-ed25519-1") }
 
     /// Opens what its lock has sealed.
     ///
@@ -77,31 +80,31 @@ public struct RecoveryLock: Equatable, Sendable {
     /// What sealing adds: the other side's public key and a tag.
     static let overheadBytes = 48
 
-    /// X25519, 32 bytes.
-    public let publicKey: [UInt8]
+    /// Both public keys, 32 bytes each.
+    public let bytes: [UInt8]
+
+    /// X25519: what backups are sealed to.
+    public var publicKey: [UInt8] { Array(bytes.prefix(32)) }
 
     /// Takes the bytes of a register; nil for what is no key.
-    public init?(_ publicKey: [UInt8]) {
-        guard publicKey.count == 32 else { return nil }
-        self.publicKey = publicKey
+    public init?(_ bytes: [UInt8]) {
+        guard bytes.count == 64 else { return nil }
+        self.bytes = bytes
     }
 
-    fileprivate init(publicKey: [UInt8]) { self.publicKey = publicKey }
+    fileprivate init(unchecked bytes: [UInt8]) { self.bytes = bytes }
 
-    /// Reads the file's text: 64 hexadecimal digits, blanks around them allowed.
+    /// Reads the file's text: 128 hexadecimal digits, blanks around them allowed.
     public init?(hex text: [UInt8]) {
-        let digits = text.filter { $0 > 0x20 }.map(\.hexValue)
-        guard digits.count == 64, !digits.contains(nil) else { return nil }
-        let halves = digits.compactMap { $0 }
-        self.init(stride(from: 0, to: 64, by: 2).map { halves[$0] << 4 | halves[$0 + 1] })
+        guard let bytes = bytesOfHex(text.filter { $0 > 0x20 }) else { return nil }
+        self.init(bytes)
     }
 
     /// The file's text without the final newline.
-    public var hex: String {
-        let alphabet = Array("0123456789abcdef".utf8)
-        let digits = publicKey.flatMap { [alphabet[Int($0 >> 4)], alphabet[Int($0 & 15)]] }
-        return String(decoding: digits, as: UTF8.self)
-    }
+    public var hex: String { hexText(bytes) }
+
+    /// What operators call it: the first 16 digits of that.
+    public var id: String { String(hex.prefix(16)) }
 
     /// Seals a few bytes, such as the key of a file, for the holder of the key.
     ///

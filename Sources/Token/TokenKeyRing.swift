@@ -83,16 +83,19 @@ public struct TokenKeyRing: Sendable {
     public let tenant: TenantID
     /// Oldest first.
     public private(set) var keys: [TokenKey] = []
-    /// What made the keys; nil where only those that were added open links.
-    private let secret: ClusterSecret?
+    /// What made the keys; none where only those that were added open links.
+    private let secrets: [ClusterSecret]
 
     /// A ring without keys makes nothing.
     ///
-    /// - Parameter secret: opens links of keys that no register names: they were made after the
-    ///   backup from which this cluster began again, or their register is still on its way.
-    public init(tenant: TenantID, secret: ClusterSecret? = nil) {
+    /// - Parameters:
+    ///   - tenant: whose keys it takes.
+    ///   - secret: opens links of keys that no register names: they were made after the backup from
+    ///     which this cluster began again, or their register is still on its way.
+    ///   - later: link secrets, which do the same.
+    public init(tenant: TenantID, secret: ClusterSecret? = nil, later: [ClusterSecret] = []) {
         self.tenant = tenant
-        self.secret = secret
+        secrets = secret.map { [$0] + later } ?? later
     }
 
     /// Whether nothing can be made or opened.
@@ -126,12 +129,25 @@ public struct TokenKeyRing: Sendable {
         return key
     }
 
-    /// The key that opens links, and nothing else where no register names it.
-    func linkKey(_ id: UInt32) throws(TokenError) -> TokenKey {
-        if let key = keys.last(where: { $0.id == id }) { return key }
-        guard let secret else { throw .unknownKey }
-        let master = secret.tokenMaster(of: tenant, id: id)
-        return TokenKey(id: id, createdSeconds: 0, master: master, tenant: tenant)
+    /// The keys that may open a link, and nothing else where no register names one.
+    func linkKeys(_ id: UInt32) throws(TokenError) -> [TokenKey] {
+        if let key = keys.last(where: { $0.id == id }) { return [key] }
+        guard !secrets.isEmpty else { throw .unknownKey }
+        return secrets.map { secret in
+            let master = secret.tokenMaster(of: tenant, id: id)
+            return TokenKey(id: id, createdSeconds: 0, master: master, tenant: tenant)
+        }
+    }
+
+    /// What one of those keys has sealed.
+    private func openLink(_ bytes: [UInt8], id: UInt32) throws(TokenError) -> [UInt8] {
+        let sealed = Array(bytes[LinkToken.headerBytes...])
+        let header = Array(bytes[..<LinkToken.headerBytes])
+        var fault = TokenError.forged
+        for key in try linkKeys(id) {
+            do { return try key.link.open(sealed, header: header) } catch { fault = error }
+        }
+        throw fault
     }
 
     /// Makes a link token: 88 characters, or 176 with a reference; the same for the same claims and
@@ -176,10 +192,7 @@ public struct TokenKeyRing: Sendable {
     public func open(_ text: Span<UInt8>) throws(TokenError) -> LinkClaims {
         let (owner, id, bytes) = try LinkToken.header(text)
         guard owner == tenant else { throw .forged }
-        let plain = try linkKey(id).link.open(
-            Array(bytes[LinkToken.headerBytes...]),
-            header: Array(bytes[..<LinkToken.headerBytes])
-        )
+        let plain = try openLink(bytes, id: id)
         var cursor = ByteCursor()
         do {
             let stream = StreamID(raw: try cursor.u32(plain.span))

@@ -309,9 +309,11 @@ struct DeployerVerb: ParsableCommand {
         )
         var key: String
         @Option(name: .long, help: "What people call the key.") var name = "deployer"
+        @Flag(name: .long, help: "Make a new key in that file first.") var make = false
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
+            if make { try Files.create(key, Array((KeyFiles.deployer() + "\n").utf8), mode: 0o600) }
             let isPublic = key.count == 64 && key.allSatisfy(\.isHexDigit)
             let text =
                 isPublic
@@ -337,6 +339,8 @@ struct DeployerVerb: ParsableCommand {
         func run() throws {
             let rows = try options.call { client throws(ClientError) in try client.deployers() }
             options.list(rows) { "\($0.name)\t\($0.key)\($0.isRevoked ? "\trevoked" : "")" }
+            guard !options.json else { return }
+            for row in rows.rows where row.isRevoked { for line in row.stillRuns { note(line) } }
         }
     }
 
@@ -353,6 +357,18 @@ struct DeployerVerb: ParsableCommand {
                 try client.removeDeployer(key: key)
             }
             options.say(done, "\(key) may deploy no more")
+            guard !options.json else { return }
+            let rows = try options.call { client throws(ClientError) in try client.deployers() }
+            for line in rows.rows.first(where: { $0.key == key.lowercased() })?.stillRuns ?? [] {
+                print(line)
+            }
         }
+    }
+}
+
+extension DeployerRow {
+    /// A line for each version that it has signed and that answers.
+    fileprivate var stillRuns: [String] {
+        runs.map { "still runs, signed by \(name): \($0.name) \($0.digest)" }
     }
 }

@@ -47,14 +47,15 @@ struct Init: ParsableCommand {
 enum KeyFiles {
     /// Creates cluster.key, admin.key, deployer.key and the recovery key.
     static func create(in directory: String) throws(Failure) {
-        // An Ed25519 seed is 32 random bytes (RFC 8032, 5.1.5).
-        let seed = (0..<32).map { _ in UInt8.random(in: 0...255) }
         let files = [
             ("cluster.key", ClusterKey.random().hex), ("admin.key", AdminKey.random().text),
-            ("deployer.key", seed.map { String(format: "%02x", $0) }.joined()),
+            ("deployer.key", deployer()),
         ]
         try create(files + recovery(), in: directory)
     }
+
+    /// The text of a new deployer key: an Ed25519 seed is 32 random bytes (RFC 8032, 5.1.5).
+    static func deployer() -> String { hexText((0..<32).map { _ in UInt8.random(in: 0...255) }) }
 
     /// Both halves of a new recovery key.
     static func recovery() -> [(String, String)] {

@@ -14,7 +14,7 @@ import Node
             Init.self, Serve.self, Dev.self, Check.self, Suppress.self, Consent.self, Show.self,
             MakeLink.self, Import.self, Export.self, Status.self, Members.self, Repair.self,
             TenantVerb.self, StreamVerb.self, TopicVerb.self, KeyVerb.self, LinkKeyVerb.self,
-            AdminKeyVerb.self,
+            LinkSecretVerb.self, AdminKeyVerb.self, ClusterKeyVerb.self, RecoveryKeyVerb.self,
             DeployerVerb.self, ContextVerb.self, Doctor.self, Voters.self, Leave.self, Evict.self,
             UpgradeVerb.self, Backup.self, RestoreVerb.self, Recover.self, Forward.self, Audit.self,
             UndoVerb.self, Lint.self, Fn.self, FunctionChild.self, MailChildVerb.self,

@@ -46,15 +46,11 @@ struct RestoreVerb: ParsableCommand {
 
     func run() throws {
         let recoveryKey = try self.recoveryKey.map { file throws(Failure) in
-            let text = try Given.keyFile(file, in: "--recovery-key")
-            guard let key = RecoveryKey(text: text) else {
-                throw Failure(.configuration, "--recovery-key: no recovery key; it begins with qr_")
-            }
-            return key
+            try RecoveryKey(file: file, in: "--recovery-key")
         }
         let oldClusterKey = try self.oldClusterKey.map { file throws(Failure) in
             let text = try Given.keyFile(file, in: "--old-cluster-key")
-            guard let key = ClusterKey(hex: text.span) else {
+            guard let key = ClusterKeyFile(text: text) else {
                 throw Failure(.configuration, "--old-cluster-key: no cluster key; name cluster.key")
             }
             return key

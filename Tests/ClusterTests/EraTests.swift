@@ -66,7 +66,7 @@ private func register(generation: UInt64) -> Register {
     func settings() throws {
         let settings: [Setting] = [
             .era(first, wholeMillis: 7), .accept(first),
-            .backup(madeMillis: 8), .recovery(publicKey: [UInt8](repeating: 3, count: 32)),
+            .backup(madeMillis: 8), .recovery(after: [2], key: [UInt8](repeating: 3, count: 64)),
         ]
         for setting in settings {
             let register = Register(

@@ -58,13 +58,15 @@ private func known() -> Signatories {
     for register in founding {
         let fault = signatories.refuses(register, isSigned: true)
         #expect(fault == nil)
+        signatories.keep(register)
     }
     return signatories
 }
 
 private func fault(_ register: Register, _ signed: Bool? = nil) -> RegisterFault? {
     var signatories = known()
-    return signatories.refuses(register, isSigned: signed ?? isSigned(register))
+    let fault = signatories.refuses(register, isSigned: signed ?? isSigned(register))
+    return fault ?? signatories.doubts(register)
 }
 
 @Suite struct SignatoriesTests {
@@ -102,16 +104,6 @@ private func fault(_ register: Register, _ signed: Bool? = nil) -> RegisterFault
         #expect(fault(broken, true) == .malformed)
     }
 
-    @Test("an admin whom the founder has named may sign, and name others")
-    func admins() {
-        var signatories = known()
-        let theirs = register(apiKey, by: second)
-        let faults = [theirs, register(admin(second), by: founder), theirs].map {
-            signatories.refuses($0, isSigned: true)
-        }
-        #expect(faults == [.stranger, nil, nil])
-    }
-
     @Test("voters need a signature for the first generation and for a final one alone")
     func unsignedVoters() {
         #expect(fault(register(voters(2), by: [], generation: 2)) == nil)
@@ -141,7 +133,7 @@ private func fault(_ register: Register, _ signed: Bool? = nil) -> RegisterFault
         #expect(fault(try next(base + 3, after: later), true) == nil, "it is handed on")
         #expect(fault(try next(base + (2 << 32), after: opened), true) == .unsigned)
         let forged = register(voters(base + 1), by: thief, generation: base + 1)
-        #expect(fault(try next(base + 2, after: forged), true) == .unsigned)
+        #expect(fault(try next(base + 2, after: forged), true) == .stranger)
     }
 
     @Test("what nobody signs may take a function's version back, and put none on trial")
@@ -217,10 +209,11 @@ private func fault(_ register: Register, _ signed: Bool? = nil) -> RegisterFault
 
     @Test("a directory gives the same settings in whichever order it is read")
     func disk() {
-        let good =
-            founding + [
-                register(admin(second), by: founder), register(apiKey, by: second, generation: 3),
-            ]
+        let restored = Setting.clusterSecret(sealed: [1], admins: [second])
+        let good = [
+            register(restored, by: founder), register(admin(second), by: founder),
+            register(apiKey, by: second, generation: 3),
+        ]
         let forged = [
             register(admin(thief), by: thief), register(.format(2), by: thief, generation: 99),
         ]
@@ -228,9 +221,9 @@ private func fault(_ register: Register, _ signed: Bool? = nil) -> RegisterFault
         for _ in all.indices {
             all.append(all.removeFirst())
             var signatories = Signatories()
-            let sorted = signatories.sort(all, isSigned: isSigned)
-            #expect(Set(sorted.believed.map(\.name)) == Set(good.map(\.name)))
-            #expect(Set(sorted.refused.map(\.register.name)) == Set(forged.map(\.name)))
+            let refused = signatories.keep(all, isSigned: isSigned)
+            #expect(Set(signatories.believed.keys) == Set(good.map(\.name)))
+            #expect(Set(refused.map(\.register.name)) == Set(forged.map(\.name)))
             #expect(signatories.founder == founder)
         }
     }
@@ -239,7 +232,7 @@ private func fault(_ register: Register, _ signed: Bool? = nil) -> RegisterFault
     func held() {
         let (own, peer) = (life(1), life(2))
         let dot = Dot(origin: peer, sequence: 1)
-        let forged = register(apiKey, by: thief, generation: 99)
+        let forged = register(apiKey, by: [], generation: 99)
         let change = Change(dot: dot, time: HybridTime(raw: 1), body: .register(forged))
         var signatories = known()
         let message = Message.changes([change]).replacingRegisters { register in
@@ -273,7 +266,7 @@ private func fault(_ register: Register, _ signed: Bool? = nil) -> RegisterFault
     @Test("a page brings no setting that nobody entitled has signed")
     func pages() {
         let dot = Dot(origin: life(2), sequence: 1)
-        let entries = [register(apiKey, by: thief), register(apiKey, by: founder)].map {
+        let entries = [register(apiKey, by: []), register(apiKey, by: founder)].map {
             PageEntry.merged(Merged(.register($0), dots: [dot]))
         }
         var held = HeldSet()

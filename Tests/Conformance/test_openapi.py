@@ -135,7 +135,8 @@ def test_answers_have_no_other_members(fresh):
         "admin": [
             ("get", f"/v1/{name}", "", None) for name in (
                 "status", "members", "voters", "upgrade", "repair", "functions", "deployers",
-                "tenants", "recovery")]
+                "tenants", "recovery", "admin-keys", "cluster-keys", "recovery-keys",
+                "link-secrets")]
         + [("get", f"/v1/{name}", "?tenant=demo", None) for name in (
             "streams", "topics", "keys", "link-keys", "secrets")]
         + [("post", "/v1/repair", "", {"deep": True})]}

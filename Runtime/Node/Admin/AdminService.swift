@@ -161,7 +161,16 @@ extension NodeLoop: HTTPService {
         case .linkKeys: try linkKeys(call, into: &answer)
         case .addLinkKey: return try addLinkKey(call, by: admin, exchange)
         case .endLinkKey: return try endLinkKey(call, by: admin, exchange)
-        case .adminKeys: adminKeys(into: &answer)
+        case .linkSecrets: linkSecrets(into: &answer)
+        case .addLinkSecret: return try addLinkSecret(by: admin, exchange)
+        case .endLinkSecret: return try endLinkSecret(call, by: admin, exchange)
+        case .clusterKeys: clusterKeys(into: &answer)
+        case .useClusterKey: return try useClusterKey(call, by: admin, exchange)
+        case .endClusterKey: return try endClusterKey(call, by: admin, exchange)
+        case .recoveryKeys: recoveryKeys(into: &answer)
+        case .addRecoveryKey: return try addRecoveryKey(call, by: admin, exchange)
+        case .endRecoveryKey: return try endRecoveryKey(call, by: admin, exchange)
+        case .adminKeys: try adminKeys(call, into: &answer)
         case .addAdminKey: return try addAdminKey(call, by: admin, exchange)
         case .endAdminKey: return try endAdminKey(call, by: admin, exchange)
         case .recovery: recovery(into: &answer)
@@ -259,7 +268,7 @@ extension NodeLoop: HTTPService {
                 "This node has not joined its cluster yet\(percent); try again."
             )
         }
-        if let key = AdminKey(text: text.span), catalog.isAdmin(hash: key.hash) {
+        if let key = AdminKey(text: text.span), catalog.isAdmin(key) {
             return access == .viewing ? .viewer(.admin(key)) : .admin(key)
         }
         if let key = ApiKey(text: text.span), let known = catalog.key(hash: key.hash),
@@ -376,11 +385,15 @@ extension NodeLoop: HTTPService {
         _ exchange: Exchange,
         _ answer: AdminAnswer
     ) throws -> Disposition {
-        guard !peers.isCloned else {
-            throw Refused(.unavailable, "Two nodes answer under this one's id; stop the copy.")
-        }
-        guard !peers.isEvicted else { throw Refused(.unavailable, Refusal.evicted.detail) }
-        let drafts = try settings.map { setting, final in
+        try write(try signed(settings, by: signer), exchange, answer)
+    }
+
+    /// Settings as the next registers of their names.
+    func signed(
+        _ settings: [(Setting, final: Bool)],
+        by signer: SettingSigner
+    ) throws -> [Register] {
+        try settings.map { setting, final in
             guard let generation = nextGeneration(of: setting.registerName) else {
                 throw Refused(
                     .conflict,
@@ -388,16 +401,29 @@ extension NodeLoop: HTTPService {
                         + "be replaced; start the node with an empty directory."
                 )
             }
-            return Draft.register(
-                signer.signed(
-                    name: setting.registerName,
-                    generation: generation,
-                    final: final,
-                    value: setting.value
-                )
+            let register = signer.signed(
+                name: setting.registerName,
+                generation: generation,
+                final: final,
+                value: setting.value
             )
+            // It may have been retired while its request waited.
+            guard signatories.doubts(register) == nil else { throw Refused.retiredAdmin }
+            return register
         }
-        request(drafts, policy: .strict, waiter: .admin(exchange, answer))
+    }
+
+    /// Writes registers in their order; the answer waits for the gate.
+    func write(
+        _ registers: [Register],
+        _ exchange: Exchange,
+        _ answer: AdminAnswer
+    ) throws -> Disposition {
+        guard !peers.isCloned else {
+            throw Refused(.unavailable, "Two nodes answer under this one's id; stop the copy.")
+        }
+        guard !peers.isEvicted else { throw Refused(.unavailable, Refusal.evicted.detail) }
+        request(registers.map(Draft.register), policy: .strict, waiter: .admin(exchange, answer))
         return .later
     }
 
@@ -435,10 +461,10 @@ extension NodeLoop: HTTPService {
 
     /// The cluster secret, to seal new peppers and token masters.
     func clusterSecret() throws -> ClusterSecret {
-        guard let register = catalog.registers[Array("cluster/secret".utf8)],
-            case .clusterSecret(let sealed) = try Setting(register)
-        else { throw Refused(.unavailable, "The cluster secret is not there yet; try again.") }
-        return try clusterKey.open(sealed)
+        guard let secret = catalog.secret else {
+            throw Refused(.unavailable, "The cluster secret is not there yet; try again.")
+        }
+        return secret
     }
 }
 

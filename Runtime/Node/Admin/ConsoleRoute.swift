@@ -74,13 +74,12 @@ extension NodeLoop {
             let pair = Array(part.drop { $0 == 0x20 })
             guard pair.starts(with: name) else { continue }
             let sealed = Array(pair[name.count...])
-            do {
-                return try clusterKey.openSession(
-                    sealed.span,
-                    proof: proof,
-                    nowSeconds: now().wallMillis / 1_000
-                )
-            } catch { continue }
+            for key in catalog.clusterKeys.accepted {
+                do {
+                    let seconds = now().wallMillis / 1_000
+                    return try key.openSession(sealed.span, proof: proof, nowSeconds: seconds)
+                } catch { continue }
+            }
         }
         return nil
     }
@@ -97,7 +96,8 @@ extension NodeLoop {
         }
         let proof = ClusterKey.sessionProof()
         let until = now().wallMillis / 1_000 + Limits.sessionSeconds
-        let sealed = clusterKey.sealSession(key: text, proof: proof, untilSeconds: until)
+        let key = catalog.clusterKeys.current
+        let sealed = key.sealSession(key: text, proof: proof, untilSeconds: until)
         let origin = head.value(of: "origin", in: bytes) ?? []
         var body: [UInt8] = []
         body.appendJSON { json in

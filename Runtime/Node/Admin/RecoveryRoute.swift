@@ -6,7 +6,7 @@
 //     POST /v1/recovery    {"action":"accept"}
 //                          {"action":"hold"}
 //                          {"action":"go-on","from":"n1","lost":["n2","n3"]}    LostMajority.swift
-//                          {"action":"lock","public_key":HEX}
+//                          {"action":"lock","public_key":HEX}    RecoveryKeysRoute.swift
 //
 // Accepting means: whoever opted out after the backup may be written to, as nobody knows it any
 // more. So it waits until a majority of the voters is linked and each of them holds all that any
@@ -61,7 +61,7 @@ extension NodeLoop {
         switch try body.required("action") {
         case "accept": return try accept(by: admin, exchange)
         case "hold": return try hold(by: admin, exchange)
-        case "lock": return try lock(body, by: admin, exchange)
+        case "lock": return try nameRecoveryKey(body, by: admin, exchange)
         case "go-on": return try goOnAlone(body, by: admin, exchange)
         default: throw Refused(.badRequest, "`action` is accept, hold, go-on or lock.")
         }
@@ -119,9 +119,10 @@ extension NodeLoop {
         }
         guard !peers.isEvicted else { throw Refused(.unavailable, Refusal.evicted.detail) }
         // Keys of before the era sleep, so whoever opens it gets a place in it.
+        let own = Setting.admin(publicKey: admin.publicKey, hash: admin.hash)
         let first: [Setting] = [
             .era(era, wholeMillis: mayLackSinceMillis),
-            .admin(publicKey: admin.publicKey, hash: admin.hash),
+            catalog.registers[own.registerName]?.setting ?? own,
         ]
         let drafts = (first + settings).map { setting in
             Draft.register(
@@ -197,27 +198,6 @@ extension NodeLoop {
         return voters.isMajority(present)
             ? nil
             : "A majority of the voters must be linked and have caught up; see `quell voters list`."
-    }
-
-    /// Names the recovery key of a cluster that has none.
-    private func lock(
-        _ body: JSONValue,
-        by admin: AdminKey,
-        _ exchange: Exchange
-    ) throws -> Disposition {
-        guard let lock = RecoveryLock(hex: Array(try body.required("public_key").utf8)) else {
-            throw Refused(.badRequest, "`public_key` is the text of recovery.pub, 64 hex digits.")
-        }
-        let reply = AdminAnswer.object { $0.field("public_key", lock.hex) }
-        let setting = Setting.recovery(publicKey: lock.publicKey)
-        if catalog.recoveryLocks.contains(lock) {
-            return try confirm([setting.registerName], by: admin, exchange, reply)
-        }
-        // Whoever steals an admin key must not get the cluster's secret with it.
-        guard catalog.recoveryLocks.isEmpty else {
-            throw Refused(.conflict, "This cluster has a recovery key; backups are sealed for it.")
-        }
-        return try set([(setting, final: false)], by: admin, exchange, reply)
     }
 }
 

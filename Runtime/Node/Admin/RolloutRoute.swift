@@ -254,6 +254,11 @@ extension NodeLoop {
 
     func deployers(into answer: inout HTTPAnswer) {
         let rows = catalog.deployers
+        let signers = deploys.labels.mapValues(\.signers)
+        let running = catalog.activations.flatMap { activation, _ in
+            [activation.digest, activation.trial?.digest].compactMap { $0 }
+                .map { (name: activation.name, digest: $0) }
+        }
         answer.json { json in
             json.beginObject()
             json.key("deployers")
@@ -263,6 +268,16 @@ extension NodeLoop {
                 json.field("key", hexText(row.publicKey))
                 json.field("name", row.name)
                 json.field("revoked", row.isRevoked)
+                json.key("runs")
+                json.beginArray()
+                for (name, digest) in running {
+                    guard signers[digest]?.contains(row.publicKey) == true else { continue }
+                    json.beginObject()
+                    json.field("name", name)
+                    json.field("digest", hexText(digest.bytes))
+                    json.endObject()
+                }
+                json.endArray()
                 json.endObject()
             }
             json.endArray()

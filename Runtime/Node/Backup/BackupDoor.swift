@@ -59,6 +59,7 @@ final class BackupDoor {
     /// Begins a backup; the answer names it once its snapshot can be taken.
     func begin(_ exchange: Exchange) throws(Refused) -> Disposition {
         if let why = obstacle { throw Refused(.conflict, why) }
+        node.linkSecretsGoIntoBackup()
         let now = Clock.bootNanoseconds()
         heardNanos = now
         phase = .asked(exchange, nanos: now)
@@ -275,6 +276,7 @@ final class BackupDoor {
         }
         phase = .idle
         if let failure { throw Refused(.unavailable, failure) }
+        if let admin { node.linkSecretsAreBackedUp(by: admin) }
         noteBackup()
         answer.start(.ok)
         answer.send("application/octet-stream", "")

@@ -13,7 +13,7 @@ import Token
 struct OldDirectory {
     let path: String
     /// Opens the cluster's secret in it.
-    let clusterKey: ClusterKey
+    let clusterKey: ClusterKeyFile
 
     /// Whether a path is a directory at all.
     static func isFolder(_ path: String) -> Bool {
@@ -55,14 +55,14 @@ struct OldDirectory {
     }
 
     private func secret(_ registers: [Register]) throws -> ClusterSecret {
-        for register in registers {
-            guard case .clusterSecret(let sealed) = try Setting(register) else { continue }
-            do { return try clusterKey.open(sealed) } catch {
-                throw StorageError.unsupported(
-                    "the cluster key does not open \(path): name the one that its node had"
-                )
-            }
-        }
-        throw StorageError.unsupported("\(path) belongs to no cluster: leave it out")
+        var signatories = Signatories()
+        _ = signatories.keep(registers.map(\.unfiled)) { $0.isWhollySigned }
+        let keys = ClusterKeys(clusterKey, signatories.believed)
+        if let secret = keys.secret { return secret }
+        throw StorageError.unsupported(
+            keys.isSealed
+                ? "the cluster key does not open \(path): name the one that its node had"
+                : "\(path) belongs to no cluster: leave it out"
+        )
     }
 }

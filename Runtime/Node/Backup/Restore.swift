@@ -29,7 +29,7 @@ public struct RestoreOrder: Sendable {
     /// Opens backups; nil where there are none among the sources.
     public let recoveryKey: RecoveryKey?
     /// Opens directories; nil likewise.
-    public let oldClusterKey: ClusterKey?
+    public let oldClusterKey: ClusterKeyFile?
     /// The cluster's from now on.
     public let clusterKey: ClusterKey
     /// Signs every setting.
@@ -46,7 +46,7 @@ public struct RestoreOrder: Sendable {
         sources: [String],
         directory: String,
         recoveryKey: RecoveryKey?,
-        oldClusterKey: ClusterKey?,
+        oldClusterKey: ClusterKeyFile?,
         clusterKey: ClusterKey,
         adminKey: AdminKey,
         name: String,
@@ -165,23 +165,29 @@ extension RestoreOrder {
     }
 
     private func registers(
-        after old: [Register],
+        after stored: [Register],
         secret: ClusterSecret,
         own: Origin,
         wholeMillis: UInt64
     ) throws -> [Register] {
+        let inherited = Inheritance(stored)
+        let old = inherited.settings
+        let admins = endsAdminKeys ? [] : inherited.admins
         let known = Eras(old).known
         guard let era = Era(after: known, nowMillis: Clock.wallMilliseconds()) else {
             throw StorageError.unsupported("the clock is wrong: set it, and restore again")
         }
         let slot = VoterSlot(name: name, node: own.node, lowestEpoch: own.epoch, zone: zone)
-        let first: [(Setting, UInt64)] = [
+        var first: [(Setting, UInt64)] = [
             (.era(era, wholeMillis: wholeMillis), era.base + 1),
-            (.clusterSecret(sealed: clusterKey.seal(secret)), era.base + 1),
+            (.clusterSecret(sealed: clusterKey.seal(secret), admins: admins), era.base + 1),
             (.admin(publicKey: adminKey.publicKey, hash: adminKey.hash), era.base + 1),
             (.format(UInt16(Version.disk)), era.base + 1),
             (.voters(VoterSet(generation: 1, slots: [slot])), 1),
         ]
+        if let key = inherited.recoveryKey {
+            first.append((.recovery(after: adminKey.publicKey, key: key), era.base + 1))
+        }
         var registers = first.map { setting, generation in
             adminKey.signed(
                 name: setting.registerName,
@@ -192,24 +198,20 @@ extension RestoreOrder {
         }
         let names = Set(registers.map(\.name))
         for register in old where !names.contains(register.name) {
-            // What stands in the place of a refused one is nobody's.
-            guard register.name != Register.refused.name else {
-                registers.append(register)
-                continue
-            }
             // Voters write versions of functions as well, below 2^32.
             let isOfVoters = register.name.starts(with: Array("function/".utf8))
-            let isOfAdmin = register.name.starts(with: Array("admin/".utf8))
             registers.append(
                 adminKey.signed(
                     name: register.name,
                     generation: isOfVoters ? register.generation : era.base,
-                    final: register.final || isOfAdmin && endsAdminKeys,
+                    final: register.final,
                     value: register.value
                 )
             )
         }
-        return registers
+        // Writes that are held lead to these names, and a node that joins asks for each.
+        let written = Set(registers.map(\.name))
+        return registers + stored.filter { !written.contains($0.name) }.map(\.emptied)
     }
 
     /// Removes the files that were begun here; others may lie beside them.

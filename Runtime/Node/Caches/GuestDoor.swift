@@ -42,7 +42,7 @@ final class GuestDoor {
         node.log.notice("a cache node asks here", ["peer.name": name])
         linked[link] = peer
         node.hasGuests = true
-        let registers = Array(node.catalog.registers.values)
+        let registers = node.signatories.all
         step(.linked(CacheLink(raw: link.raw), registers))
         step(.did(.vouch(node.lease)))
         node.deploys.step(.linked(peer.node))

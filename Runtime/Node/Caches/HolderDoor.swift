@@ -62,7 +62,7 @@ final class HolderDoor: PeerService {
     private(set) var dropped = 0
 
     /// Dials the first holders.
-    init(on node: NodeLoop, _ identity: PeerIdentity, _ key: [UInt8]) throws(LoopError) {
+    init(on node: NodeLoop, _ identity: PeerIdentity, _ keys: PeerKeys) throws(LoopError) {
         self.node = node
         doors = node.doors
         said = Array(repeating: [], count: node.doors.count)
@@ -76,7 +76,7 @@ final class HolderDoor: PeerService {
         let server = try PeerServer(
             loop: node.loop,
             identity: identity,
-            keys: PeerKeys(current: PeerSecret(bytes: key)),
+            keys: keys,
             service: self,
             options: options
         )
@@ -91,6 +91,9 @@ final class HolderDoor: PeerService {
 
     /// Whether somebody without a mark would be allowed now.
     func mayAllow(now: UInt64) -> Bool { isOpen && machine.mayAllow(now: now) }
+
+    /// Links under these keys from now on.
+    func accept(_ keys: PeerKeys) { server?.accept(keys) }
 
     /// Whether some holder is linked.
     var isLinked: Bool { !linked.isEmpty }

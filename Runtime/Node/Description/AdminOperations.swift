@@ -95,7 +95,10 @@ extension AdminRoute: DescribedRoutes {
             register
         case .recovery, .changeRecovery, .backup, .backupPiece: copying
         case .linkKeys, .addLinkKey, .endLinkKey: linkKey
-        case .adminKeys, .addAdminKey, .endAdminKey: adminKey
+        case .adminKeys, .addAdminKey, .endAdminKey, .linkSecrets, .addLinkSecret, .endLinkSecret,
+            .clusterKeys, .useClusterKey, .endClusterKey, .recoveryKeys, .addRecoveryKey,
+            .endRecoveryKey:
+            keyring
         }
     }
 
@@ -167,34 +170,6 @@ extension AdminRoute: DescribedRoutes {
         }
     }
 
-    /// Keys of operators.
-    private var adminKey: Operation {
-        switch self {
-        case .adminKeys:
-            return Operation(
-                "The keys of operators.",
-                answer: .object([
-                    "admin_keys": .list(.object(["id": .id, "name": .text, "retired": .flag]))
-                ])
-            )
-        case .addAdminKey:
-            return Operation(
-                "Make a key of an operator; its text is in this answer alone.",
-                json: .object(["name": .name]),
-                answer: .object(["id": .id, "name": .text, "key": .text]),
-                .conflict
-            )
-        default:
-            return Operation(
-                "Let a key of an operator count no more, for ever.",
-                query: [Parameter("id", .id, "The key.", isRequired: true)],
-                answer: .object(["name": .text, "deleted": .flag]),
-                .notFound,
-                .conflict
-            )
-        }
-    }
-
     /// Backups, and what a cluster that was restored from one may lack.
     private var copying: Operation {
         switch self {
@@ -243,13 +218,13 @@ extension AdminRoute: DescribedRoutes {
                     .object([
                         "action": .words(["go-on"]), "from": .text, "lost": .list(.text, 1, 5),
                     ]),
-                    .object(["action": .words(["lock"]), "public_key": .digest])
+                    .object(["action": .words(["lock"]), "public_key": .pattern("^[0-9a-f]{128}$")])
                 ),
                 answer: .object(
                     [:],
                     optional: [
                         "accepted": .flag, "closed": .flag, "whole_until": Shape.time.orNull,
-                        "public_key": .digest, "stop_first": .list(.text),
+                        "public_key": .text, "stop_first": .list(.text),
                     ]
                 ),
                 .conflict
@@ -322,7 +297,10 @@ extension AdminRoute: DescribedRoutes {
                 "Whose signature counts.",
                 answer: .object([
                     "deployers": .list(
-                        .object(["key": .digest, "name": .text, "revoked": .flag])
+                        .object([
+                            "key": .digest, "name": .text, "revoked": .flag,
+                            "runs": .list(.object(["name": .text, "digest": .digest])),
+                        ])
                     )
                 ])
             )

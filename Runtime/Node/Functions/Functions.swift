@@ -59,7 +59,7 @@ enum Functions {
             engineOverride: ProcessInfo.processInfo.environment["QUELL_WASM_ENGINE"],
             modules: parts.config.functionsFolder,
             cache: parts.config.dataDirectory + "/functions",
-            cacheKey: parts.clusterKey.derivedKey("function-code-1"),
+            cacheKey: parts.catalog.clusterKeys.current.derivedKey("function-code-1"),
             loops: parts.config.loops
         )
     }

@@ -27,7 +27,9 @@ final class NodeLoop: Turn {
     let reports: Mailbox<StoreEvent>
     let doors: [LoopDoor]
     let metrics: NodeMetrics
-    let clusterKey: ClusterKey
+    /// Every register, and whose are believed.
+    var signatories: Signatories
+    var keyDesk: KeyDesk
     let identity: Opened
     let firstRegisters: [Register]
     let log: NodeLog
@@ -130,7 +132,8 @@ final class NodeLoop: Turn {
         doors = parts.doors
         answers = Array(repeating: [], count: parts.doors.count)
         metrics = parts.metrics
-        clusterKey = parts.clusterKey
+        signatories = parts.signatories
+        keyDesk = KeyDesk(parts.keyFile)
         identity = parts.identity
         firstRegisters = parts.firstRegisters
         log = parts.log
@@ -166,7 +169,7 @@ final class NodeLoop: Turn {
             [unowned self] in heard($0)
         }
         peers.heardAside = { [unowned self] in state.heard($0, from: $1, peers) }
-        let key = clusterKey.derivedKey("links-1")
+        let key = catalog.clusterKeys.links
         do {
             try admin.listen(host: config.adminHost, port: config.adminPort)
             if config.isCache {
@@ -349,7 +352,7 @@ final class NodeLoop: Turn {
         switch effect {
         case .persist(let sequence, let change):
             if batch.isEmpty { batchFirst = sequence }
-            let kept = catalog.kept(change)
+            let kept = filed(catalog.kept(change))
             batch.append(kept)
             enterFeed(sequence, kept)
             lastPersisted = sequence
@@ -390,7 +393,8 @@ final class NodeLoop: Turn {
     /// The answer comes back as an event, in this turn but not within this step.
     private func readPage(_ request: PageRequest) {
         do {
-            pages.append(PageRead(request, try view.page(for: request)))
+            let page = try view.page(for: request).replacingRegisters { $0.unfiled }
+            pages.append(PageRead(request, page))
         } catch {
             log.warning("a page for a peer could not be read", error)
             pages.append(PageRead(request, nil))
@@ -488,6 +492,7 @@ final class NodeLoop: Turn {
         joiningTick()
         lifeTick()
         upgradeTick()
+        keysTick(now: now)
         desk.tick()
         backups.tick(now: now)
         deploys.tick(now: now)

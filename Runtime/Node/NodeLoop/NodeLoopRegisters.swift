@@ -12,21 +12,38 @@ import Synchronization
 import Token
 
 extension NodeLoop {
-    /// An event of a link, with nothing in it that nobody entitled has signed.
+    /// An event of a link, with nothing in it that can never count.
     func judged(_ event: Event) -> Event {
         guard case .received(let node, let message) = event else { return event }
-        var signatories = catalog.signatories
         return .received(
             from: node,
             message.replacingRegisters { register in
-                let isSigned = register.isWhollySigned
-                guard let fault = signatories.refuses(register, isSigned: isSigned) else {
-                    return register
+                let fault = signatories.refuses(register, isSigned: register.isWhollySigned)
+                if let fault, fault != .retired {
+                    refuse(register, fault, from: node)
+                } else if let doubt = signatories.doubts(register) {
+                    if keyDesk.doubted.count < Limits.doubtedSettingsCount {
+                        keyDesk.doubted.append((register, node, Clock.bootNanoseconds()))
+                    } else if signatories.isNews(register) {
+                        refuse(register, doubt, from: node)
+                    }
                 }
-                refuse(register, fault, from: node)
-                return .refused
+                return fault == nil ? register : .refused
             }
         )
+    }
+
+    /// Tells of settings that came before this moment, and still do not count.
+    func tellDoubted(before nanos: UInt64) {
+        let due = keyDesk.doubted.prefix { $0.nanos <= nanos }
+        guard !due.isEmpty else { return }
+        keyDesk.doubted.removeFirst(due.count)
+        for (register, node, _) in due {
+            guard let fault = signatories.doubts(register), signatories.isNews(register) else {
+                continue
+            }
+            refuse(register, fault, from: node)
+        }
     }
 
     private func refuse(_ register: Register, _ fault: RegisterFault, from node: NodeID) {
@@ -41,58 +58,56 @@ extension NodeLoop {
         )
     }
 
+    /// A change as the disk keeps it: a register apart from those of other signers.
+    func filed(_ change: Change) -> Change {
+        guard change.register != nil else { return change }
+        return change.replacingRegister { signatories.filed($0, hasOthers: peers.seesFinalized) }
+    }
+
     /// A register changed: every loop gets the new catalog before the change is acknowledged.
     func adopt(_ register: Register) {
-        // Own writes teach it as well: a founder's first ones come from nobody else.
-        var signatories = catalog.signatories
-        guard register != .refused, signatories.refuses(register, isSigned: true) == nil,
-            catalog.registers[register.name].map({ register.wins(over: $0) }) ?? true
-        else { return }
-        var registers = catalog.registers
-        registers[register.name] = register
-        if catalog.signatories.founder == nil, signatories.founder != nil {
-            // Until now nobody was known who signs, and whoever was joined was believed.
-            let believed = signatories.sort(Array(registers.values)) { $0.isWhollySigned }
-                .believed
-            registers = Dictionary(uniqueKeysWithValues: believed.map { ($0.name, $0) })
-        }
-        adopt(registers, signatories)
+        if signatories.keep(register) { renewCatalog() }
     }
 
     /// Registers that a holder shows, on a cache node: judged together, as those of a disk are.
     func adopt(_ shown: [Register]) {
-        var registers = catalog.registers
-        for register in shown where registers[register.name].map(register.wins) ?? true {
-            registers[register.name] = register
-        }
-        var signatories = Signatories()
-        let known = catalog.registers
-        let sorted = signatories.sort(Array(registers.values)) {
-            known[$0.name] == $0 || $0.isWhollySigned
-        }
-        for (register, fault) in sorted.refused {
+        for (register, fault) in signatories.keep(shown, isSigned: \.isWhollySigned) {
+            // Its holder has counted those; here the naming of a signer may be a moment behind.
+            guard fault != .stranger, fault != .retired else { continue }
             metrics.refusedRegisters.add(1)
             log.warning(
                 "a holder's setting is not believed",
                 ["register.name": register.printableName, "cause": fault.words]
             )
         }
-        let believed = sorted.believed.map { ($0.name, $0) }
-        adopt(Dictionary(uniqueKeysWithValues: believed), signatories)
+        renewCatalog()
     }
 
-    private func adopt(_ registers: [[UInt8]: Register], _ signatories: Signatories) {
-        catalog = Catalog(
-            registers: registers,
-            signatories: signatories,
-            clusterKey: clusterKey
-        )
+    /// What is believed has changed, or the keys that open it.
+    func renewCatalog() {
+        let before = catalog
+        catalog = Catalog(signatories, keyDesk.file, opened: before.secret)
         deploys.catalog = catalog
         // Before any loop or caller hears of the era.
         life.learn(catalog.eras)
         if isClosed, lease.asOfNanos != nil { show(.void) }
         if let key = catalog.sketchKey { store.adopt(key) }
         peers.belongs(to: catalog.clusterID, format: catalog.format)
+        let ids = catalog.clusterKeys.accepted.map(\.id)
+        if ids != before.clusterKeys.accepted.map(\.id) {
+            let words = ids.map { hexText($0) }.joined(separator: " ")
+            log.notice("other cluster keys are accepted; the first seals", ["key.ids": words])
+            peers.accept(catalog.clusterKeys.links)
+            holders?.accept(catalog.clusterKeys.links)
+        }
+        if catalog.clusterKeys.isRetired, !before.clusterKeys.isRetired {
+            log.warning("this node's cluster key was retired; copy the new cluster.key here")
+        }
+        if let lock = catalog.recoveryLocks.first,
+            before.recoveryLocks.contains(where: { $0 != lock })
+        {
+            log.warning("backups are sealed for another recovery key", ["key.id": lock.id])
+        }
         if let voters = catalog.voters, voters.generation > core.votersInForce.generation {
             nextVoters = voters
         }
@@ -104,7 +119,9 @@ extension NodeLoop {
     /// What the start found and did not believe is still in the table, and would win there.
     func nextGeneration(of name: [UInt8]) -> UInt64? {
         let known = catalog.registers[name]
-        let found = identity.registers.first { $0.name == name }
+        // Once the recovery key has said who signs, nothing is written under its plain name.
+        let isPlain = signatories.rosterRegister == nil
+        let found = isPlain ? identity.registers.first { $0.name == name } : nil
         if let found, found.final, known?.final != true { return nil }
         let isOfVoters = name.starts(with: Array("function/".utf8))  // they may write it as well
         let base = isOfVoters ? 0 : catalog.eras.base

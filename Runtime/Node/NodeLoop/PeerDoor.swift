@@ -160,7 +160,7 @@ final class PeerDoor: PeerService {
     func open(
         on loop: Loop,
         _ identity: PeerIdentity,
-        _ key: [UInt8],
+        _ keys: PeerKeys,
         _ config: Config
     ) throws(LoopError) {
         var options = PeerOptions()
@@ -169,7 +169,7 @@ final class PeerDoor: PeerService {
         let server = try PeerServer(
             loop: loop,
             identity: identity,
-            keys: PeerKeys(current: PeerSecret(bytes: key)),
+            keys: keys,
             service: self,
             options: options
         )
@@ -193,6 +193,17 @@ final class PeerDoor: PeerService {
         guard let server else { return }
         if server.identity.clusterID != clusterID { server.identity.clusterID = clusterID }
         server.require(release.speaks(in: format).lowerBound)
+    }
+
+    /// Links under these keys from now on.
+    func accept(_ keys: PeerKeys) { server?.accept(keys) }
+
+    /// What each linked node, cache nodes too, has of a key.
+    func holdings(of key: PeerSecret) -> [PeerHolding] { server?.holdings(of: key) ?? [] }
+
+    /// A linked node speaks with no release that knows of one admin alone.
+    var seesFinalized: Bool {
+        links.values.contains { $0.identity.protocolRange.lowerBound >= Limits.keysFormat }
     }
 
     /// Who is linked now.

@@ -68,7 +68,8 @@ extension NodeLoop {
         let id = TokenKey.randomID()
         let name = Setting.tokenKey(tenant, id: id, createdSeconds: 0, sealedMaster: [])
             .registerName
-        let master = secret.tokenMaster(of: tenant, id: id).bytes
+        let source = catalog.linkSecrets.used?.secret ?? secret
+        let master = source.tokenMaster(of: tenant, id: id).bytes
         return .tokenKey(
             tenant,
             id: id,

@@ -1,0 +1,170 @@
+// What the keys of links are derived from: at first the cluster secret, later a link secret.
+//
+//     GET    /v1/link-secrets          {"link_secrets":[{"id","state"}]}
+//     POST   /v1/link-secrets          a new one; it waits until a backup has it
+//     DELETE /v1/link-secrets?id=ID    {"remaining"}: its keys open links, and nothing else
+//
+// Keys are derived so that a link opens which was sent after the last backup. Whoever had the
+// cluster key may therefore know every key to come, and seal undo tokens. A new secret ends that,
+// but is used only once a backup has it: else a restore would lose the links made with it.
+
+import Cluster
+import EventLoop
+import Servers
+import Suppression
+import Token
+import Wire
+
+/// What makes the keys of links.
+struct KnownLinkSecret: Sendable {
+    /// 0 for the cluster secret.
+    let id: UInt64
+    let createdMillis: UInt64
+    let isBackedUp: Bool
+    let isRetired: Bool
+    let secret: ClusterSecret
+}
+
+extension [KnownLinkSecret] {
+    /// The cluster secret, then those that registers name, the oldest first.
+    init(_ registers: [Register], _ secret: ClusterSecret) {
+        let firstName = Setting.linkSecret(id: 0, createdMillis: 0, isBackedUp: true, sealed: [])
+            .registerName
+        let first = KnownLinkSecret(
+            id: 0,
+            createdMillis: 0,
+            isBackedUp: true,
+            isRetired: registers.contains { $0.name == firstName && $0.final },
+            secret: secret
+        )
+        let later = registers.compactMap { register -> KnownLinkSecret? in
+            let setting = register.setting
+            guard case .linkSecret(let id, let millis, let isBackedUp, let sealed)? = setting,
+                id != 0
+            else { return nil }
+            do {
+                let bytes = try secret.open(sealed, for: .linkSecret, register: register.name)
+                return ClusterSecret(restoring: bytes).map {
+                    KnownLinkSecret(
+                        id: id,
+                        createdMillis: millis,
+                        isBackedUp: isBackedUp,
+                        isRetired: register.final,
+                        secret: $0
+                    )
+                }
+            } catch { return nil }
+        }
+        self = [first] + later.sorted { ($0.createdMillis, $0.id) < ($1.createdMillis, $1.id) }
+    }
+
+    /// What new keys are derived from.
+    var used: KnownLinkSecret? { last { $0.isBackedUp && !$0.isRetired } }
+
+    /// Whose key this is; a random one of an earlier release lies under the cluster secret.
+    func origin(of master: TokenMaster, _ tenant: TenantID, id: UInt32) -> KnownLinkSecret? {
+        dropFirst().first { $0.secret.tokenMaster(of: tenant, id: id) == master } ?? first
+    }
+}
+
+extension NodeLoop {
+    func linkSecrets(into answer: inout HTTPAnswer) {
+        let used = catalog.linkSecrets.used?.id
+        list("link_secrets", catalog.linkSecrets, into: &answer) { one, json in
+            var state = one.isBackedUp ? "accepted" : "waiting"
+            if one.isRetired { state = "retired" }
+            json.field("id", hexText(one.id))
+            json.field("state", one.id == used ? "used" : state)
+        }
+    }
+
+    func addLinkSecret(by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
+        try requireKeysFormat()
+        guard catalog.linkSecrets.count < Limits.linkSecretsCount else {
+            throw Refused(.conflict, "This cluster has had 16 link secrets, and takes no more.")
+        }
+        let latest = catalog.linkSecrets.last?.createdMillis ?? 0
+        let made = KnownLinkSecret(
+            id: .random(in: 1 ... .max),
+            createdMillis: min(max(now().wallMillis, latest + 1), Cluster.Limits.keyMillisEnd - 1),
+            isBackedUp: false,
+            isRetired: false,
+            secret: .random()
+        )
+        let reply = AdminAnswer.object { $0.field("id", hexText(made.id)) }
+        let setting = try setting(made, isBackedUp: false)
+        return try set([(setting, final: false)], by: admin, exchange, reply)
+    }
+
+    func endLinkSecret(
+        _ call: Call,
+        by admin: AdminKey,
+        _ exchange: Exchange
+    ) throws -> Disposition {
+        let id = try keyID(try parameter(call, "id"))
+        // The word that a backup has the next one may be on its way to the log.
+        let isDue = catalog.linkSecrets.contains {
+            !$0.isBackedUp && keyDesk.inBackup.contains($0.id)
+        }
+        return try whenFresh(exchange, by: admin, isPatient: isDue) { node in
+            try node.retireLinkSecret(id, by: admin, exchange)
+        }
+    }
+
+    /// First every tenant gets a key of the secret in use, so that none is left without one.
+    private func retireLinkSecret(_ id: UInt64, by admin: AdminKey, _ exchange: Exchange) throws {
+        guard let old = catalog.linkSecrets.first(where: { $0.id == id }) else {
+            throw Refused(.notFound, "Unknown secret; `quell link-secret list` shows them.")
+        }
+        guard let used = catalog.linkSecrets.used, used.id != id else {
+            throw Refused(
+                .conflict,
+                "This secret is in use; `quell link-secret add` and `quell backup` come first."
+            )
+        }
+        let secret = try clusterSecret()
+        let lacking = catalog.allTenants.filter { !$0.linkSecretIDs.contains(used.id) }
+        let some = lacking.prefix(Limits.signedAtOnceCount)
+        var settings: [(Setting, final: Bool)] = some.map {
+            (freshLinkKey(of: $0.id, secret), final: false)
+        }
+        let remaining = lacking.count - some.count
+        if remaining == 0 {
+            settings.append((try setting(old, isBackedUp: old.isBackedUp), final: true))
+        }
+        let reply = AdminAnswer.object { json in
+            json.field("id", hexText(id))
+            json.field("remaining", remaining)
+        }
+        _ = try set(settings, by: admin, exchange, reply)
+    }
+
+    /// A backup was asked for: it will have the link secrets that are here now.
+    func linkSecretsGoIntoBackup() { keyDesk.inBackup = catalog.linkSecrets.map(\.id) }
+
+    /// That backup has proved itself, and this admin has taken its last piece.
+    func linkSecretsAreBackedUp(by admin: AdminKey) {
+        let waiting = catalog.linkSecrets.filter {
+            !$0.isBackedUp && !$0.isRetired && keyDesk.inBackup.contains($0.id)
+        }
+        guard !waiting.isEmpty else { return }
+        do {
+            let settings = try waiting.map { (try setting($0, isBackedUp: true), final: false) }
+            let drafts = try signed(settings, by: admin.signer).map(Draft.register)
+            request(drafts, policy: .strict, waiter: .nobody)
+        } catch { log.warning("a link secret goes on to wait for a backup", error) }
+    }
+
+    private func setting(_ one: KnownLinkSecret, isBackedUp: Bool) throws -> Setting {
+        let name = Setting.linkSecret(id: one.id, createdMillis: 0, isBackedUp: true, sealed: [])
+            .registerName
+        let secret = try clusterSecret()
+        return .linkSecret(
+            id: one.id,
+            createdMillis: one.createdMillis,
+            isBackedUp: isBackedUp,
+            sealed: one.id == 0
+                ? [] : secret.seal(one.secret.bytes, for: .linkSecret, register: name)
+        )
+    }
+}

@@ -1,0 +1,195 @@
+// An admin key leaks and is retired: whatever a node hears first, only the honest count.
+
+import Suppression
+import Testing
+
+@testable import Cluster
+
+private func key(_ byte: UInt8) -> [UInt8] { [UInt8](repeating: byte, count: 32) }
+
+private let (leaked, heir, root, nextRoot, stranger) = (key(1), key(2), key(3), key(4), key(9))
+private let both = Roster(founder: leaked, admins: [leaked, heir])
+
+private func said(
+    _ setting: Setting,
+    by author: [UInt8],
+    _ generation: UInt64 = 1,
+    final: Bool = false
+) -> Register {
+    Register(
+        name: setting.registerName,
+        generation: generation,
+        final: final,
+        value: setting.value,
+        author: author,
+        signature: author + author
+    )
+}
+
+private func tenant(_ id: UInt64, _ name: String) -> Setting {
+    .tenant(TenantID(raw: id), name: name, sealedPepper: [])
+}
+
+private func recovery(_ after: [UInt8], _ next: [UInt8]) -> Register {
+    said(.recovery(after: after, key: next + next), by: after)
+}
+
+private func voters(_ generation: UInt64, _ name: String) -> Setting {
+    let slot = VoterSlot(name: name, node: NodeID(raw: 1), lowestEpoch: Epoch(raw: 1), zone: "z")
+    return .voters(VoterSet(generation: generation, slots: [slot]))
+}
+
+/// A node: what it believes, and a table that keeps the best register of each name.
+private struct Hearer {
+    var signatories = Signatories()
+    var table: [[UInt8]: Register] = [:]
+
+    init(_ more: [Register] = []) {
+        let founding = [said(.clusterSecret(sealed: [1]), by: leaked), recovery(leaked, root)]
+        for register in founding + more { hear(register) }
+    }
+
+    @discardableResult
+    mutating func hear(_ register: Register) -> RegisterFault? {
+        if let fault = signatories.refuses(register, isSigned: true) { return fault }
+        let filed = signatories.filed(register, hasOthers: false)
+        if table[filed.name].map({ filed.wins(over: $0) }) ?? true { table[filed.name] = filed }
+        signatories.keep(register)
+        return signatories.doubts(register)
+    }
+
+    var restarted: Signatories {
+        var again = Signatories()
+        _ = again.keep(table.values.map(\.unfiled)) { _ in true }
+        return again
+    }
+}
+
+private func tenants(_ signatories: Signatories) -> Set<String> {
+    Set(
+        signatories.believed.values.compactMap { register -> String? in
+            guard case .tenant(_, let name, _)? = register.setting else { return nil }
+            return register.final ? "ended \(name)" : name
+        }
+    )
+}
+
+@Suite struct RosterTests {
+    @Test("in every order of arrival the thief's word goes and all others stay, also on the disk")
+    func everyOrder() {
+        let story = [
+            said(tenant(1, "acme"), by: leaked, 999, final: true),
+            said(tenant(2, "evil"), by: leaked),
+            said(tenant(1, "acme"), by: heir), said(tenant(3, "worker"), by: heir, 2, final: true),
+            said(.signers(both), by: root), said(.signers(both.retiring(leaked)), by: root, 2),
+        ]
+        var ends: [Set<String>] = []
+        func walk(_ node: Hearer, _ rest: [Register]) {
+            if rest.isEmpty { ends += [tenants(node.signatories), tenants(node.restarted)] }
+            for at in rest.indices {
+                var (next, left) = (node, rest)
+                next.hear(left.remove(at: at))
+                walk(next, left)
+            }
+        }
+        walk(
+            Hearer([said(tenant(1, "acme"), by: leaked), said(tenant(3, "w"), by: leaked)]),
+            story
+        )
+        #expect(ends.count == 2 * 720 && Set(ends) == [["acme", "ended worker"]])
+    }
+
+    @Test("a register waits for the naming of its author, which only the recovery key can say")
+    func waiting() {
+        var node = Hearer()
+        let faults = [
+            said(tenant(1, "acme"), by: heir), said(.signers(both), by: leaked),
+            said(.admin(publicKey: heir, hash: heir), by: leaked), recovery(heir, stranger),
+            said(.signers(both), by: stranger),
+        ].map { node.hear($0) }
+        #expect(faults == [.stranger, .stranger, nil, .stranger, .stranger])
+        #expect(tenants(node.signatories).isEmpty)
+        node.hear(said(.signers(both), by: root))
+        #expect(tenants(node.signatories) == ["acme"])
+    }
+
+    @Test("the secret and each recovery key are written once, and a replaced one loses its say")
+    func once() {
+        var node = Hearer([recovery(root, nextRoot), said(.signers(both), by: nextRoot)])
+        let faults = [
+            said(.clusterSecret(sealed: [2]), by: leaked, 2), recovery(leaked, stranger),
+            recovery(root, stranger), said(.signers(both.retiring(heir)), by: root, 999),
+        ].map { node.hear($0) }
+        #expect(faults == [.second, .second, .second, .stranger])
+        #expect(node.restarted.roots == [root, nextRoot] && node.restarted.roster == both)
+    }
+
+    @Test("the voters in force outlive their author, who names no others")
+    func charter() throws {
+        let first = said(voters(1, "n1"), by: leaked)
+        var node = Hearer([first])
+        let roster = try #require(node.signatories.nextRoster).adding(heir).retiring(leaked)
+        node.hear(said(.signers(roster), by: root))
+        let base = Era(number: 7).base
+        let forged = Register(
+            name: first.name,
+            generation: base + 1,
+            final: false,
+            value: voters(base + 1, "eve").value,
+            author: leaked,
+            signature: key(7) + key(7)
+        )
+        let fault = node.hear(forged)
+        #expect(fault == .retired && node.restarted.believed[first.name] == first)
+    }
+
+    @Test("what is signed again is what stands, and wins over what lay beneath it")
+    func resting() {
+        var node = Hearer([
+            said(.signers(both), by: root), said(tenant(1, "z"), by: leaked, 2),
+            said(tenant(1, "a"), by: heir, 2), said(tenant(2, "gone"), by: leaked, final: true),
+            said(tenant(3, "old"), by: leaked), said(tenant(3, "later"), by: heir, 2),
+        ])
+        let before = tenants(node.signatories)
+        let resting = node.signatories.resting(on: leaked)
+        #expect(resting.map(\.generation) == [3, 1])
+        for (register, generation) in resting {
+            guard let setting = register.setting else { continue }
+            node.hear(said(setting, by: heir, generation, final: register.final))
+        }
+        #expect(node.signatories.resting(on: leaked).isEmpty)
+        node.hear(said(.signers(both.retiring(leaked)), by: root, 2))
+        #expect(tenants(node.signatories) == before && before == ["z", "ended gone", "later"])
+    }
+
+    @Test("one admin's registers lie under their own names, and no peer says a name of a disk")
+    func names() {
+        let own = said(tenant(1, "acme"), by: leaked)
+        var node = Hearer([own])
+        #expect(node.table[own.name] == own)
+        let fault = node.hear(own.filed)
+        #expect(fault == .malformed && own.filed.unfiled == own && own.emptied.unfiled == .refused)
+    }
+
+    @Test("a value with a changed byte is refused, or read and never believed")
+    func damage() {
+        let good = said(.signers(both.retiring(leaked)), by: stranger)
+        var dice = SplitMix(seed: 3)
+        var node = Hearer()
+        for _ in 0..<500 {
+            var value = Array(good.value.dropLast(Int(dice.next() % 3)))
+            value[Int(dice.next() % UInt64(value.count))] = UInt8(truncatingIfNeeded: dice.next())
+            let fault = node.hear(
+                Register(
+                    name: good.name,
+                    generation: 1,
+                    final: false,
+                    value: value,
+                    author: good.author,
+                    signature: good.signature
+                )
+            )
+            #expect(fault == .malformed || fault == .stranger)
+        }
+    }
+}
