@@ -139,6 +139,8 @@ final class LoopDoor: Sendable {
     /// Written by the node loop before the acknowledgment leaves, read by the serving loop after
     /// the request's last byte, so the reader cannot miss what the caller already knows.
     let missedThrough = Atomic<UInt64>(0)
+    /// Clients of the loop keep answers; written by the loop.
+    let isTracked = Atomic(false)
 
     init(mailbox: Mailbox<LoopMessage>) { self.mailbox = mailbox }
 
@@ -149,11 +151,12 @@ final class LoopDoor: Sendable {
     ///
     /// Marks alone wake nobody: every turn of a loop begins with its mailbox, so a check finds them
     /// there, and a lease follows each tick. On a peer that takes in 20,000 opt-outs a second this
-    /// is a wake in 100 ms instead of one a frame.
+    /// is a wake in 100 ms instead of one a frame. But a client that keeps answers sends no check.
     func show(_ messages: [LoopMessage]) {
         var hasLease = false
         for case .vouch in messages { hasLease = true }
-        let taken = mailbox.post(contentsOf: messages, wakes: hasLease)
+        let wakes = hasLease || isTracked.load(ordering: .relaxed)
+        let taken = mailbox.post(contentsOf: messages, wakes: wakes)
         for case .show(let sequence, _) in messages[taken...] {
             missedThrough.max(sequence, ordering: .acquiringAndReleasing)
             metrics.missed.add()

@@ -19,8 +19,8 @@ from redis.cache import CacheConfig
 
 port, key = int(sys.argv[1]), sys.argv[2]
 client = redis.Redis(port=port, username="redis", password=key, protocol=3,
-                     cache_config=CacheConfig(), decode_responses=True, socket_timeout=30,
-                     retry=None)
+                     cache_config=CacheConfig(), decode_responses=True,
+                     retry=None, **json.loads(sys.argv[3]))
 for line in sys.stdin:
     name, *words = json.loads(line)
     try:
@@ -35,10 +35,11 @@ for line in sys.stdin:
 class Asker:
     """A program with a client that keeps answers."""
 
-    def __init__(self, node, key):
+    def __init__(self, node, key, **settings):
         env = {"PYTHONPATH": str(ROOT / ".build" / "python"), "PATH": "/usr/bin:/bin"}
         self.process = subprocess.Popen(
-            ["/usr/bin/python3", "-c", ASKER, str(split(node.resp)[1]), key], env=env, text=True,
+            ["/usr/bin/python3", "-c", ASKER, str(split(node.resp)[1]), key,
+             json.dumps({"socket_timeout": 30, **settings})], env=env, text=True,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def ask(self, *words):

@@ -16,6 +16,7 @@ import Cluster
 import Servers
 import Storage
 import Suppression
+import Synchronization
 import Wire
 
 /// Who keeps answers on one loop.
@@ -160,8 +161,11 @@ extension ServingLoop {
         }
     }
 
-    /// Once a turn: those who hear of all changes.
+    /// Once a turn: those who hear of all changes, and whether the next change must wake this loop.
     func broadcastChanges() {
+        if door.isTracked.load(ordering: .relaxed) == tracked.isEmpty {
+            door.isTracked.store(!tracked.isEmpty, ordering: .relaxed)
+        }
         for seat in tracked.takeBroadcasts() where resp?.invalidate(nil, of: seat) != true {
             tracked.end(seat)
         }
