@@ -6,6 +6,7 @@ goes on behind the last cursor that it has stored. Printed is, for each way to f
 missed, and the time from "durable" to "delivered".
 """
 
+import collections
 import contextlib
 import http.client
 import http.server
@@ -13,6 +14,8 @@ import json
 import multiprocessing
 import os
 import random
+import re
+import selectors
 import signal
 import socket
 import subprocess
@@ -28,7 +31,10 @@ from cluster import BINARY, Cluster, eventually, free_block, split
 SECONDS = int(os.environ.get("QUELL_SECONDS", "10"))
 RATE = int(os.environ.get("QUELL_RATE", "1000"))
 SECRET = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
-WRITERS = 16
+# So many opt-outs may wait for their answers: the rate holds while those take 0.2 s.
+CONNECTIONS = 200
+CLICK = (b"POST /u/%b HTTP/1.1\r\nHost: quell\r\nContent-Length: 26\r\n"
+         b"Content-Type: application/x-www-form-urlencoded\r\n\r\nList-Unsubscribe=One-Click")
 
 pytestmark = pytest.mark.alone
 
@@ -173,20 +179,31 @@ def follow_topic(lines, log, ready):
             note(file, ref)
 
 
-def opt_out(node, tokens, first, log, begin):
-    """One-click requests at a steady rate; notes when each was answered as durable."""
+def opt_out(nodes, tokens, log):
+    """One-click requests at a steady rate; notes when each was answered as durable.
+
+    One process with bare sockets: the readers and the nodes need the processors.
+    """
     file = os.open(log, os.O_WRONLY | os.O_APPEND | os.O_CREAT)
-    link = http.client.HTTPConnection(*split(node), timeout=20)
-    for n, token in enumerate(tokens):
-        pause = begin + n * WRITERS / RATE - time.time()
-        if pause > 0:
-            time.sleep(pause)
-        link.request("POST", f"/u/{token}", "List-Unsubscribe=One-Click",
-                     {"Content-Type": "application/x-www-form-urlencoded"})
-        answer = link.getresponse()
-        answer.read()
-        assert answer.status == 200, answer.status
-        note(file, first + n)
+    waiting = selectors.DefaultSelector()
+    idle = collections.deque(
+        socket.create_connection(split(nodes[n % len(nodes)])) for n in range(CONNECTIONS))
+    sent, begin = 0, time.monotonic()
+    while sent < len(tokens) or waiting.get_map():
+        while idle and sent < min(len(tokens), (time.monotonic() - begin) * RATE):
+            link = idle.popleft()
+            link.sendall(CLICK % tokens[sent].encode())
+            waiting.register(link, selectors.EVENT_READ, (sent, bytearray()))
+            sent += 1
+        for ready, _ in waiting.select(1 / RATE):
+            (ref, answer), part = ready.data, ready.fileobj.recv(65_536)
+            assert part, "a node has closed the connection"
+            answer += part
+            head, is_whole, body = answer.partition(b"\r\n\r\n")
+            if is_whole and len(body) == int(re.search(rb"(?i)content-length: (\d+)", head)[1]):
+                assert head.startswith(b"HTTP/1.1 200"), head
+                note(file, ref)
+                idle.append(waiting.unregister(ready.fileobj).fileobj)
 
 
 def reachable(port):
@@ -276,15 +293,14 @@ def test_followers_miss_nothing(tmp_path):
         eventually(lambda: all((tmp_path / f"{name}.place").exists() for name in (
             "sse", "x", "hook", "nats", "kafka")), "everybody has a place")
 
-        part, done = count // WRITERS, tmp_path / "durable.log"
-        moment = time.time() + 1
-        writers = [start.Process(target=opt_out, args=(
-            cluster.nodes[n % 3].http, tokens[n * part:(n + 1) * part], n * part, done, moment))
-            for n in range(WRITERS)]
-        for writer in writers:
-            writer.start()
-        kills = 0
-        while any(writer.is_alive() for writer in writers):
+        done = tmp_path / "durable.log"
+        writer = start.Process(
+            target=opt_out, args=([node.http for node in cluster.nodes], tokens, done), daemon=True)
+        writer.start()
+        stack.callback(writer.kill)
+        kills, end = 0, time.monotonic() + 3 * SECONDS + 60
+        while writer.is_alive():
+            assert time.monotonic() < end, "the opt-outs are not answered"
             time.sleep(random.uniform(0.5, 2))
             name = random.choice(list(running))
             victim = running[name]
@@ -292,11 +308,12 @@ def test_followers_miss_nothing(tmp_path):
             victim.join() if name in readers else victim.wait()
             running[name] = begin(*readers[name]) if name in readers else forward(*programs[name])
             kills += 1
-        assert all(writer.exitcode == 0 for writer in writers)
+        assert writer.exitcode == 0
         durable = times(done)
-        assert len(durable) == part * WRITERS
+        assert len(durable) == count
         took = max(durable.values()) - min(durable.values())
-        print(f"\n{len(durable)} opt-outs in {took:.0f} s, {kills} readers killed")
+        print(f"\n{len(durable)} opt-outs in {took:.1f} s, {len(durable) / took:.0f} a second, "
+              f"{kills} readers killed")
         missed = {}
         for name, log in logs.items():
             with contextlib.suppress(AssertionError):

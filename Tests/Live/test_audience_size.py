@@ -1,0 +1,43 @@
+"""How long `quell check --file` takes: 50,000 people, with `QUELL_LIVE=full` 10 million."""
+
+import time
+
+import pytest
+
+from api import Api
+from cluster import eventually, quell
+
+pytestmark = pytest.mark.alone
+
+
+def people(numbers):
+    """Lines of a list."""
+    return (f"reader{n}@people{n % 1_000}.example\n" for n in numbers)
+
+
+def test_a_whole_audience(fresh, tmp_path, full, figure):
+    """Three nodes; each tenth person has opted out, and everybody is in the right file."""
+    count, cluster = 10_000_000 if full else 50_000, fresh(nodes=3)
+    stopped, audience, into = tmp_path / "stopped", tmp_path / "audience", tmp_path / "split"
+    try:
+        for file, step in ((stopped, 10), (audience, 1)):
+            with file.open("w") as lines:
+                lines.writelines(people(range(0, count, step)))
+        asked = ("--stream", "marketing", "--topic", "news", "--cluster", cluster.file)
+        done = quell("import", stopped, *asked, timeout=600)
+        assert done.returncode == 0, done
+        cluster.settle(300)
+        last = next(people([count - 10])).strip()
+        for node in cluster.nodes:
+            eventually(lambda node=node: Api(node).decision(last) == "deny", "the list", 300)
+        began = time.monotonic()
+        done = quell("check", "--file", audience, "--into", into, *asked, timeout=1_800)
+        figure(f"{count} people in {time.monotonic() - began:.1f} s: {done.stdout.strip()}")
+        assert done.returncode == 1, done
+        with (into / "may-send.txt").open() as lines:
+            wanted = people(n for n in range(count) if n % 10)
+            assert all(a == b for a, b in zip(lines, wanted, strict=True))
+        assert (into / "must-not.txt").read_text().count("\n") == count // 10
+    finally:
+        for file in (stopped, audience, *into.glob("*")):
+            file.unlink(missing_ok=True)
