@@ -1,17 +1,22 @@
-// Prints for each address on its command line whether a message may be sent to it.
+// Reads addresses, many on a line, and prints for each whether a message may be sent to it.
 
 import Foundation
 import QuellClient
 
-let variables = ProcessInfo.processInfo.environment
-let nodes = variables["QUELL_NODES", default: ""].split(separator: " ").map(String.init)
-let quell = try Quell(nodes: nodes, key: variables["QUELL_KEY", default: ""])
-let people = Array(CommandLine.arguments.dropFirst())
+func words(_ text: String?) -> [String] { (text ?? "").split(separator: " ").map(String.init) }
+let env = ProcessInfo.processInfo.environment
+let cache = env["QUELL_CACHE"].map { Cache(nodes: words($0)) }
+let quell = try Quell(nodes: words(env["QUELL_NODES"]), key: env["QUELL_KEY"] ?? "", cache: cache)
 
-for answer in quell.check(people, stream: "marketing", topic: "news") {
-    switch answer.next {
-    case .send: print("send")
-    case .drop: print("drop")
-    case .keep: print("keep")  // Ask again later.
+while let line = readLine() {
+    var said = ""
+    for answer in quell.check(words(line), stream: "marketing", topic: "news") {
+        switch answer.next {
+        case .send: said += "send"
+        case .drop: said += "drop"
+        case .keep(let until): said += until == nil ? "unknown" : "later"
+        }
+        said += " \(answer.address)\n"
     }
+    FileHandle.standardOutput.write(Data(said.utf8))
 }

@@ -15,6 +15,7 @@
 
 internal import Client
 internal import Foundation
+internal import Synchronization
 
 /// An unsubscribe link, and the headers for the message to one address.
 public struct MessageLink: Sendable {
@@ -33,6 +34,7 @@ public final class Quell: Sendable {
     private let deadline: Duration
     private let hedgeAfter: Duration
     private let freshFor: Duration
+    private let kept: KeptAllows?
 
     /// Names the nodes; the first call connects.
     ///
@@ -42,13 +44,15 @@ public final class Quell: Sendable {
     ///   - deadline: for a whole call; of a long list, for each 10,000 addresses.
     ///   - hedgeAfter: without an answer for so long, the next node is asked as well.
     ///   - freshFor: how long an answer may say that a message may be sent; a minute at most.
+    ///   - cache: keeps allows in this process until a node takes them back.
     /// - Throws: `QuellError` for what is no address or no key.
     public init(
         nodes: [String],
         key: String,
         deadline: Duration = .seconds(5),
         hedgeAfter: Duration = .milliseconds(250),
-        freshFor: Duration = .seconds(60)
+        freshFor: Duration = .seconds(60),
+        cache: Cache? = nil
     ) throws(QuellError) {
         guard !nodes.isEmpty else { throw QuellError(["no node is named"]) }
         do throws(ClientError) {
@@ -59,6 +63,15 @@ public final class Quell: Sendable {
         self.deadline = deadline
         self.hedgeAfter = hedgeAfter
         self.freshFor = min(freshFor, .seconds(60))
+        kept = try cache.map { cache throws(QuellError) in
+            try KeptAllows(cache, key: key, freshFor: freshFor)
+        }
+    }
+
+    /// How many answers came from the cache.
+    public var cacheHits: Int {
+        guard let kept else { return 0 }
+        return kept.hits.load(ordering: .relaxed)
     }
 
     /// Asks whether these people may get this message now.
@@ -105,6 +118,16 @@ public final class Quell: Sendable {
     ) -> [Answer] {
         let asked = ContinuousClock.now
         var answers: [Answer?] = addresses.map { _ in nil }
+        var found = KeptAllows.Found()
+        // RESP has no room for a message's name, and would count it each time.
+        if let kept, message == nil {
+            let patience = min(patience(for: addresses.count) * 2, deadline / 2)
+            found = kept.look(addresses, stream, topic, patience: patience)
+        }
+        for index in found.allowed {
+            let left = freshFor - found.asOf.duration(to: .now)
+            answers[index] = Answer(addresses[index], .send, freshFor: left)
+        }
         var nodes = order.next()
         var cause = "no node can vouch for what it knows now"
         while !nodes.isEmpty {
@@ -115,7 +138,7 @@ public final class Quell: Sendable {
                 nodes,
                 order,
                 key: key,
-                patience: hedgeAfter + .microseconds(50) * those.count,
+                patience: patience(for: those.count),
                 until: asked + deadline
             ) { client throws(ClientError) in
                 let found = client.check(
@@ -137,10 +160,15 @@ public final class Quell: Sendable {
                 answers[index] = Answer(addresses[index], result, freshFor: left)
             }
         }
+        // Then the cache's node is cut off from the others.
+        if found.withheld.contains(where: { answers[$0]?.maySend == true }) { kept?.leave() }
         return answers.enumerated().map { index, answer in
             answer ?? Answer(addresses[index], .keep(until: nil), cause: cause)
         }
     }
+
+    /// Several times what a node needs for each of many, on top of `hedgeAfter`.
+    private func patience(for count: Int) -> Duration { hedgeAfter + .microseconds(50) * count }
 
     /// An unsubscribe link for each address, in their order.
     ///

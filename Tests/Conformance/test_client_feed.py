@@ -8,8 +8,8 @@ import sys
 import pytest
 
 from cluster import ROOT, Cluster, address, eventually
+from guide import programs
 from quell_client import Client, QuellError
-from test_workers import programs
 
 NEWS = {"stream": "marketing", "topic": "news"}
 
@@ -32,7 +32,7 @@ def test_the_follower_of_the_guide(tmp_path):
     """Killed, and its node killed: its list has everybody who stopped, and nobody who did not."""
     with Cluster(tmp_path / "dev", nodes=3) as cluster, \
             Client([node.http for node in cluster.nodes], cluster.api_key, deadline=20) as quell:
-        _, follower = programs("python")
+        follower = programs("python")[2]
         people = [address() for _ in range(12)]
 
         def stop(some):

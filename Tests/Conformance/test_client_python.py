@@ -27,8 +27,8 @@ import pytest
 
 from api import Api, one_click
 from cluster import ROOT, Cluster, address, eventually
+from guide import programs
 from quell_client import Client, QuellError
-from test_workers import programs
 
 FULL = os.environ.get("QUELL_LIVE") == "full"
 NEWS = {"stream": "marketing", "topic": "news"}
@@ -110,6 +110,7 @@ class Campaign:
         self.people = [f"reader{number}.{run}@example.org" for number in range(count)]
         self.parts = [self.people[part::PARTS] for part in range(PARTS)]
         self.stopped = set(self.people[::10])
+        self.wavering = self.parts[4][1:1_000:10]
         answer = Api(cluster.node).send(
             "POST", "/v1/import?stream=marketing&topic=news", "\n".join(self.stopped),
             media_type="text/plain")
@@ -135,8 +136,14 @@ class Campaign:
         def sent(number):
             part = self.parts[number]
             eventually(lambda: is_done(part), f"part {number} is decided", 600, every=0.05)
-        feed(self.parts[0])
-        first.kill()
+
+        def amid(number, fault):
+            part = self.parts[number]
+            feed(part[:len(part) // 2])
+            eventually(lambda: is_done(part[:1]), f"part {number} has begun", 600)
+            fault()
+            feed(part[len(part) // 2:])
+        amid(0, first.kill)
         sent(0)
         feed(self.parts[1])
         first.run()
@@ -145,15 +152,13 @@ class Campaign:
             self.people = self.parts[0] + self.parts[1]
             self.stopped &= set(self.people)
             return
-        feed(self.parts[2])
-        second.pause()
         try:
-            self.change_minds(self.parts[4][1:1_000:10])
+            amid(2, second.pause)
+            self.change_minds(self.wavering)
             sent(2)
         finally:
             second.signal(signal.SIGCONT)
-        feed(self.parts[3])
-        third.stop()
+        amid(3, third.stop)
         third.run()
         sent(3)
         self.spread()
@@ -279,7 +284,7 @@ def test_the_worker_of_the_guide(three, installed, tmp_path):
     """The program of Docs/workers.md as it is printed, with its outbox and a mail server."""
     campaign = Campaign(three, 50_000 if FULL else 1_000)
     schema, = programs("sql")
-    worker, _ = programs("python")
+    worker = programs("python")[1]
     # In memory where there is such a folder: each message is a commit of its own.
     memory = Path("/dev/shm")
     with tempfile.TemporaryDirectory(dir=memory if memory.is_dir() else None) as folder, \
@@ -323,7 +328,7 @@ def test_a_mail_server_with_moods(three, installed, tmp_path):
                 "INSERT INTO mail (address, text) VALUES (?, 'Subject: News')",
                 [[one] for one in (late, never, closed, fine)])
         running = subprocess.Popen(
-            [sys.executable, "-c", programs("python")[0]], cwd=tmp_path, env={
+            [sys.executable, "-c", programs("python")[1]], cwd=tmp_path, env={
                 "PYTHONPATH": str(installed), "SMTP": letterbox.place,
                 "QUELL_KEY": three.api_key, "QUELL_NODES": f"http://{three.node.http}"})
         try:

@@ -4,28 +4,17 @@ Every other node that the programs ask is a broken one, which says `allow` and m
 """
 
 import contextlib
-import os
-import re
 import shutil
-import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pytest
 
-from cluster import ROOT, address
+from cluster import address
+from guide import MODULES, TOOLS, Program, compiled, lack, programs, run
 from pretender import SILENCE, Last, Pretender, reply, results
 
-JARS = ":".join(f"/usr/share/java/jackson-{part}.jar" for part in (
-    "core", "annotations", "databind"))
-TOOLS = {"js": "node", "java": "javac", "go": "go", "php": "php", "swift": "swift"}
-# `swift build --build-tests` makes it; another package would build all of this one anew.
-WORKER = ROOT / ".build" / "debug" / "worker"
-# Javac spends most of its time on making itself faster.
-JAVA = {"JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"}
-# Where Debian has them; its own Node looks there by itself.
-MODULES = "/usr/share/nodejs"
-
+FOUR = ["a@x.org", "b@x.org", "c@x.org", "d@x.org"]
 
 
 def mixed(asked):
@@ -48,45 +37,6 @@ ODD = [
     lambda asked: reply(results(asked, decision="unknown"))]
 
 
-def programs(language):
-    """The page's programs in this language."""
-    page = (ROOT / "Docs" / "workers.md").read_text()
-    return re.findall(rf"^```{language}\n(.*?)^```", page, re.M | re.S)
-
-
-def run(folder, *command, **variables):
-    """What a program prints, word by word."""
-    done = subprocess.run(
-        command, cwd=folder, capture_output=True, text=True, timeout=300, check=False,
-        env={"PATH": os.environ["PATH"], "HOME": str(Path.home()), "NODE_PATH": MODULES,
-             **variables})
-    assert done.returncode == 0, done
-    return done.stdout.split()
-
-
-def compiled(language, folder):
-    """Writes the language's first program to its file, and returns the command that runs it."""
-    file = {"js": "check.mjs", "java": "Check.java"}.get(language, f"check.{language}")
-    tool = TOOLS[language]
-    if language == "swift":
-        source = (ROOT / "Clients" / "Swift" / "main.swift").read_text()
-        assert source.endswith(programs(language)[1]), "the page has another program"
-        return [WORKER]
-    (folder / file).write_text(programs(language)[0])
-    if language == "java":
-        run(folder, tool, "-cp", JARS, file, **JAVA)
-        return ["java", "-cp", f".:{JARS}", "Check"]
-    if language == "go":
-        run(folder, tool, "build", file)
-        return ["./check"]
-    return [tool, file]
-
-
-def rounds(language):
-    """How many questions are asked: in the short form one of Java, as it is slow to start."""
-    return 1 if language == "java" and os.environ.get("QUELL_LIVE") != "full" else 2
-
-
 @pytest.fixture(scope="module")
 def people(api):
     """Two people, one of whom has opted out."""
@@ -95,38 +45,63 @@ def people(api):
     return both
 
 
-@pytest.fixture(scope="module")
-def said(node, api, people, tmp_path_factory):
-    """What each program says of a real node behind broken ones, and of every word."""
+def heard(language, folder, node, key, people):
+    """What a program says behind broken nodes, beside a silent one, and of a long list."""
+    command, found = compiled(language, folder), {}
     with contextlib.ExitStack() as stack:
-        def urls(*answers):
-            return [stack.enter_context(Pretender(answer)).url for answer in answers]
-        questions = [
-            ([*urls(*ODD), f"http://{node.http}"], [*people, "nobody"]),
-            (urls(mixed, lambda _: SILENCE, *ODD[:3]),
-             ["a@x.org", "b@x.org", "c@x.org", "d@x.org"])]
-
-        def answers(language):
-            folder = tmp_path_factory.mktemp(language)
-            command = compiled(language, folder)
-            return [
-                run(folder, *command, *asked, QUELL_NODES=" ".join(nodes), QUELL_KEY=api.key,
-                    **JAVA)
-                for nodes, asked in questions[:rounds(language)]]
-        pool = stack.enter_context(ThreadPoolExecutor(len(TOOLS)))
-        yield {language: pool.submit(answers, language)
-               for language, tool in TOOLS.items()
-               if (WORKER.exists() if language == "swift" else shutil.which(tool))}
+        def start(*answers, real=()):
+            nodes = [stack.enter_context(Pretender(answer)) for answer in answers]
+            urls = [one.url for one in nodes] + list(real)
+            return stack.enter_context(Program(command, urls, key)), nodes
+        program, _ = start(*ODD, real=[f"http://{node.http}"])
+        found["broken"] = program.ask(*people, "nobody")
+        found["long"] = program.ask(*(f"long{n}@example.org" for n in range(10_000)), *people)
+        program, _ = start(lambda _: SILENCE, mixed)
+        began = time.monotonic()
+        found["words"] = program.ask(*FOUR)
+        found["took"] = time.monotonic() - began
+        program, (silent, _) = start(lambda _: SILENCE, mixed)
+        found["hedged"] = [program.ask(FOUR[0]) for _ in range(6)]
+        found["waited"] = len(silent.asked)
+    return found
 
 
-@pytest.mark.parametrize("language", TOOLS)
-def test_a_program_of_the_page(said, language):
-    """Broken nodes are passed over, and each word of a whole answer is understood."""
-    if language not in said:
-        pytest.skip("the Swift tests are not built" if language == "swift"
-                    else f"`{TOOLS[language]}` is not on this machine")
-    assert said[language].result() == [
-        ["send", "drop", "drop"], ["send", "drop", "keep", "keep"]][:rounds(language)]
+@pytest.fixture(scope="module")
+def running(node, api, people, tmp_path_factory):
+    """All languages side by side, since each waits for its deadline once."""
+    with ThreadPoolExecutor(len(TOOLS)) as pool:
+        yield {language: pool.submit(
+            heard, language, tmp_path_factory.mktemp(language), node, api.key, people)
+            for language in TOOLS if not lack(language)}
+
+
+@pytest.fixture(params=TOOLS)
+def said(running, request):
+    """Of one language."""
+    if request.param not in running:
+        pytest.skip(lack(request.param))
+    return running[request.param].result()
+
+
+def test_broken_nodes_are_passed_over(said):
+    """Whatever they allow."""
+    assert said["broken"] == ["send", "drop", "drop"]
+
+
+def test_a_list_longer_than_a_node_takes(said):
+    """It goes in parts, and each word stays with its address."""
+    assert said["long"] == ["send"] * 10_001 + ["drop"]
+
+
+def test_each_word_and_the_deadline(said):
+    """Whom one node does not know, a silent one holds up no longer than the deadline."""
+    assert said["words"] == ["send", "drop", "later", "unknown"]
+    assert said["took"] < 20
+
+
+def test_a_silent_node_is_not_waited_for(said):
+    """Nor is it asked first again and again."""
+    assert said["hedged"] == [["send"]] * 6 and 1 <= said["waited"] <= 3
 
 
 def test_the_redis_client(node, api, people, tmp_path):

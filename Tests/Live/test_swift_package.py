@@ -31,10 +31,9 @@ def test_a_program_of_its_own(cluster, node, api, tmp_path, full, figure):
     allowed, denied = address(), address()
     api.suppress(denied)
     done = subprocess.run(
-        [sender / ".build" / "debug" / "worker", allowed, denied], capture_output=True, text=True,
-        timeout=60, check=False,
-        env={"QUELL_NODES": f"http://127.0.0.1:1 http://{node.http}",
-             "QUELL_KEY": cluster.api_key})
-    assert done.stdout.split() == ["send", "drop"], done
+        [sender / ".build" / "debug" / "worker"], input=f"{allowed} {denied}\n",
+        capture_output=True, text=True, timeout=60, check=False,
+        env={"QUELL_NODES": f"http://{node.http}", "QUELL_KEY": cluster.api_key})
+    assert done.stdout.split() == ["send", allowed, "drop", denied], done
     lines = built.stdout.strip().splitlines()
     figure(lines[-1])

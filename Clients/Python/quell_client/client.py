@@ -15,6 +15,7 @@ from typing import (
     NamedTuple, NoReturn, Optional, Sequence, TypeVar, Union)
 
 from .answers import Answer, Answers, Unusable, boot_seconds, document, reader_of_checks
+from .cache import Cache, Found, KeptAllows
 from .nodes import Failure, Node, Nodes, Request, first_usable, rest
 
 # What a node takes at once: addresses, and bytes of a body less some room for the other members.
@@ -83,16 +84,23 @@ class AsyncClient:
     - `hedge_after`: seconds without an answer after which the next node is asked as well
     - `fresh_for`: seconds for which an answer may say that a message may be sent
     - `tls`: for `https://`, where the system's certificates are not the right ones
+    - `cache`: keeps allows in this process until a node takes them back
     """
 
     def __init__(
             self, nodes: Sequence[str], key: str, *, deadline: float = 5.0,
             hedge_after: float = 0.25, fresh_for: float = 60.0,
-            tls: Optional[ssl.SSLContext] = None) -> None:
+            tls: Optional[ssl.SSLContext] = None, cache: Optional[Cache] = None) -> None:
         if isinstance(nodes, str):
             raise TypeError("`nodes` is a list of addresses")
         self._nodes = Nodes([Node(url, printable(key, "key"), tls) for url in nodes])
         self._deadline, self._hedge_after, self._fresh_for = deadline, hedge_after, fresh_for
+        self._kept = None if cache is None else KeptAllows(cache, key, tls)
+
+    @property
+    def cache_hits(self) -> int:
+        """How many answers came from the cache, in this process."""
+        return self._kept.hits if self._kept else 0
 
     def check(
             self, address: str, *, stream: str, topic: str = "*",
@@ -163,6 +171,8 @@ class AsyncClient:
     async def close(self) -> None:
         """Ends the connections that are kept open."""
         self._nodes.close()
+        if self._kept:
+            self._kept.leave()
 
     async def __aenter__(self) -> "AsyncClient":
         return self
@@ -173,7 +183,7 @@ class AsyncClient:
     async def _check(
             self, addresses: List[str], stream: str, topic: str,
             message: Optional[str]) -> Answers:
-        asked: Dict[str, object] = {"stream": stream, "topic": topic}
+        asked: Dict[str, str] = {"stream": stream, "topic": topic}
         if message is not None:
             asked["message"] = message
         answers: List[Answer] = []
@@ -181,7 +191,7 @@ class AsyncClient:
             answers += await self._check_batch(batch, asked)
         return Answers(answers)
 
-    async def _check_batch(self, addresses: List[str], asked: Dict[str, object]) -> List[Answer]:
+    async def _check_batch(self, addresses: List[str], asked: Dict[str, str]) -> List[Answer]:
         """One question. Whom one node does not know, as it is cut off, another one is asked about.
         """
         now, awake = time.monotonic(), boot_seconds()
@@ -190,8 +200,17 @@ class AsyncClient:
         answers = {
             index: Answer.deny(address, "invalid")
             for index, address in enumerate(addresses) if not is_unicode(address)}
+        patience = self._hedge_after + PATIENCE_PER_ADDRESS * len(addresses)
+        kept: Found = {}
+        # RESP has no room for a message's name, and would count it each time.
+        if self._kept and "message" not in asked:
+            kept = await self._kept.look(
+                addresses, asked["stream"], asked["topic"], min(patience, self._deadline / 2),
+                self._fresh_for)
+        answers.update(
+            (index, Answer(addresses[index], "allow", fresh_until=as_of + self._fresh_for))
+            for index, as_of in kept.items() if as_of is not None)
         left = [index for index in range(len(addresses)) if index not in answers]
-        patience = self._hedge_after + PATIENCE_PER_ADDRESS * len(left)
         while left and waiting:
             those = [addresses[index] for index in left]
             found = await first_usable(
@@ -206,6 +225,8 @@ class AsyncClient:
             left = [index for index in left if answers[index].is_unknown]
             if left:
                 rest(found[0])
+        if self._kept and any(kept[index] is None and answers[index].may_send for index in kept):
+            self._kept.leave()  # Its node is cut off from the others.
         return [answers[index] for index in range(len(addresses))]
 
     async def _links(

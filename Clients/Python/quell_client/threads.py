@@ -14,6 +14,7 @@ from datetime import datetime
 from typing import Callable, Dict, Iterable, Iterator, List, Optional, Sequence, TypeVar, Union
 
 from .answers import Answer, Answers
+from .cache import Cache
 from .client import AsyncClient, Awaited, Link, QuellError, Suppression
 from .feed import Change, Refused, follow
 from .nodes import Node
@@ -25,7 +26,7 @@ class Background:
     """An event loop in a thread, and the client that lives on it."""
 
     def __init__(self, client: AsyncClient) -> None:
-        self._client, self._process = client, os.getpid()
+        self.client, self._process = client, os.getpid()
         # A question that is passed on before the end is noticed there; none comes after it.
         self._lock, self._is_closed = threading.Lock(), False
         self._loop = asyncio.new_event_loop()
@@ -43,12 +44,12 @@ class Background:
         for task in others:
             task.cancel()
         await asyncio.gather(*others, return_exceptions=True)
-        await self._client.close()
+        await self.client.close()
 
     def run(self, ask: Callable[[AsyncClient], Awaited[Result]]) -> Result:
         """The result of a call on that loop."""
         async def work() -> Result:
-            return await ask(self._client)
+            return await ask(self.client)
         with self._lock:
             if self._is_closed:
                 raise RuntimeError("this client is closed")
@@ -79,16 +80,17 @@ class Client:
     - `hedge_after`: seconds without an answer after which the next node is asked as well
     - `fresh_for`: seconds for which an answer may say that a message may be sent
     - `tls`: for `https://`, where the system's certificates are not the right ones
+    - `cache`: keeps allows in this process until a node takes them back
     """
 
     def __init__(
             self, nodes: Sequence[str], key: str, *, deadline: float = 5.0,
             hedge_after: float = 0.25, fresh_for: float = 60.0,
-            tls: Optional[ssl.SSLContext] = None) -> None:
+            tls: Optional[ssl.SSLContext] = None, cache: Optional[Cache] = None) -> None:
         def make() -> AsyncClient:
             return AsyncClient(
                 nodes, key, deadline=deadline, hedge_after=hedge_after, fresh_for=fresh_for,
-                tls=tls)
+                tls=tls, cache=cache)
         self._make = make
         # Checked by then: `make` is called below.
         self._followed = lambda: [Node(url, key, tls) for url in nodes]
@@ -106,6 +108,11 @@ class Client:
             else:
                 made.close()  # Another thread was quicker.
         return found
+
+    @property
+    def cache_hits(self) -> int:
+        """How many answers came from the cache, in this process."""
+        return self._background().client.cache_hits
 
     def check(
             self, address: str, *, stream: str, topic: str = "*",

@@ -1,0 +1,105 @@
+"""The programs of Docs/workers.md, as they are printed there, built and running."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import threading
+from pathlib import Path
+
+from cluster import ROOT
+
+JARS = ":".join(f"/usr/share/java/jackson-{part}.jar" for part in (
+    "core", "annotations", "databind"))
+# `swift build --build-tests` makes it; another package would build all of this one anew.
+WORKER = ROOT / ".build" / "debug" / "worker"
+TOOLS = {"python": sys.executable, "swift": str(WORKER), "js": "node", "java": "javac", "go": "go",
+         "php": "php"}
+# Where Debian has them; its own Node looks there by itself.
+MODULES = "/usr/share/nodejs"
+ENV = {"PATH": os.environ["PATH"], "HOME": str(Path.home()), "NODE_PATH": MODULES,
+       "PYTHONPATH": str(ROOT / "Clients" / "Python"),
+       # Java spends most of its time on making itself faster.
+       "JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"}
+
+
+def programs(language):
+    """The page's programs in this language."""
+    page = (ROOT / "Docs" / "workers.md").read_text()
+    return re.findall(rf"^```{language}\n(.*?)^```", page, re.M | re.S)
+
+
+def source(language):
+    """The program that reads addresses and prints a word for each."""
+    return programs(language)[1 if language == "swift" else 0]
+
+
+def lack(language):
+    """Why the language's program cannot run here; None where it can."""
+    if shutil.which(TOOLS[language]):
+        return None
+    return ("the Swift tests are not built" if language == "swift"
+            else f"`{TOOLS[language]}` is not on this machine")
+
+
+def run(folder, *command, **variables):
+    """What a program prints, word by word."""
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=300,
+                          check=False, env=ENV | variables)
+    assert done.returncode == 0, done
+    return done.stdout.split()
+
+
+def compiled(language, folder):
+    """Writes the program to its file, and returns the command that runs it."""
+    if language == "swift":
+        built = (ROOT / "Clients" / "Swift" / "main.swift").read_text()
+        assert built.endswith(source(language)), "the page has another program"
+        return [WORKER]
+    tool = TOOLS[language]
+    file = folder / {"js": "check.mjs", "java": "Check.java"}.get(language, f"check.{language}")
+    file.write_text(source(language))
+    if language == "java":
+        run(folder, tool, "-cp", JARS, file)
+        return ["java", "-cp", f"{folder}:{JARS}", "Check"]
+    if language == "go":
+        run(folder, tool, "build", file)
+        return [folder / "check"]
+    return [tool, file]
+
+
+class Program:
+    """One that runs for the length of a block; `cache` names RESP listeners."""
+
+    def __init__(self, command, nodes, key, cache=None):
+        env = ENV | {"QUELL_NODES": " ".join(nodes), "QUELL_KEY": key}
+        if cache:
+            env["QUELL_CACHE"] = " ".join(f"redis://{one}" for one in cache)
+        self.process = subprocess.Popen(
+            command, env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8")
+
+    def lines(self, people):
+        """Word and address of each line that it prints about these people."""
+        overdue = threading.Timer(120, self.process.kill)
+        overdue.start()
+        try:
+            self.process.stdin.write(" ".join(people) + "\n")
+            self.process.stdin.flush()
+            said = [self.process.stdout.readline().split() for _ in people]
+        finally:
+            overdue.cancel()
+        assert all(len(line) == 2 for line in said), f"it has ended, or printed {said[:3]}"
+        return said
+
+    def ask(self, *people):
+        """Its word for each, in their order."""
+        words = {who: word for word, who in self.lines(people)}
+        return [words[who] for who in people]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.communicate()
