@@ -193,6 +193,7 @@ public enum Node {
         var options = StoreOptions()
         options.format = UInt64(config.release.format)
         options.movesLog = !config.isCache
+        options.provedBehindCount = Suppression.Limits.provedBehindCount
         let opened = try Store.open(directory: config.dataDirectory, options: options) { event in
             // False only when the node loop has gone or stands still; see storeReportsCount.
             _ = reports.post(event)
@@ -284,6 +285,7 @@ public enum Node {
         if let why = opened.restored {
             log.warning("restored directory: no lease, checks answer unknown", ["cause": why])
         }
+        if opened.isProving { log.notice("the marks are read while this node serves", [:]) }
         if opened.damage.isUnequal {
             log.warning("the marks are not those that this node wrote: run `quell repair`", [:])
         }

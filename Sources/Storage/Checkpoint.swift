@@ -44,8 +44,9 @@ struct Checkpoint {
     private(set) var damage = Damage()
     /// Consents of which readers of the feed are still to be told.
     var late: [Dot: MarkKey] = [:]
-    /// Of the mark that was merged last: as it was, and as it is.
-    private var passage = (before: Mark(), after: Mark())
+    /// Of the mark that was merged last: as it was, as it is, and whether the filter must look at
+    /// it; nil where its print says enough.
+    private var passage: (before: Mark, after: Mark, asks: Bool?) = (Mark(), Mark(), nil)
     /// Marks came as sums since the watermark was last raised.
     private var hasLearned = false
     /// Changes enter the feed: not while a directory that began empty is filled.
@@ -230,8 +231,10 @@ struct Checkpoint {
         _ toggles: MarkToggles,
         _ transaction: borrowing WriteTransaction
     ) throws(StorageError) {
-        guard let written = tally.written(after: toggles) else { return }
-        try transaction.set(written, in: tables.meta)
+        if let written = tally.written(after: toggles) {
+            try transaction.set(written, in: tables.meta)
+        }
+        try transaction.keep(toggles.prints, tables)
     }
 
     private mutating func mergeMarks(
@@ -242,6 +245,7 @@ struct Checkpoint {
         _ toggles: inout MarkToggles
     ) throws(StorageError) {
         var at = order.startIndex
+        var encoded: [UInt8] = []
         while at < order.endIndex {
             let key = order[at].key
             let first = at
@@ -250,7 +254,7 @@ struct Checkpoint {
                 mark.merge(changes[Int(order[at].at)].change.mark(Int(order[at].nth)))
                 at += 1
             }
-            var encoded: [UInt8] = []
+            encoded.removeAll(keepingCapacity: true)
             key.encode(into: &encoded)
             if try !merge(mark, under: encoded, in: tables.marks, transaction, &toggles) {
                 damage.marks += 1
@@ -260,6 +264,9 @@ struct Checkpoint {
                     try put(mark, under: encoded, in: tables.aside, transaction, &apart)
                 }
                 continue
+            }
+            if let asks = passage.asks {
+                toggles.prints.append(Fingerprint.print(key, at: key.scope, asks: asks))
             }
             // The first opt-out of a person is its own history.
             let isAlone = at - first == 1 && !changes[Int(order[first].at)].change.isNote
@@ -286,18 +293,27 @@ struct Checkpoint {
         switch try transaction.read(key, in: table, into: &buffer) {
         case .damaged: return false
         case .absent:
-            passage = (Mark(), mark)
             try put(mark, under: key, in: table, transaction, &toggles)
+            passage = (Mark(), mark, !deniesForEver(record.bytes, behind: record.keyCount))
         case .intact:
             guard let stored = decodedMark(buffer) else { return false }
             var merged = stored
             merged.merge(mark)
-            passage = (stored, merged)
+            passage = (stored, merged, nil)
             guard merged != stored else { return true }
             toggles.add(buffer.bytes.span, count: buffer.bytes.count)
             try put(merged, under: key, in: table, transaction, &toggles)
+            if deniesForEver(buffer.bytes, behind: buffer.keyCount),
+                !deniesForEver(record.bytes, behind: record.keyCount)
+            {
+                passage.asks = true
+            }
         }
         return true
+    }
+
+    private func deniesForEver(_ bytes: [UInt8], behind keyCount: Int) -> Bool {
+        Mark.deniesForEver(encoded: bytes.span.extracting(keyCount..<bytes.count))
     }
 
     private mutating func put(

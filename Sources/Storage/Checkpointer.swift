@@ -20,7 +20,7 @@ struct Checkpointer {
     private let scanPageCount: Int
     private var isStalled = false
     private var owesMemory = false
-    private var fill: (Handover.Fill, MarkScan)?
+    private var fill: FilterFill?
 
     /// Prepares a checkpointer that goes on where `checkpoint` is.
     init(
@@ -98,7 +98,7 @@ struct Checkpointer {
         case .cuts(let bytes): try checkpoint.keep(cuts: bytes)
         case .trimFeed(let last):
             if try checkpoint.trimFeed(through: last) { handover.putBack(errand) }
-        case .fill(let next): fill = (next, MarkScan(filter: next.filter, key: nil))
+        case .fill(let next): fill = FilterFill(next)
         }
     }
 
@@ -173,12 +173,11 @@ struct Checkpointer {
     /// Reads some marks into the filter that is being filled; false when there is none to fill, or
     /// the marks are not there yet.
     private mutating func fillPage() throws(StorageError) -> Bool {
-        guard let (wanted, _) = fill, checkpoint.watermark >= wanted.through else { return false }
-        let hasMore = try fill?.1.page(
-            Snapshot(state.environment),
-            state.tables.marks,
-            limit: scanPageCount
-        )
+        guard let through = fill?.wanted.through, checkpoint.watermark >= through else {
+            return false
+        }
+        let isProved = !checkpoint.tally.isProving
+        let hasMore = try fill?.page(state, limit: scanPageCount, isProved: isProved)
         if hasMore == true { return true }
         fill = nil
         outlet.send(.filled)
@@ -189,7 +188,15 @@ struct Checkpointer {
     private mutating func readMarks() throws(StorageError) -> Bool {
         let isFilling = try fillPage()
         let isWalking = try checkpoint.walk(limit: scanPageCount / 4)
-        if let audit = checkpoint.tally.audit.take() { outlet.send(.audited(audit)) }
+        if let audit = checkpoint.tally.audit.take() {
+            outlet.send(.audited(audit))
+            if !audit.isEqual { try checkpoint.unsealPrints() }
+        }
+        if let isEqual = checkpoint.tally.proof.take() {
+            outlet.send(.proved(isEqual: isEqual))
+            try report(since: monotonicNanoseconds())
+            if !isEqual { try checkpoint.unsealPrints() }
+        }
         return isWalking || isFilling
     }
 

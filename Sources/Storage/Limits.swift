@@ -111,4 +111,16 @@ extension Limits {
     /// Marks that the checkpointer reads for a larger table before it looks at its other work:
     /// about 10 ms.
     static let scanPageCount = 65_536
+    /// Prints in a row of their table: with its checksum and LMDB's header they fill one page.
+    static let printsRowCount = 509
+    /// Prints that are read in the time that one mark takes.
+    static let printsPerMarkCount = 8
+    /// Prints in one transaction where a start writes them anew: 8 MiB.
+    static let printsAnewCount = 1 << 20
+    /// Threads that fill a start's filter: each waits for memory, and four take all that it gives.
+    static let printsThreadsCount = 4
+    /// Prints by which asking for a line goes before writing it: 16 misses of the cache at once.
+    static let printsAheadCount = 16
+    /// Marks from which a start answers before it has read them all: reading so many takes 1 s.
+    public static let provedBehindCount = 4_000_000
 }

@@ -61,6 +61,8 @@ enum MetaName: String {
     case feedCuts = "feed_cuts"
     /// State only: since when every change was seen here by itself.
     case historyFrom = "history_from"
+    /// State only: for which marks the table `prints` is whole.
+    case prints
     /// Log only: the highest number ever deleted.
     case trimmed
     /// Log only: the newest generation of the segments; there since new records go to them.

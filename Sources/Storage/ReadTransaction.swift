@@ -343,10 +343,11 @@ extension Span<UInt8> {
         return true
     }
 
-    fileprivate func word(at offset: Int) -> UInt64 {
-        var word: UInt64 = 0
-        for i in offset..<(offset + 8) { word = word << 8 | UInt64(self[i]) }
-        return word
+    /// Eight bytes, big-endian.
+    @inline(__always)
+    func word(at offset: Int) -> UInt64 {
+        let eight = extracting(offset..<(offset + 8))
+        return unsafe eight.withUnsafeBytes { unsafe $0.loadUnaligned(as: UInt64.self) }.bigEndian
     }
 }
 

@@ -2,7 +2,7 @@
 //
 // An LMDB look-up among 10 M marks costs 2.5 us in C too, four levels of cache and TLB misses; a
 // line of this table costs one. It holds a fingerprint for each (recipient, scope, class) that ever
-// had a mark, in 64-byte lines that the recipient's leading bits choose, so that the scopes of one
+// had a mark, in 64-byte lines that bits of the recipient choose, so that the scopes of one
 // check lie side by side:
 //
 //     slot   30 bits of (tenant, recipient, scope) | class 1 | ask 1          u32, 0 for empty
@@ -19,8 +19,8 @@
 //
 // Slots go from empty to taken, once, by compare and exchange; nothing is deleted or moved. So any
 // thread may read at any time without a lock, and a table is filled by one thread while another
-// adds what happens meanwhile. It grows by being replaced: a new one is filled from a scan of the
-// marks (`Checkpointer`), while every change goes into both.
+// adds what happens meanwhile. It grows by being replaced: a new one is filled from the disk
+// (`FilterFill`), while every change goes into both.
 
 internal import CLMDB
 internal import Glibc
@@ -227,8 +227,30 @@ public final class RecipientFilter: Sendable {
 
     @discardableResult
     private func insert(_ key: MarkKey, at scope: Scope, asks: Bool) -> Inserted {
-        let wanted = Fingerprint.of(key, at: scope)
-        var line = firstLine(key.person.recipient)
+        var freshCount = 0
+        let inserted = insert(Fingerprint.print(key, at: scope, asks: asks), &freshCount)
+        if freshCount > 0 { taken.add(freshCount, ordering: .relaxed) }
+        return inserted
+    }
+
+    /// Makes many marks known, each line being fetched while those before it are written.
+    func insert(_ prints: [Print]) {
+        var freshCount = 0
+        let ahead = Limits.printsAheadCount
+        for at in 0..<(prints.count + ahead) {
+            if at < prints.count {
+                unsafe quell_prefetch(slots(of: firstLine(place: prints[at] >> 32)))
+            }
+            if at >= ahead { _ = insert(prints[at - ahead], &freshCount) }
+        }
+        taken.add(freshCount, ordering: .relaxed)
+    }
+
+    @inline(__always)
+    private func insert(_ print: Print, _ freshCount: inout Int) -> Inserted {
+        let wanted = UInt32(truncatingIfNeeded: print) & ~Fingerprint.askBit
+        let asks = UInt32(truncatingIfNeeded: print) & Fingerprint.askBit != 0
+        var line = firstLine(place: print >> 32)
         for _ in 0..<lineCount {
             let slots = unsafe slots(of: line)
             var i = 0
@@ -243,7 +265,7 @@ public final class RecipientFilter: Sendable {
                     )
                     // Another thread took it: perhaps with this very fingerprint, so look again.
                     guard outcome.exchanged else { continue }
-                    taken.add(1, ordering: .relaxed)
+                    freshCount += 1
                     return asks ? .asks : .plain
                 }
                 if slot & ~Fingerprint.askBit == wanted {
@@ -261,11 +283,16 @@ public final class RecipientFilter: Sendable {
         return .overflowed
     }
 
-    /// The line where a recipient's fingerprints begin: the leading bits, scaled (Lemire 2016, "A
-    /// fast alternative to the modulo reduction"), so filling in key order walks the memory once.
+    /// The line where a recipient's fingerprints begin.
     @inline(__always)
     private func firstLine(_ recipient: Recipient) -> UInt64 {
-        recipient.high.multipliedFullWidth(by: lineCount).high
+        firstLine(place: Fingerprint.place(recipient))
+    }
+
+    /// 32 bits, scaled (Lemire 2016, "A fast alternative to the modulo reduction").
+    @inline(__always)
+    private func firstLine(place: UInt64) -> UInt64 {
+        (place << 32).multipliedFullWidth(by: lineCount).high
     }
 
     @inline(__always)
@@ -304,6 +331,19 @@ enum Fingerprint {
     @inline(__always)
     static func of(_ key: MarkKey, at scope: Scope) -> UInt32 {
         hash(key.person, scope) | (key.reason.blocks(.transactional) ? classBit : 0)
+    }
+
+    /// The 32 bits that choose a recipient's line.
+    ///
+    /// Not the leading ones: an export and a long list come in their order, and would crowd into a
+    /// few lines of a table that is nearly empty.
+    @inline(__always)
+    static func place(_ recipient: Recipient) -> UInt64 { recipient.high & 0xFFFF_FFFF }
+
+    /// Place and slot of a mark.
+    @inline(__always)
+    static func print(_ key: MarkKey, at scope: Scope, asks: Bool) -> Print {
+        place(key.person.recipient) << 32 | UInt64(of(key, at: scope) | (asks ? askBit : 0))
     }
 
     /// The three fingerprints that concern a message.

@@ -1,12 +1,12 @@
-// Reading every mark: what a start does before the node may vouch for anything.
+// Reading every mark: what a start does before the node vouches, or with many marks behind that.
 //
 //     marks ──► RecipientFilter        who has a mark, so that checks need no look-up
 //           ├─► MarkDigest             what all marks amount to, to compare with what was written
 //           └─► ids                    for the other cells of the sketch, behind the first lease
 //
 // Someone who deletes or changes a mark while the node is stopped cannot make the digests agree
-// without the cluster's secret, and neither can a disk that forgets (DESIGN 7). Both come from one
-// walk in key order: the filter's lines are chosen by leading bits, so it is filled front to back.
+// without the cluster's secret, and neither can a disk that forgets (DESIGN 7). All come from one
+// walk in key order.
 
 internal import CLMDB
 internal import Suppression
@@ -40,6 +40,8 @@ struct MarkScan {
     private(set) var strangeCount = 0
     /// The ids of the last page, when they are collected.
     private(set) var ids: [UInt64] = []
+    /// What the last page put into the filter.
+    private(set) var prints: [Print] = []
     private var nextKey: [UInt8] = []
     private let hash: SipHash?
     private let filter: RecipientFilter?
@@ -76,13 +78,15 @@ struct MarkScan {
     /// Reads the next marks; false when all have been read.
     ///
     /// Each page may come from a newer snapshot: what changed behind the walk was inserted into the
-    /// filter by whoever changed it. A digest needs one snapshot, so all marks in one page.
+    /// filter by whoever changed it. A digest needs marks that stand still meanwhile.
     mutating func page(
         _ snapshot: borrowing Snapshot,
         _ table: Table,
         limit: Int = .max
     ) throws(StorageError) -> Bool {
         ids.removeAll(keepingCapacity: true)
+        prints.removeAll(keepingCapacity: true)
+        defer { filter?.insert(prints) }
         let cursor = try snapshot.cursor(table)
         var count = 0
         var found: Bool
@@ -122,11 +126,12 @@ struct MarkScan {
                 damagedCount += 1
             }
         }
-        guard let filter else { return }
+        guard filter != nil else { return }
         do {
             let key = try MarkKey(decoding: encoded)
             // A value that cannot be read asks: the look-up finds the damage and denies.
-            filter.insert(key, asks: !Mark.deniesForEver(encoded: value.extracting(0..<count)))
+            let asks = !Mark.deniesForEver(encoded: value.extracting(0..<count))
+            prints.append(Fingerprint.print(key, at: key.scope, asks: asks))
         } catch {
             strangeCount += 1
         }

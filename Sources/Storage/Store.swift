@@ -32,6 +32,8 @@ public struct StoreOptions: Sendable {
     var lingerMillis = Limits.checkpointLingerMillis
     /// For tests: marks that are read for a larger filter at once.
     var scanPageCount = Limits.scanPageCount
+    /// Marks from which a start ends before it has read them all; for whoever waits for `proved`.
+    public var provedBehindCount = Int.max
 
     /// The defaults.
     public init() {}
@@ -81,6 +83,8 @@ public struct Opened: Sendable {
     public let digest: MarkDigest?
     /// Every mark's fingerprint.
     public let filter: RecipientFilter
+    /// The marks have yet to be read; `proved` follows.
+    public let isProving: Bool
     /// What was broken.
     public let damage: Damage
 }
@@ -188,6 +192,7 @@ public final class Store: Sendable {
         let opening = try Opening.begin(directory, options)
         let (held, damagedOrigins) = try opening.state.heldSet()
         let written = try opening.state.writtenDigest()
+        try opening.state.reviewPrints()
         var checkpoint = Checkpoint(
             opening.state,
             watermark: opening.watermark,
@@ -224,10 +229,13 @@ public final class Store: Sendable {
         let registers = try opening.state.registers(&damage)
         let members = try opening.state.memberBook()
         let lastNote = try opening.state.lastNote()
-        let (filter, found) = try opening.state.scan(key: written?.key, options.filterLines)
-        checkpoint.tally.found(found.digest)
-        damage.isUnequal = found.strangeCount > 0 || checkpoint.tally.isDoubted
         var restored = opening.restored ?? segmentsFound.doubt
+        let (filter, isUnequal) = try checkpoint.firstFilter(
+            key: written?.key,
+            isSound: restored == nil && !opening.isCopied && damage.isEmpty,
+            options
+        )
+        damage.isUnequal = isUnequal
         if damage.logRecords > 0 {
             restored = restored ?? "\(damage.logRecords) records of the log could not be read back"
         }
@@ -266,6 +274,7 @@ public final class Store: Sendable {
             marksCount: try Snapshot(opening.state.environment).count(opening.state.tables.marks),
             digest: checkpoint.digest,
             filter: filter,
+            isProving: checkpoint.tally.isProving,
             damage: damage
         )
     }
@@ -368,21 +377,6 @@ extension StateFile {
             return true
         }
         return (held, damaged)
-    }
-
-    /// Reads every mark, into a filter of at least so many lines.
-    func scan(
-        key: SketchKey?,
-        _ lines: Int
-    ) throws(StorageError) -> (RecipientFilter, MarkScan) {
-        let snapshot = try Snapshot(environment)
-        let filter = try RecipientFilter(
-            marks: try snapshot.count(tables.marks),
-            atLeast: lines
-        )
-        var scan = MarkScan(filter: filter, key: key)
-        _ = try scan.page(snapshot, tables.marks)
-        return (filter, scan)
     }
 
     /// What the node remembers of itself; false when some of it is damaged.

@@ -19,6 +19,8 @@ public enum StoreEvent: Equatable, Sendable {
     case frozen(Sketch?, marks: Int)
     /// The answer to `Store.audit`; nil while the start's walk has not read all marks.
     case audited(Audit?)
+    /// Every mark was read behind a start that did not; whether they are those that were written.
+    case proved(isEqual: Bool)
     /// The filter given to `Store.fill` has every mark.
     case filled
     /// No room for the marks: tried again until there is. Sent once a stall.

@@ -9,7 +9,7 @@ struct Table: Sendable {
 struct StateTables: Sendable {
     static let names = [
         "meta", "marks", "aside", "index", "held", "registers", "requests", "requests_by_time",
-        "evidence", "feed", "history",
+        "evidence", "feed", "history", "prints",
     ]
 
     /// Format, identity, epoch, watermark.
@@ -34,6 +34,8 @@ struct StateTables: Sendable {
     let feed: Table
     /// Mark and dot of a suppression that it names no more -> what that was.
     let history: Table
+    /// Row number -> fingerprints of marks, for the recipient filter.
+    let prints: Table
 
     /// Takes the handles in the order of `names`.
     init(_ tables: [Table]) {
@@ -49,6 +51,7 @@ struct StateTables: Sendable {
         evidence = tables[8]
         feed = tables[9]
         history = tables[10]
+        prints = tables[11]
     }
 }
 

@@ -4,6 +4,7 @@
 //                                                               └─► sketch, once it has returned
 //     start  ──► scan ──► digest, before the first lease
 //                    └──► page by page ──► sketch, behind it
+//     many marks: no scan; the walk for the sketch ──► digest, compared with the one believed
 //     audit  ──► the same walk once more, every checksum verified ──► compared with the sketch
 //
 // All of it happens on the checkpointer's thread, so the walk that rebuilds the sketch and the
@@ -32,6 +33,8 @@ struct MarkToggles {
     fileprivate var ids: [UInt64] = []
     /// Those of them that the walk has yet to read.
     fileprivate var ahead: [UInt64] = []
+    /// What the marks add to the recipient filter.
+    var prints: [Print] = []
 
     /// For tables that the digest does not describe.
     init() { self.init(nil, nil) }
@@ -63,6 +66,10 @@ struct MarkTally {
     private var again: (cells: Sketch, walk: MarkScan)?
     /// What the last audit found; taken by whoever reports it.
     var audit: Audit?
+    /// The written digest is believed, and the walk will tell whether rightly.
+    private(set) var isProving = false
+    /// What it has told; taken by whoever reports it.
+    var proof: Bool?
 
     /// - Parameters:
     ///   - key: as adopted; nil before that.
@@ -80,6 +87,14 @@ struct MarkTally {
         beginSketch()
     }
 
+    /// The start has read no mark, and has its filter from the prints.
+    ///
+    /// The walk puts every mark into it once more: one that somebody planted has no print.
+    mutating func prove(behind filter: RecipientFilter) {
+        isProving = true
+        beginSketch(filling: filter)
+    }
+
     /// The marks were read under a key that is known only now.
     mutating func adopted(_ key: SketchKey, _ scanned: MarkDigest) {
         self.key = key
@@ -88,9 +103,9 @@ struct MarkTally {
         beginSketch()
     }
 
-    private mutating func beginSketch() {
+    private mutating func beginSketch(filling filter: RecipientFilter? = nil) {
         cells = Sketch()
-        walk = MarkScan(filter: nil, key: key, collectsIDs: true)
+        walk = MarkScan(filter: filter, key: key, collectsIDs: true)
     }
 
     /// Whether what was found is not what was written.
@@ -113,12 +128,25 @@ struct MarkTally {
     private mutating func endAudit(_ reading: MarkScan, _ recomputed: Sketch) {
         audit = Audit(damagedCount: reading.damagedCount, isEqual: recomputed == cells)
         again = nil
-        guard let digest, recomputed != cells else { return }
-        // The disk is what a start would find; what was written keeps its say.
-        let written = digest.distance(to: doubt)
+        guard recomputed != cells else { return }
         cells = recomputed
-        self.digest = recomputed.digest
-        doubt = written.distance(to: recomputed.digest)
+        take(found: recomputed.digest)
+    }
+
+    private mutating func endWalk() {
+        let strangeCount = walk?.strangeCount ?? 0
+        walk = nil
+        guard isProving, let found = cells?.digest else { return }
+        isProving = false
+        proof = found == digest && strangeCount == 0
+        take(found: found)
+    }
+
+    /// The disk is what a start would find; what was written keeps its say.
+    private mutating func take(found: MarkDigest) {
+        guard let written = digest?.distance(to: doubt) else { return }
+        digest = found
+        doubt = written.distance(to: found)
     }
 
     /// Reads the next marks for the sketch, from a snapshot that shows every commit.
@@ -129,7 +157,7 @@ struct MarkTally {
     ) throws(StorageError) {
         if let hasMore = try walk?.page(snapshot, table, limit: limit) {
             if let ids = walk?.ids { cells?.toggle(ids) }
-            if !hasMore { walk = nil }
+            if !hasMore { endWalk() }
         } else if let hasMore = try again?.walk.page(snapshot, table, limit: limit) {
             if let ids = again?.walk.ids { again?.cells.toggle(ids) }
             if !hasMore, let (recomputed, reading) = again { endAudit(reading, recomputed) }
@@ -172,6 +200,7 @@ extension Checkpoint {
         try transaction.set(.sketchKey0, to: key.k0, in: tables.meta)
         try transaction.set(.sketchKey1, to: key.k1, in: tables.meta)
         try transaction.set(scan.digest, in: tables.meta)
+        try transaction.keep([], tables)
         try transaction.commit()
         tally.adopted(key, scan.digest)
     }

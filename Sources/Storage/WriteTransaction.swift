@@ -85,6 +85,14 @@ internal import Suppression
         return true
     }
 
+    /// Removes every key of a table.
+    func empty(_ table: Table) throws(StorageError) {
+        try check(unsafe mdb_drop(raw, table.dbi, 0), "mdb_drop")
+    }
+
+    /// Keys in a table.
+    func count(_ table: Table) throws(StorageError) -> Int { try unsafe entryCount(table, of: raw) }
+
     /// Looks a key up and opens its seal.
     func read(
         _ key: [UInt8],

@@ -295,6 +295,7 @@ final class NodeLoop: Turn {
         case .frozen(let sketch, let marks):
             desk.step(.frozen(sketch, marksCount: UInt64(marks)))
         case .audited(let audit): desk.audited(audit)
+        case .proved(let isEqual): desk.proved(isEqual: isEqual)
         case .writable: isLogFull = false
         case .raised(let file, let format): raised(file, to: format)
         }

@@ -267,12 +267,23 @@ final class RepairDoor {
         }
         if !audit.isEqual {
             node.log.warning("the marks on the disk are not those in memory: no lease")
-            isDamaged = true
-            trust.begin(held: node.core.held)
-            node.step(.damaged)
-            step(.damaged(true))
+            doubt()
         }
         goOnRepairing()
+    }
+
+    /// The marks were read behind the start.
+    func proved(isEqual: Bool) {
+        if isEqual { return node.log.notice("every mark was read, and is as written", [:]) }
+        node.log.warning("the marks are not those that this node wrote: run `quell repair`", [:])
+        doubt()
+    }
+
+    private func doubt() {
+        isDamaged = true
+        trust.begin(held: node.core.held)
+        node.step(.damaged)
+        step(.damaged(true))
     }
 
     // MARK: trust
