@@ -75,7 +75,7 @@ struct Methods: OptionSet, Sendable {
 /// The routes of the public listener, the busiest first.
 enum PublicRoute: RouteTable {
     case optOut, check, suppressions, suppress, consent, links, imports, export, changes, people
-    case history, undo
+    case history, undo, importOrder
     case functionMethods, function, live, ready, openAPI
 
     static let all = allCases
@@ -91,6 +91,7 @@ enum PublicRoute: RouteTable {
         case .undo: Route("/v1/undo", .post, .key(.consent))
         case .links: Route("/v1/links", .post, .key(.link))
         case .imports: Route("/v1/import", .post, .key(.bulkImport))
+        case .importOrder: Route("/v1/import/order", .post, .key(.bulkImport))
         case .export: Route("/v1/export", .get, .key(.export))
         case .changes: Route("/v1/changes", .get, .key(.changes))
         case .people: Route("/v1/people", .post, .key(.link))

@@ -57,9 +57,11 @@ struct PieceBody: Sendable {
     var bytes: [UInt8]
     /// The line of each row in the list.
     var lines: [Int] = []
+    /// Where each row of addresses begins, behind the header.
+    private var starts: [Int] = []
 
     /// Which of the headers names the columns so far.
-    private var width = 0
+    private(set) var width = 0
     /// Some row says what the sender calls the person.
     var hasRefs: Bool { width == 2 }
 
@@ -76,6 +78,25 @@ struct PieceBody: Sendable {
         guard next > width else { return }
         bytes.replaceSubrange(0..<PieceBody.headers[width].count, with: PieceBody.headers[next])
         width = next
+    }
+
+    /// Where a row of addresses lies, with its line end.
+    func place(of row: Int) -> Range<Int> {
+        let header = PieceBody.headers[width].count
+        let end = row + 1 < starts.count ? header + starts[row + 1] : bytes.count
+        return (header + starts[row])..<end
+    }
+
+    /// Adds a row of another body of addresses, which had these columns.
+    mutating func append(written row: ArraySlice<UInt8>, line: Int, width: Int) {
+        widen(to: width)
+        begin(line)
+        bytes.append(contentsOf: row)
+    }
+
+    private mutating func begin(_ line: Int) {
+        lines.append(line)
+        starts.append(bytes.count - PieceBody.headers[width].count)
     }
 
     static func exported() -> PieceBody {
@@ -111,9 +132,9 @@ public struct ListPiece: Sendable {
     /// Rows whose reason could not be read; the person is sent without it.
     public internal(set) var reasonsLeftOut = LeftOut()
     /// Bytes of the list read up to here.
-    public internal(set) var readBytes = 0
+    public var readBytes = 0
     /// Rows of the list up to and with this piece, rejected and skipped ones included.
-    public internal(set) var throughRow = 0
+    public var throughRow = 0
 
     /// Rows that are sent.
     public var peopleCount: Int {
@@ -176,7 +197,7 @@ extension ListPiece {
 
 extension PieceBody {
     fileprivate mutating func append(_ row: ListRow, _ text: Span<UInt8>) {
-        lines.append(row.line)
+        begin(row.line)
         bytes.append(field: text.extracting(row.address))
         let hasRef = row.ref != nil
         guard

@@ -55,6 +55,11 @@ struct Import: ParsableCommand {
     var undo: String?
     @Flag(name: .long, help: "Begin at the first row, whatever an earlier run has done.")
     var restart = false
+    @Option(
+        name: .long,
+        help: "Rows that go as they stand; those behind them are sorted first, in a file in TMPDIR."
+    )
+    var sortBehind = 1_000_000
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print one line of JSON at the end.")
     var json = false
@@ -67,10 +72,7 @@ struct Import: ParsableCommand {
         }
         var run = try ImportRun(self, format, try target.publicDoors())
         do {
-            while try !run.send() {
-                note("beginning at the first row: the cluster lacks what an earlier run imported")
-                run.forget()
-            }
+            while try !run.send() { continue }
         } catch let fault as ListFault {
             run.meter.clear()
             let count = run.total.people
@@ -138,6 +140,13 @@ struct Meter {
             }
         }
         FileHandle.standardError.write(Data("\r\u{1B}[K\(line)".utf8))
+    }
+
+    /// While rows are read and held back.
+    func show(sorted rows: Int, bytes: Int) {
+        guard isShown else { return }
+        let part = totalBytes > 0 ? ", \(min(bytes * 100 / totalBytes, 100)) %" : ""
+        FileHandle.standardError.write(Data("\r\u{1B}[Ksorting: \(rows) rows\(part)".utf8))
     }
 
     func clear() {

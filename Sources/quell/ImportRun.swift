@@ -46,19 +46,13 @@ struct ImportRun {
         meter = Meter(totalBytes: journal.fileBytes, isShown: isatty(2) == 1 && !command.json)
     }
 
-    /// Begins at the first row after all.
-    mutating func forget() {
-        earlier = ImportProgress()
-        now = ImportProgress()
-    }
-
     /// Sends what earlier runs have not.
     ///
     /// The last piece of an earlier run goes once more: a cluster that was put back to an older
     /// state since then counts it as new.
     /// - Returns: false when it did, and the list must be sent from its first row.
     mutating func send() throws -> Bool {
-        var reader = try ListReader(
+        let reader = try ListReader(
             path: command.file,
             column: command.column,
             ref: command.refColumn,
@@ -78,34 +72,45 @@ struct ImportRun {
             }
         }
         defer { sender.close() }
-        var fault: ListFault?
+        var pieces = ImportPieces(reader, sortingBehind: command.sortBehind, doors, meter)
         var isRead = false
+        var linesSum: UInt64 = 0
         while true {
             while !isRead, sender.hasRoom {
-                guard let piece = next(&reader, &fault) else {
+                guard let piece = try pieces.next() else {
                     isRead = true
-                    summary = reader.reading.words
+                    summary = pieces.summary
                     break
                 }
                 try check(piece)
-                if piece.throughRow < earlier.rows { continue }
+                if piece.throughRow - piece.count < earlier.rows {
+                    linesSum &+= piece.linesSum
+                    if piece.throughRow < earlier.rows { continue }
+                    guard piece.throughRow == earlier.rows, linesSum == earlier.linesSum else {
+                        return anew("the earlier run sent its rows in another order")
+                    }
+                }
                 sender.send(piece)
                 if piece.throughRow > earlier.rows { continue }
-                if let (_, known) = try sender.next(), known.accepted > 0 { return false }
+                if let (_, known) = try sender.next(), known.accepted > 0 {
+                    return anew("the cluster lacks what an earlier run imported")
+                }
             }
             guard let (piece, answer) = try sender.next() else { break }
             take(piece, answer)
         }
-        if let fault { throw fault }
+        // What was read before a fault is sent and waited for all the same.
+        if let fault = pieces.fault { throw fault }
         return true
     }
 
-    /// What was read before a fault is sent and waited for all the same.
-    private func next(_ reader: inout ListReader, _ fault: inout ListFault?) -> ListPiece? {
-        do throws(ListFault) { return try reader.next() } catch {
-            fault = error
-            return nil
-        }
+    /// Begins at the first row after all.
+    private mutating func anew(_ why: String) -> Bool {
+        meter.clear()
+        note("beginning at the first row: \(why)")
+        earlier = ImportProgress()
+        now = ImportProgress()
+        return false
     }
 
     private func check(_ piece: ListPiece) throws(Failure) {

@@ -95,6 +95,11 @@ extension PublicRoute: DescribedRoutes {
                 .conflict
             )
         case .imports: .importList
+        case .importOrder:
+            Operation(
+                "The first byte of each line's digest, to send a long list in that order.",
+                answer: .object(["buckets": .text])
+            ).with { $0.body = [("text/plain", .text)] }
         case .export: Operation("Every mark of the tenant.", as: "application/x-ndjson")
         case .changes: .changes
         case .people:

@@ -30,7 +30,8 @@ extension ServingLoop: HTTPService {
         }
         return switch route {
         case .optOut: .whole(limit: Limits.optOutBodyBytes, payer: payer)
-        case .check, .links, .people: .whole(limit: Limits.batchBodyBytes, payer: payer)
+        case .check, .links, .people, .importOrder:
+            .whole(limit: Limits.batchBodyBytes, payer: payer)
         case .imports: .streamed
         // Anybody may ask most functions, so no more is kept than one takes.
         case .function:
@@ -190,6 +191,7 @@ extension ServingLoop: HTTPService {
             try needMarks()
             return try consent(call, by: asker, exchange, into: &answer)
         case .links: return try links(call, of: asker.tenant, exchange, into: &answer)
+        case .importOrder: return try importOrder(call, of: asker.tenant, exchange, into: &answer)
         case .people: return try people(call, of: asker.tenant, exchange, into: &answer)
         case .export:
             try needMarks()

@@ -1,0 +1,178 @@
+// A long list, sorted on its way to a node so that the node passes over its marks once.
+//
+//     piece ──► POST /v1/import/order ──► a bucket for each plain row
+//           ├─► plain rows ──► 256 buffers ──► chunks in a file without a name ──► pieces, by bucket
+//           └─► the rest, sent at once: rejected rows, second spellings, rows of an export
+//
+// Rows of one bucket keep their order, so those of one person do. What comes out depends on the
+// rows and the tenant alone: an import that was cut off sorts again, and goes on where it was.
+
+internal import Glibc
+internal import Suppression
+internal import Wire
+
+extension ListPiece {
+    /// Calls `body` with each row that may wait: its number, its bytes, and those of its address.
+    ///
+    /// A row with a second spelling is counted together with that, and one in quotes is rare.
+    fileprivate func forEachPlainRow(_ body: (Int, Range<Int>, Range<Int>) -> Void) {
+        let spelled = Set(spellings.lines)
+        let bytes = addresses.bytes.span
+        for row in addresses.lines.indices {
+            let place = addresses.place(of: row)
+            guard bytes[place.lowerBound] != 0x22 else { continue }
+            if !spelled.isEmpty, spelled.contains(addresses.lines[row]) { continue }
+            var end = place.lowerBound
+            while bytes[end] != 0x2C, bytes[end] != 0x0A { end += 1 }
+            body(row, place, place.lowerBound..<end)
+        }
+    }
+
+    /// A sum over the lines of its people, in any order: tells whether two runs sent the same.
+    public var linesSum: UInt64 {
+        (addresses.lines + exported.lines).reduce(0) { sum, line in
+            var mixer = SplitMix(seed: UInt64(line))
+            return sum &+ mixer.next()
+        }
+    }
+}
+
+extension QuellClient {
+    /// The bucket of each plain row of a piece; nil where the node cannot say, as one of 0.1.0.
+    public func importOrder(_ piece: ListPiece) throws(ClientError) -> [UInt8]? {
+        var request = Request(.post, "/v1/import/order")
+        var body: [UInt8] = []
+        var count = 0
+        piece.forEachPlainRow { _, _, address in
+            body.append(contentsOf: piece.addresses.bytes[address])
+            body.append(0x0A)
+            count += 1
+        }
+        guard count > 0 else { return nil }
+        request.body = body
+        request.contentType = "text/plain"
+        let answer = try exchange(request)
+        // The order only saves time: whatever else is wrong, the import itself says.
+        guard answer.status == 200 else { return nil }
+        let digits = Array((try json(answer)["buckets"]?.string ?? "").utf8)
+        guard digits.count == 2 * count else { throw unexpected("buckets") }
+        return (0..<count).map { nibble(digits[2 * $0]) << 4 | nibble(digits[2 * $0 + 1]) }
+    }
+
+    private func nibble(_ digit: UInt8) -> UInt8 { (digit & 15) + (digit > 0x39 ? 9 : 0) }
+}
+
+/// Holds rows back, and gives them out by bucket.
+public struct ListSorter: ~Copyable {
+    /// Bytes of a bucket that are written at once: 16 MiB of memory for all.
+    private static let chunkBytes: Int = 65_536
+
+    private let descriptor: Int32
+    private let folder: String
+    private var fileBytes: Int = 0
+    /// Of each bucket: where its chunks lie, and the rows behind them.
+    ///
+    /// A row is line u64 | columns u8 | length u32 | its bytes.
+    private var chunks: [[Range<Int>]] = Array(repeating: [], count: 256)
+    private var buffers: [[UInt8]] = Array(repeating: [], count: 256)
+    /// What is given out now.
+    private var bucket: Int = 0
+    private var chunk: [UInt8] = []
+    private var cursor: ByteCursor = ByteCursor()
+
+    /// Why no more rows are held back; nil while they are.
+    public private(set) var obstacle: String?
+
+    /// Makes the file in a folder; it ends with this process.
+    public init(folder: String) {
+        var path = Array("\(folder)/quell-sort-XXXXXX".utf8CString)
+        let made = unsafe mkstemp(&path)
+        obstacle = made < 0 ? "\(folder): \(errorText(errno))" : nil
+        if made >= 0 { unsafe unlink(path) }
+        descriptor = made
+        self.folder = folder
+    }
+
+    deinit { if descriptor >= 0 { close(descriptor) } }
+
+    /// Takes the plain rows of a piece, each into its bucket; returns the others.
+    public mutating func hold(_ piece: ListPiece, buckets: [UInt8]) -> ListPiece {
+        guard obstacle == nil else { return piece }
+        let rows = piece.addresses
+        var isHeld = [Bool](repeating: false, count: rows.lines.count)
+        var next = 0
+        piece.forEachPlainRow { row, place, _ in
+            let bucket = Int(buckets[next])
+            next += 1
+            isHeld[row] = true
+            buffers[bucket].append(bigEndian: UInt64(rows.lines[row]))
+            buffers[bucket].append(UInt8(rows.width))
+            buffers[bucket].append(bigEndian: UInt32(place.count))
+            buffers[bucket].append(contentsOf: rows.bytes[place])
+        }
+        for bucket in buffers.indices where buffers[bucket].count >= ListSorter.chunkBytes {
+            write(bucket)
+        }
+        var rest = piece
+        rest.addresses = .addresses()
+        for row in rows.lines.indices where !isHeld[row] {
+            let bytes = rows.bytes[rows.place(of: row)]
+            rest.addresses.append(written: bytes, line: rows.lines[row], width: rows.width)
+        }
+        return rest
+    }
+
+    /// What cannot be written stays in memory, and nothing joins it.
+    private mutating func write(_ bucket: Int) {
+        guard obstacle == nil else { return }
+        let (bytes, offset) = (buffers[bucket], fileBytes)
+        errno = ENOSPC  // what a short write means
+        let count = unsafe pwrite(descriptor, bytes, bytes.count, off_t(offset))
+        guard count == bytes.count else {
+            obstacle = "\(folder): \(errorText(errno))"
+            return
+        }
+        chunks[bucket].append(offset..<(offset + count))
+        fileBytes += count
+        buffers[bucket] = []
+    }
+
+    /// The next rows, once all are held; nil behind the last.
+    public mutating func next() throws(ListFault) -> ListPiece? {
+        var piece = ListPiece()
+        while piece.addresses.lines.count < ListReader.pieceRowsCount {
+            if cursor.offset >= chunk.count, try !readChunk() { break }
+            let bytes = chunk
+            do throws(DecodeError) {
+                let line = Int(try cursor.u64(bytes.span))
+                let width = Int(try cursor.u8(bytes.span))
+                let count = Int(try cursor.u32(bytes.span))
+                try cursor.skip(count, of: bytes.span)
+                let row = bytes[(cursor.offset - count)..<cursor.offset]
+                piece.addresses.append(written: row, line: line, width: width)
+            } catch { throw ListFault(description: "\(folder): the sorted rows are damaged") }
+        }
+        return piece.count > 0 ? piece : nil
+    }
+
+    /// False behind the last.
+    private mutating func readChunk() throws(ListFault) -> Bool {
+        while bucket < buffers.count, chunks[bucket].isEmpty, buffers[bucket].isEmpty {
+            bucket += 1
+        }
+        guard bucket < buffers.count else { return false }
+        cursor = ByteCursor()
+        guard !chunks[bucket].isEmpty else {
+            chunk = buffers[bucket]
+            buffers[bucket] = []
+            return true
+        }
+        let place = chunks[bucket].removeFirst()
+        var bytes = [UInt8](repeating: 0, count: place.count)
+        errno = EIO  // what a short read means
+        guard unsafe pread(descriptor, &bytes, place.count, off_t(place.lowerBound)) == place.count
+        else { throw ListFault(description: "\(folder): \(errorText(errno))") }
+        chunk = bytes
+        return true
+    }
+}

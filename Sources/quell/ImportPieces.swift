@@ -1,0 +1,103 @@
+// The pieces of an import, in the order in which they are sent.
+//
+// The first million rows go as they stand: a node takes so many into its log at once. All behind
+// them are sorted first (`ListSorter`), or each would cost a page of a large tree.
+
+import Client
+import Foundation
+
+struct ImportPieces: ~Copyable {
+    private var reader: ListReader
+    private let doors: Target.Doors
+    private let meter: Meter
+    private let unsortedCount: Int
+    private var sorter: ListSorter?
+    /// Pieces whose buckets a node is asked for.
+    private var asked: PieceSender<[UInt8]?>?
+    private var isRead: Bool = false
+    /// Of the list: rows and bytes that were read.
+    private var readRows: Int = 0
+    private var readBytes: Int = 0
+    private var givenRows: Int = 0
+    private var hasSaidObstacle: Bool = false
+
+    /// Where the list is broken; all rows before that are given out.
+    private(set) var fault: ListFault?
+
+    init(
+        _ reader: consuming ListReader,
+        sortingBehind unsortedCount: Int,
+        _ doors: Target.Doors,
+        _ meter: Meter
+    ) {
+        self.reader = reader
+        self.unsortedCount = unsortedCount
+        self.doors = doors
+        self.meter = meter
+    }
+
+    deinit { asked?.close() }
+
+    /// What was read from which column.
+    var summary: String { reader.reading.words }
+
+    /// The next piece, counted as this run sends them; nil behind the last.
+    mutating func next() throws -> ListPiece? {
+        guard var piece = try nextUnsorted() ?? nextSorted() else { return nil }
+        givenRows += piece.count
+        piece.throughRow = givenRows
+        piece.readBytes = Int(Double(readBytes) * Double(givenRows) / Double(readRows))
+        return piece
+    }
+
+    /// Reads on until some rows cannot wait.
+    private mutating func nextUnsorted() throws -> ListPiece? {
+        if readRows < unsortedCount { return read() }
+        let asked = self.asked ?? beginSorting()
+        while true {
+            while asked.hasRoom, let piece = read() { asked.send(piece) }
+            guard let (piece, buckets) = try asked.next() else { return nil }
+            meter.show(sorted: piece.throughRow, bytes: piece.readBytes)
+            guard let buckets, let rest = sorter?.hold(piece, buckets: buckets) else {
+                return piece
+            }
+            if let obstacle = sorter?.obstacle, !hasSaidObstacle {
+                hasSaidObstacle = true
+                meter.clear()
+                note("\(obstacle); the rest goes unsorted, which is slower: set TMPDIR")
+            }
+            if rest.count > 0 { return rest }
+        }
+    }
+
+    private mutating func beginSorting() -> PieceSender<[UInt8]?> {
+        // Not /tmp, which is memory on many machines.
+        sorter = ListSorter(folder: ProcessInfo.processInfo.environment["TMPDIR"] ?? "/var/tmp")
+        let sender = PieceSender<[UInt8]?> { [doors] piece, client, isWanted throws(Failure) in
+            try doors.insist(&client, while: isWanted) { open throws(ClientError) in
+                try open.importOrder(piece)
+            }
+        }
+        asked = sender
+        return sender
+    }
+
+    private mutating func nextSorted() throws(Failure) -> ListPiece? {
+        do throws(ListFault) { return try sorter?.next() } catch {
+            throw Failure(.internal, error.description)
+        }
+    }
+
+    private mutating func read() -> ListPiece? {
+        guard !isRead else { return nil }
+        do throws(ListFault) {
+            if let piece = try reader.next() {
+                readRows = piece.throughRow
+                readBytes = piece.readBytes
+                return piece
+            }
+        } catch { fault = error }
+        isRead = true
+        return nil
+    }
+}

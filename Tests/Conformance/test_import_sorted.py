@@ -1,0 +1,106 @@
+"""A long list is sorted on its way, and nothing but the speed shows it."""
+
+import collections
+import json
+import signal
+import subprocess
+
+import pytest
+
+from api import Api
+from cluster import BINARY, address, eventually, quell
+
+NEWS = ("--stream", "marketing", "--topic", "news")
+
+
+def mixed(rows):
+    """A list with everything that travels in a way of its own."""
+    lines = ["email,reason,created_at,status"]
+    for n in range(rows):
+        lines.append({
+            1: f"p{n}@people.example,complaint,2024-03-0{n % 9 + 1}T10:00:00Z,",
+            2: f"o’p{n}@people.example,,,",
+            3: f"broken {n},,,",
+            4: f"p{n}@people.example,,,subscribed",
+            5: f"p{n - 5}@people.example,,,",
+            6: f"p{n}@people..example,,,",
+        }.get(n % 1_000, f"p{n}@people.example,,,"))
+    return "\n".join(lines) + "\n"
+
+
+def imported(cluster, file, *flags, env=None):
+    """The counts, and the lines that were said."""
+    done = quell("import", file, "--cluster", cluster.file, "--json", *flags, env=env)
+    assert done.returncode in (0, 65), done
+    counts = json.loads(done.stdout)
+    del counts["millis"]
+    counts["people"] = counts.pop("accepted") + counts.pop("already")
+    return counts, sorted(done.stderr.splitlines())
+
+
+def test_sorted_or_not_is_the_same(fresh, tmp_path):
+    """The same counts, rejected lines and marks."""
+    cluster = fresh()
+    file = tmp_path / "people.csv"
+    file.write_text(mixed(32_000))
+    offers = ("--stream", "marketing", "--topic", "offers")
+    counts, said = imported(cluster, file, *NEWS, "--sort-behind", "0")
+    assert (counts, said) == imported(cluster, file, *offers)
+    assert counts["rows"] == 32_000 and counts["invalid"] == 64 and counts["skipped"] == 32
+    marks = collections.defaultdict(set)
+    for line in quell("export", "--cluster", cluster.file).stdout.splitlines():
+        row = json.loads(line)
+        marks[row["topic"]].add((row["recipient"], row["reason"]))
+    assert marks["news"] == marks["offers"] and len(marks["news"]) > 31_000
+
+
+def test_buckets(api):
+    """The first byte of each digest; 00 for what is no address."""
+    people = [address() for _ in range(600)]
+    digests = api.ok("POST", "/v1/people", {"addresses": people})["people"]
+
+    def order(lines):
+        return api.send("POST", "/v1/import/order", "\n".join(lines), media_type="text/plain")
+    assert order([*people, "nobody"]).json()["buckets"] == "".join(d[:2] for d in digests) + "00"
+    assert order(["a@people.example"] * 10_001).status == 400
+    assert api.decision(people[0]) == "allow"
+
+
+def test_goes_on_in_the_sorted_order(fresh, tmp_path):
+    """Cut off, it has sent the first buckets; it goes on only where it sorts as it did."""
+    cluster = fresh()
+    api = Api(cluster.node)
+    people = [f"cut{n}@people.example" for n in range(120_000)]
+    file = tmp_path / "people.csv"
+    file.write_text("address\n" + "\n".join(people) + "\n")
+    sorts = (*NEWS, "--sort-behind", "0")
+    child = subprocess.Popen([BINARY, "import", file, "--cluster", cluster.file, *sorts])
+    journal = tmp_path / "people.csv.quell-import"
+    eventually(lambda: journal.exists() or child.poll() is not None, "a piece", 90, every=0.001)
+    child.send_signal(signal.SIGKILL)
+    child.wait()
+    if not journal.exists():
+        pytest.skip("the whole import was faster than the signal")
+    kept = journal.read_text()
+    sample = people[::40]
+    digests = api.ok("POST", "/v1/people", {"addresses": sample})["people"]
+    first = [person for person, digest in zip(sample, digests) if digest < "10"]
+    assert {answer["decision"] for answer in api.check_many(first)} == {"deny"}
+
+    counts, _ = imported(cluster, file, *sorts)
+    assert counts["earlier_rows"] > 0 and counts["people"] == len(people)
+    assert {answer["decision"] for answer in api.check_many(sample)} == {"deny"}
+    journal.write_text(kept)
+    counts, said = imported(cluster, file, *NEWS)
+    assert counts["earlier_rows"] == 0 and any("in another order" in line for line in said)
+
+
+def test_no_room_to_sort(api, tmp_path):
+    """Without a folder for its file the list goes as it stands, and one line says so."""
+    people = [address() for _ in range(50)]
+    file = tmp_path / "people.csv"
+    file.write_text("\n".join(people))
+    counts, said = imported(
+        api.node.cluster, file, *NEWS, "--sort-behind", "0", env={"TMPDIR": str(tmp_path / "no")})
+    assert counts["people"] == 50 and len(said) == 1 and "TMPDIR" in said[0]
+    assert {answer["decision"] for answer in api.check_many(people)} == {"deny"}
