@@ -20,7 +20,7 @@ tests=(curl redis-tools python3 python3-pytest python3-h11 python3-redis python3
     chromium chromium-driver python3-selenium rustc libstd-rust-dev-wasm32 lld-14 kcat
     python3-botocore python3-dkim opendkim golang-go)
 # What `make bench` measures beside Quell.
-references=(postgresql-15 serf)
+references=(postgresql-15 serf linux-perf)
 
 fail() { printf 'setup: %s\n' "$1" >&2; exit 1; }
 

@@ -23,6 +23,9 @@ sys.path[:0] = [str(HERE), str(HERE.parent), str(HERE.parent / "Live")]
 ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y")
 """In this order: the first four share one full node, `e` restarts it, the others make their own."""
 
+BY_NAME = ("t", "z")
+"""Only when asked for: one needs perf, the other a quarter of an hour and 25 GB of disk."""
+
 HOURS_LIMIT = 2
 """The whole run; the full size takes about half of it."""
 
@@ -36,13 +39,14 @@ def arguments():
     parser.add_argument("--marks", type=int, default=1_000_000, help="of rows a, b, e, f")
     parser.add_argument(
         "--import-marks", type=int, default=1_000_000, help="of rows d, g (default: 1 M)")
+    parser.add_argument("--many", type=int, default=100_000_000, help="marks of row z")
     parser.add_argument("--json", type=Path, help="write all figures here")
     parser.add_argument("--binary", type=Path, help="default: .build/release/quell")
     parser.add_argument("--base-port", type=int, default=23_000, help="first port to try")
     parser.add_argument("--dir", type=Path, help="parent of the temporary folder; a real disk")
     called = parser.parse_args()
     called.rows = called.rows.split(",")
-    unknown = [key for key in called.rows if key not in ROWS]
+    unknown = [key for key in called.rows if key not in ROWS + BY_NAME]
     if unknown or min(called.rounds, called.seconds, called.marks, called.import_marks) < 1:
         parser.exit(64, f"bench: no such row {unknown} or a count below 1\n")
     return called
@@ -75,12 +79,14 @@ def table(rows):
     return "\n".join(lines)
 
 
-def measure(session, keys):
+def measure(session, keys, many):
     """Runs the rows in the order of ROWS; returns what was measured and what was not."""
     from cached import cache_rows
     from calling import call_rows
     from clustered import majority_rows
     from deployed import deployed_rows, version_rows
+    from handovers import handover_rows
+    from multitude import multitude_rows
     from reading import http_rows, resp_rows
     from spreading import visible_rows
     from standing import counting_rows, latency_rows, memory_rows, start_rows, upkeep_rows
@@ -88,13 +94,14 @@ def measure(session, keys):
     work = {"a": resp_rows, "b": http_rows, "c": click_rows, "d": import_rows,
             "e": start_rows, "f": memory_rows, "g": latency_rows,
             "h": majority_rows, "i": visible_rows, "k": counting_rows, "n": cache_rows,
-            "u": upkeep_rows, "w": call_rows, "x": deployed_rows, "y": version_rows}
+            "u": upkeep_rows, "w": call_rows, "x": deployed_rows, "y": version_rows,
+            "t": handover_rows, "z": multitude_rows}
     rows, failures = [], []
-    for key in (key for key in ROWS if key in keys):
+    for key in (key for key in ROWS + BY_NAME if key in keys):
         print(f"{key}: {work[key].__doc__.partition(':')[2].strip()}", flush=True)
         begun = time.monotonic()
         try:
-            rows += work[key](session)
+            rows += work[key](session, many) if key == "z" else work[key](session)
         except Exception as error:
             traceback.print_exc()
             failures.append(f"{key}: {error}")
@@ -122,7 +129,7 @@ def main():
         called.marks, called.import_marks, called.rounds, called.seconds, called.base_port,
         called.dir)
     try:
-        rows, failures = measure(session, called.rows)
+        rows, failures = measure(session, called.rows, called.many)
     except KeyboardInterrupt as ended:
         print(f"\nbench: ended early {ended}; stopping what was started", flush=True)
         return 130
