@@ -165,6 +165,13 @@ struct Checkpointer {
             log.segments.free(through: checkpoint.watermark)
             try report(since: began)
         }
+        // Marks that are believed unread get half of the time, however much else there is to do.
+        let now = monotonicNanoseconds()
+        while checkpoint.tally.isProving, monotonicNanoseconds() - now < now - began,
+            !handover.isPastDeadline
+        {
+            _ = try readMarks()
+        }
         // Opt-outs that came singly borrow little, and at their peak would pay for it every second.
         let marks = changes.reduce(0) { $0 + $1.change.markCount }
         if marks > 2 * Limits.checkpointEagerCount { owesMemory = true }

@@ -16,7 +16,7 @@ struct FilterFill {
 
     /// Reads about so many marks; false when all have been read.
     ///
-    /// - Parameter isProved: the marks were read since the start, so the prints are theirs.
+    /// With `isProved` the marks were read since the start, so the prints are theirs.
     mutating func page(
         _ state: StateFile,
         limit: Int,

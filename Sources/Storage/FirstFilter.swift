@@ -4,9 +4,9 @@
 //                                          └─► prints, where they are not sealed
 //     many marks                prints ──► filter; the marks are read behind the first lease
 //
-// In the second case the written digest is believed until that walk has ended (`MarkTally`). A mark
-// that the disk has lost meanwhile still denies, since its print does; whoever deletes or adds marks
-// through LMDB changes their count, which is seen at once.
+// In the second case the written digest is believed until that walk has ended (`MarkTally`).
+// Whoever deletes or adds marks through LMDB changes their count, which is seen at once. A mark
+// that the disk has lost in another way denies meanwhile as far as its print does (decision 0035).
 
 internal import Glibc
 internal import Suppression
@@ -74,7 +74,7 @@ private final class Loaded: Sendable {
 extension Checkpoint {
     /// The filter of all marks, and whether they were found not to be those that were written.
     ///
-    /// - Parameter isSound: the start has found nothing wrong so far.
+    /// With `isSound` the start has found nothing wrong so far.
     mutating func firstFilter(
         key: SketchKey?,
         isSound: Bool,

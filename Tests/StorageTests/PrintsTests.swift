@@ -60,6 +60,15 @@ import Testing
         #expect(wrong == [])
     }
 
+    /// The filter of a start, where no walk over the marks follows that would mend it.
+    private func loaded(_ scratch: Scratch) throws -> RecipientFilter {
+        let state = try Opening.begin(scratch.path, lazyOptions).state
+        var checkpoint = Checkpoint(state, watermark: 0, held: HeldSet(), wallMillis: { 1 })
+        let (filter, _) = try checkpoint.firstFilter(key: sketchKey, isSound: true, quick)
+        #expect(checkpoint.tally.isProving)
+        return filter
+    }
+
     /// Changes the files of a closed store behind its back.
     private func tamper(
         _ scratch: Scratch,
@@ -84,6 +93,7 @@ import Testing
     func same(sizes: [UInt64]) throws {
         let scratch = try filled(sizes)
         let count = sizes.reduce(0, +)
+        expectAnswers(try loaded(scratch), count)
         let recorder = Recorder()
         let opened = try scratch.open(recorder, options: quick)
         #expect(opened.isProving && opened.damage.isEmpty)
@@ -108,10 +118,8 @@ import Testing
             try #require(recorder.waitCommitted(next))
             _ = opened.store.close(deadlineMillis: 0)
         }
-        let opened = try scratch.open(options: quick)
-        #expect(opened.isProving)
-        expectAnswers(opened.filter, 31)
-        _ = opened.store.close(deadlineMillis: 0)
+        _ = try scratch.open().store.close(deadlineMillis: 0)
+        expectAnswers(try loaded(scratch), 31)
     }
 
     @Test("a deleted mark is found before the first answer")
@@ -183,6 +191,7 @@ import Testing
             expectAnswers(opened.filter, 1_200)
             _ = opened.store.close(deadlineMillis: 0)
         }
+        expectAnswers(try loaded(scratch), 1_200)
     }
 
     @Test("people who come in the order of their digests spread over all lines")
