@@ -38,9 +38,9 @@ public struct LeftOut: Codable, Equatable, Sendable {
         self.line = line
     }
 
-    /// Counts what came later in the list as well.
+    /// Counts other rows of the list as well.
     public mutating func add(_ next: LeftOut) {
-        if count == 0 { line = next.line }
+        if count == 0 || next.count > 0 && next.line < line { line = next.line }
         count += next.count
     }
 }

@@ -1,7 +1,7 @@
 // A long list, sorted on its way to a node so that the node passes over its marks once.
 //
 //     piece ──► POST /v1/import/order ──► a bucket for each plain row
-//           ├─► plain rows ──► 256 buffers ──► chunks in a file without a name ──► pieces, by bucket
+//           ├─► plain rows ──► 256 buffers ──► chunks in a nameless file ──► pieces, by bucket
 //           └─► the rest, sent at once: rejected rows, second spellings, rows of an export
 //
 // Rows of one bucket keep their order, so those of one person do. What comes out depends on the
@@ -28,12 +28,15 @@ extension ListPiece {
         }
     }
 
-    /// A sum over the lines of its people, in any order: tells whether two runs sent the same.
-    public var linesSum: UInt64 {
-        (addresses.lines + exported.lines).reduce(0) { sum, line in
-            var mixer = SplitMix(seed: UInt64(line))
-            return sum &+ mixer.next()
+    /// A sum over the rows of its people, in any order: tells whether two runs sent the same.
+    ///
+    /// Over their bytes, since all rows of a JSON array may stand in one line.
+    public var rowsSum: UInt64 {
+        var sum = exported.lines.isEmpty ? 0 : SipHash.checksum.hash(exported.bytes.span)
+        for row in addresses.lines.indices {
+            sum &+= SipHash.checksum.hash(addresses.bytes.span, in: addresses.place(of: row))
         }
+        return sum
     }
 }
 
@@ -52,6 +55,7 @@ extension QuellClient {
         request.body = body
         request.contentType = "text/plain"
         let answer = try exchange(request)
+        if answer.status == 429 || answer.status >= 500 { throw refusal(answer) }
         // The order only saves time: whatever else is wrong, the import itself says.
         guard answer.status == 200 else { return nil }
         let digits = Array((try json(answer)["buckets"]?.string ?? "").utf8)
@@ -79,6 +83,10 @@ public struct ListSorter: ~Copyable {
     private var bucket: Int = 0
     private var chunk: [UInt8] = []
     private var cursor: ByteCursor = ByteCursor()
+
+    /// What was left out of the rows that are held; the first of them take it along.
+    private var datesLeftOut: LeftOut = LeftOut()
+    private var reasonsLeftOut: LeftOut = LeftOut()
 
     /// Why no more rows are held back; nil while they are.
     public private(set) var obstacle: String?
@@ -119,6 +127,10 @@ public struct ListSorter: ~Copyable {
             let bytes = rows.bytes[rows.place(of: row)]
             rest.addresses.append(written: bytes, line: rows.lines[row], width: rows.width)
         }
+        if rest.count == 0 {
+            datesLeftOut.add(piece.datesLeftOut)
+            reasonsLeftOut.add(piece.reasonsLeftOut)
+        }
         return rest
     }
 
@@ -140,6 +152,8 @@ public struct ListSorter: ~Copyable {
     /// The next rows, once all are held; nil behind the last.
     public mutating func next() throws(ListFault) -> ListPiece? {
         var piece = ListPiece()
+        swap(&piece.datesLeftOut, &datesLeftOut)
+        swap(&piece.reasonsLeftOut, &reasonsLeftOut)
         while piece.addresses.lines.count < ListReader.pieceRowsCount {
             if cursor.offset >= chunk.count, try !readChunk() { break }
             let bytes = chunk

@@ -22,14 +22,14 @@ struct ImportProgress: Codable, Equatable {
     var reasonsLeftOut = LeftOut()
     var refsLeftOut = LeftOut()
     /// Which rows these were: a long list is not sent in the order of its lines.
-    var linesSum: UInt64 = 0
+    var rowsSum: UInt64 = 0
 
     /// People who are suppressed now.
     var people: Int { accepted + already }
 
     mutating func add(_ piece: ListPiece, _ answer: ImportAnswer) {
         rows += piece.count
-        linesSum &+= piece.linesSum
+        rowsSum &+= piece.rowsSum
         accepted += answer.accepted
         already += answer.already
         invalid += answer.invalid + piece.rejected.count
@@ -43,7 +43,7 @@ struct ImportProgress: Codable, Equatable {
     static func + (first: ImportProgress, next: ImportProgress) -> ImportProgress {
         var sum = first
         sum.rows += next.rows
-        sum.linesSum &+= next.linesSum
+        sum.rowsSum &+= next.rowsSum
         sum.accepted += next.accepted
         sum.already += next.already
         sum.invalid += next.invalid

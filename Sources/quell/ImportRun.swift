@@ -48,8 +48,8 @@ struct ImportRun {
 
     /// Sends what earlier runs have not.
     ///
-    /// The last piece of an earlier run goes once more: a cluster that was put back to an older
-    /// state since then counts it as new.
+    /// The last people of an earlier run go once more: a cluster that was put back to an older
+    /// state since then counts them as new.
     /// - Returns: false when it did, and the list must be sent from its first row.
     mutating func send() throws -> Bool {
         let reader = try ListReader(
@@ -74,7 +74,8 @@ struct ImportRun {
         defer { sender.close() }
         var pieces = ImportPieces(reader, sortingBehind: command.sortBehind, doors, meter)
         var isRead = false
-        var linesSum: UInt64 = 0
+        var rowsSum: UInt64 = 0
+        var lastDone: ListPiece?
         while true {
             while !isRead, sender.hasRoom {
                 guard let piece = try pieces.next() else {
@@ -83,15 +84,17 @@ struct ImportRun {
                     break
                 }
                 try check(piece)
-                if piece.throughRow - piece.count < earlier.rows {
-                    linesSum &+= piece.linesSum
-                    if piece.throughRow < earlier.rows { continue }
-                    guard piece.throughRow == earlier.rows, linesSum == earlier.linesSum else {
-                        return anew("the earlier run sent its rows in another order")
-                    }
+                guard piece.throughRow - piece.count < earlier.rows else {
+                    sender.send(piece)
+                    continue
                 }
-                sender.send(piece)
-                if piece.throughRow > earlier.rows { continue }
+                rowsSum &+= piece.rowsSum
+                if piece.peopleCount > 0 { lastDone = piece }
+                if piece.throughRow < earlier.rows { continue }
+                guard piece.throughRow == earlier.rows, rowsSum == earlier.rowsSum else {
+                    return anew("the earlier run sent its rows in another order")
+                }
+                sender.send(lastDone ?? piece)
                 if let (_, known) = try sender.next(), known.accepted > 0 {
                     return anew("the cluster lacks what an earlier run imported")
                 }

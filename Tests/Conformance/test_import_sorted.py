@@ -17,6 +17,9 @@ def mixed(rows):
     """A list with everything that travels in a way of its own."""
     lines = ["email,reason,created_at,status"]
     for n in range(rows):
+        if n >= rows - 2_000:  # A last piece with nothing but rows that wait.
+            lines.append(f"p{n}@people.example,,{'some day' if n % 1_000 == 7 else ''},")
+            continue
         lines.append({
             1: f"p{n}@people.example,complaint,2024-03-0{n % 9 + 1}T10:00:00Z,",
             2: f"o’p{n}@people.example,,,",
@@ -46,7 +49,8 @@ def test_sorted_or_not_is_the_same(fresh, tmp_path):
     offers = ("--stream", "marketing", "--topic", "offers")
     counts, said = imported(cluster, file, *NEWS, "--sort-behind", "0")
     assert (counts, said) == imported(cluster, file, *offers)
-    assert counts["rows"] == 32_000 and counts["invalid"] == 64 and counts["skipped"] == 32
+    assert counts["rows"] == 32_000 and counts["invalid"] == 60 and counts["skipped"] == 30
+    assert counts["dates_left_out"] == 2
     marks = collections.defaultdict(set)
     for line in quell("export", "--cluster", cluster.file).stdout.splitlines():
         row = json.loads(line)
@@ -72,7 +76,8 @@ def test_goes_on_in_the_sorted_order(fresh, tmp_path):
     api = Api(cluster.node)
     people = [f"cut{n}@people.example" for n in range(120_000)]
     file = tmp_path / "people.csv"
-    file.write_text("address\n" + "\n".join(people) + "\n")
+    # All in one line, so that no line number tells the rows apart.
+    file.write_text(json.dumps([{"email": person} for person in people]))
     sorts = (*NEWS, "--sort-behind", "0")
     child = subprocess.Popen([BINARY, "import", file, "--cluster", cluster.file, *sorts])
     journal = tmp_path / "people.csv.quell-import"
