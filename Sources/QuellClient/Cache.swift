@@ -60,6 +60,7 @@ final class KeptAllows: Sendable {
     /// The node to try next, and from when; without a time while one is being tried.
     private let next = Mutex<(node: Int, due: ContinuousClock.Instant?)>((0, .now))
     private let isLeaving = Atomic(false)
+    private let wroteAt = Mutex<ContinuousClock.Instant>(.now)
 
     init(_ cache: Cache, key: String, freshFor: Duration) throws(QuellError) {
         guard !cache.nodes.isEmpty, cache.size > 0 else {
@@ -107,8 +108,11 @@ final class KeptAllows: Sendable {
     /// The next question forgets all, and goes to another node.
     func leave() { isLeaving.store(true, ordering: .relaxed) }
 
+    /// This client has suppressed somebody: no proof from before counts.
+    func wrote() { wroteAt.withLock { $0 = .now } }
+
     private func answer(_ questions: [Question], _ link: Tracking) throws(TrackingLost) -> Found {
-        let since = ContinuousClock.now - proofLife
+        let since = max(ContinuousClock.now - proofLife, wroteAt.withLock { $0 })
         var isProved: Bool { link.provedAt.map { $0 >= since } ?? false }
         var held = questions.filter { link.kept.contains($0.key) }
         var asked = questions.filter { !link.kept.contains($0.key) }

@@ -245,6 +245,7 @@ public final class Quell: Sendable {
         idempotencyKey: String? = nil
     ) throws(QuellError) {
         let unique = idempotencyKey ?? UUID().uuidString
+        defer { kept?.wrote() }
         _ = try have(unique, patience: .milliseconds(2_500)) { client throws(ClientError) in
             try client.suppress(
                 address: address,

@@ -281,6 +281,17 @@ def test_a_machine_that_has_slept(one, ignorant, monkeypatch):
         assert client.check(who, **NEWS).is_unknown
 
 
+def test_its_own_opt_out(one):
+    """The client knows of it before the node's word arrives."""
+    who = address()
+    with contextlib.closing(Relay(one.node)) as relay, Client(
+            [f"http://{one.node.http}"], one.api_key, cache=Cache([relay.address])) as client:
+        eventually(lambda: client.check(who, **NEWS).may_send and client.cache_hits, "it is kept")
+        relay.held.add("down")
+        client.suppress(who, **NEWS)
+        assert not client.check(who, **NEWS).may_send
+
+
 @pytest.mark.filterwarnings("ignore:.*fork")
 def test_a_fork(one, ignorant):
     """A child that reads on the same connection takes what was meant for its parent."""

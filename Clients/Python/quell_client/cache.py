@@ -66,6 +66,7 @@ class KeptAllows:
         self._link: Optional[Tracking] = None
         self._loop: Optional[asyncio.AbstractEventLoop] = None
         self._rests_until = 0.0
+        self._wrote_at = float("-inf")
         self._forks, self._process = Forks.count, os.getpid()
         self.hits = 0
 
@@ -86,7 +87,7 @@ class KeptAllows:
                 self._link.end()
         keys = keys_of(addresses, stream, topic)
         # No answer is to be handed out with most of its life behind it.
-        since = boot_seconds() - min(PROOF_SECONDS, fresh_for / 2)
+        since = max(boot_seconds() - min(PROOF_SECONDS, fresh_for / 2), self._wrote_at)
         kept = self._proved(keys, since)
         heard: Found = {}
         if len(kept) < len(keys):
@@ -97,6 +98,10 @@ class KeptAllows:
             kept = self._proved(keys, since)
         self.hits += len(kept.keys() - heard.keys())
         return {**kept, **heard}
+
+    def wrote(self) -> None:
+        """This client has suppressed somebody: no proof from before counts."""
+        self._wrote_at = boot_seconds()
 
     def leave(self) -> None:
         """Forgets all, and goes to the next node in a while."""

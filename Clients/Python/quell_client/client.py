@@ -257,7 +257,11 @@ class AsyncClient:
         return people
 
     async def _suppress(self, request: Request) -> Suppression:
-        return await self._have(request, read_suppression, WRITE_PATIENCE)
+        try:
+            return await self._have(request, read_suppression, WRITE_PATIENCE)
+        finally:
+            if self._kept:
+                self._kept.wrote()
 
     async def _have(
             self, request: Request, read: Callable[[bytes], Result], patience: float) -> Result:
