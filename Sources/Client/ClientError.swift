@@ -36,6 +36,8 @@ public struct ClientLimits: Sendable {
     public var answerBytes = 16_777_216
     /// Head of an answer; ours are below 300 bytes, proxies add some.
     public var headBytes = 16_384
+    /// What is read at once, and so the most that a reader of a stream is handed at once.
+    public var readBytes = 16_384
 
     /// The bounds for a worker beside its node.
     public init() {}

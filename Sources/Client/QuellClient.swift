@@ -42,7 +42,7 @@ public final class QuellClient {
         self.key = key
         self.limits = limits
         parser = AnswerParser(limits: limits)
-        buffer = [UInt8](repeating: 0, count: 16_384)
+        buffer = [UInt8](repeating: 0, count: limits.readBytes)
     }
 
     /// What it sends as `Host`. Port 443 is left out, as servers that check signatures expect.

@@ -40,9 +40,11 @@ final class AudienceAsker: Sendable {
     private let stream: String
     private let topic: String
     private let message: String?
+    private let left: LeftByList
     private let state = Mutex(State())
 
-    init(_ doors: Target.Doors, stream: String, topic: String, message: String?) {
+    init(_ doors: Target.Doors, stream: String, topic: String, message: String?, left: LeftByList) {
+        self.left = left
         self.doors = doors
         self.stream = stream
         self.topic = topic
@@ -54,7 +56,7 @@ final class AudienceAsker: Sendable {
         -> AudienceAnswer
     {
         var answer = AudienceAnswer(results: [])
-        answer.results = people.map { $0.isStopped ? .stoppedInList : .unasked }
+        answer.results = people.map { left.has($0) ? .stoppedInList : .unasked }
         let began = Date()
         while isWanted() {
             for address in nodes() {

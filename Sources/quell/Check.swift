@@ -81,7 +81,8 @@ struct Check: ParsableCommand {
             doors,
             stream: scope.stream,
             topic: scope.topic,
-            message: message
+            message: message,
+            left: LeftByList(file: file, column: column)
         )
         let sender = PieceSender { piece, _, isWanted throws(Failure) in
             try asker.ask(piece.audience, while: isWanted)

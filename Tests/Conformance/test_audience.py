@@ -56,6 +56,16 @@ def test_what_was_left_is_not_taken_for_the_answer(api, tmp_path):
     assert done.returncode == 77 and not (tmp_path / NAMES[0]).exists()
 
 
+def test_one_row_that_says_stop_decides(api, tmp_path):
+    """Wherever the other rows of that person stand."""
+    stays, left = address(), address()
+    file = tmp_path / "list"
+    file.write_text(f"Email,Status\n{left},subscribed\n{stays},subscribed\n"
+                    f"{left.upper()},unsubscribed\n{left},subscribed\n")
+    done, lists = split(api.node.cluster, file, tmp_path)
+    assert done.returncode == 1 and lists[0] == [stays] and len(lists[1]) == 3
+
+
 def test_from_a_pipe(api):
     """A list that another program writes, with people who left by no column for a state."""
     stays, left = address(), address()

@@ -17,6 +17,7 @@ import threading
 import pytest
 import redis
 
+from api import Api
 from cluster import BINARY, ROOT, address, eventually, free_block
 
 sys.path.append(str(ROOT / ".build" / "python"))
@@ -146,7 +147,26 @@ def test_what_is_refused_for_good(forward, api, tmp_path):
         eventually(lambda: dead.read_text().endswith("\n"), "the whole of it")
         message, = dead.read_text().splitlines()
         assert json.loads(message)["data"]["marks"]
+        eventually(lambda: f"quell_forward_dead_bytes {dead.stat().st_size}\n" in (
+            tmp_path / "forward.prom").read_text(), "a gauge that outlives the program")
         eventually(lambda: api.suppress(address()) and receiver.marks, "the next", every=0.3)
+
+
+def test_another_stream_begins_anew(fresh, tmp_path):
+    """A place behind one stream says nothing of the others."""
+    cluster, who = fresh(), address()
+    Api(cluster.node).suppress(who)
+    (tmp_path / "secret").write_text(SECRET)
+    with Receiver() as receiver, contextlib.ExitStack() as stack:
+        flags = ("--to", receiver.url + "/hook", "--secret", f"@{tmp_path}/secret",
+                 "--state", tmp_path / "place")
+        first = program(cluster, stack, *flags, "--stream", "transactional")
+        eventually((tmp_path / "place").exists, "its place")
+        first.kill()
+        first.wait()
+        assert not receiver.marks
+        program(cluster, stack, *flags)
+        eventually(lambda: receiver.marks, "the mark of the other stream")
 
 
 def program(cluster, stack, *flags):

@@ -183,7 +183,7 @@ def test_a_reported_bounce_waits_once(fresh, service, tmp_path):
         file.write_text(file.read_text().replace(f"\n{due} ", f"\n{int(due) - 660} "))
     ids = api.ids(alive, "*", "hard_bounce")
     assert api.consent(alive, ids, "*", "*", "hard_bounce").status == 200
-    behind = f"/v1/changes?after={(tmp_path / 'place').read_text().strip()}"
+    behind = f"/v1/changes?after={(tmp_path / 'place').read_text().partition('/')[0]}"
     eventually(lambda: '"suppressed":false' in api.send("GET", behind).text, "it is in the feed")
     with running(words):
         owes(tmp_path, 0)

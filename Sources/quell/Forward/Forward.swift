@@ -96,10 +96,11 @@ struct Forward: ParsableCommand {
         let forwarder = try Forwarder(
             to: try destination(doors),
             state: state,
+            stream: stream,
             begin: fromNow ? "$" : "",
             metrics: metrics
         )
-        try forwarder.run(doors, stream: stream)
+        try forwarder.run(doors)
     }
 
     private func destination(_ doors: Target.Doors) throws -> any Destination {

@@ -12,6 +12,7 @@ final class Forwarder {
 
     private let destination: any Destination
     private let state: String?
+    private let stream: String?
     private let metrics: String?
     private var cursor: String
     private var line: [UInt8] = []
@@ -26,19 +27,30 @@ final class Forwarder {
     init(
         to destination: any Destination,
         state: String?,
+        stream: String?,
         begin: String,
         metrics: String?
     ) throws {
         self.destination = destination
         self.state = destination.keepsPlace ? nil : state
+        self.stream = stream
         self.metrics = metrics
         cursor = begin
         if let state = self.state, FileManager.default.fileExists(atPath: state) {
             let bytes = try Files.read(state, limitBytes: 256)
-            cursor = String(decoding: bytes, as: UTF8.self).trimmingCharacters(in: .newlines)
+            goOn(at: String(decoding: bytes, as: UTF8.self).trimmingCharacters(in: .newlines))
         }
         try count()
-        if destination.keepsPlace { cursor = try askPlace() ?? begin }
+        if destination.keepsPlace, let place = try askPlace() { goOn(at: place) }
+    }
+
+    /// A place is `CURSOR`, or `CURSOR/STREAM` where other streams were left out up to there.
+    private func goOn(at place: String) {
+        let parts = place.split(separator: "/", maxSplits: 1).map(String.init)
+        if parts.count == 2, parts[1] != stream {
+            return note("quell: only `\(parts[1])` was forwarded so far; beginning anew")
+        }
+        cursor = parts.first ?? ""
     }
 
     /// Waits for a destination that is not there yet.
@@ -53,9 +65,12 @@ final class Forwarder {
     }
 
     /// Follows one node after the other, for ever.
-    func run(_ doors: Target.Doors, stream: String?) throws -> Never {
+    func run(_ doors: Target.Doors) throws -> Never {
         var limits = ClientLimits()
         limits.answerMillis = (Forwarder.waitSeconds + 15) * 1_000
+        // A batch is what one read brings, and costs a flush here and one there. Some 3,000 lines
+        // let a destination catch up that takes a tenth of a second for each.
+        limits.readBytes = 1 << 20
         var isFirst = true
         var at = 0
         while true {
@@ -114,12 +129,13 @@ final class Forwarder {
         // The last line of an answer is about a place alone.
         let told = marks.filter { $0.starts(with: Array(#"{"cursor":"#.utf8)) && isMark($0) }
         marks = []
+        let kept = stream.map { "\(place)/\($0)" } ?? place
         if !told.isEmpty || destination.hasWork || destination.keepsPlace && place != cursor {
-            try send(told, place)
+            try send(told, destination.keepsPlace ? kept : place)
         }
         if place != cursor {
             cursor = place
-            if let state { try Files.replace(state, Array((place + "\n").utf8), mode: 0o600) }
+            if let state { try Files.replace(state, Array((kept + "\n").utf8), mode: 0o600) }
         }
         try count()
     }
@@ -136,7 +152,7 @@ final class Forwarder {
     }
 
     private func isMark(_ line: [UInt8]) -> Bool {
-        String(decoding: line, as: UTF8.self).contains(#","person":""#)
+        line.firstRange(of: Array(#","person":""#.utf8)) != nil
     }
 
     private func send(_ told: [[UInt8]], _ place: String) throws {
@@ -170,6 +186,8 @@ final class Forwarder {
             quell_forward_repeated_total \(repeated)
             # TYPE quell_forward_dead_total counter
             quell_forward_dead_total \(dead)
+            # TYPE quell_forward_dead_bytes gauge
+            quell_forward_dead_bytes \(state.map { Files.size($0 + ".dead") } ?? 0)
             # TYPE quell_forward_owed_marks gauge
             quell_forward_owed_marks \(destination.owedCount)
             # TYPE quell_forward_written_seconds gauge
