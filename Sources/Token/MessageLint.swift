@@ -3,6 +3,7 @@
 //     List-Unsubscribe          there, once, with an https URL, nothing folded or encoded within <>
 //     List-Unsubscribe-Post     List-Unsubscribe=One-Click
 //     DKIM-Signature            of the domain in From, with both fields in its h=
+//     CFBL-Address              where it is there: under a signature, with its id (RFC 9477)
 //
 // The message is read as it was sent: what a parser of mail undoes, an encoded field above all, is
 // what providers stumble over. Whether a signature holds is not checked: that takes the DNS, and
@@ -21,11 +22,14 @@ public enum MessageLint {
     /// What stands against a button; empty if nothing does.
     public static func findings(in message: [UInt8]) -> [LintFinding] {
         let fields = RawField.all(of: message)
-        return links(fields) + posts(fields) + signatures(fields) + lengths(fields)
+        return links(fields) + posts(fields) + signatures(fields) + reports(fields)
+            + lengths(fields)
     }
 
     private static let link = "List-Unsubscribe"
     private static let post = "List-Unsubscribe-Post"
+    private static let signHeaders =
+        "SignHeaders *,+list-unsubscribe,+list-unsubscribe-post,+cfbl-address,+cfbl-feedback-id"
 
     private static func links(_ fields: [RawField]) -> [LintFinding] {
         let found = fields.filter { $0.isNamed(link) }
@@ -51,6 +55,11 @@ public enum MessageLint {
         }
         let web = urls.filter { $0[0].lowercased().hasPrefix("https://") }
         guard web.isEmpty else { return [] }
+        if field.value.lowercased().split(whereSeparator: { $0.isWhitespace || $0 == "," })
+            .contains(where: { $0.hasPrefix("https://") })
+        {
+            return finding("has its https link outside <>; write it as `quell link` prints it")
+        }
         let hasPlain = urls.contains { $0[0].lowercased().hasPrefix("http://") }
         return finding(
             hasPlain
@@ -85,8 +94,7 @@ public enum MessageLint {
             let missing = wanted.filter { best?.covers($0) == false }.joined(separator: " and ")
             return finding(
                 "does not cover \(missing); add it to the signed fields, in opendkim.conf with "
-                    + "`SignHeaders *,+list-unsubscribe,+list-unsubscribe-post`, in dkimpy with "
-                    + "`include_headers`"
+                    + "`\(signHeaders)`, in dkimpy with `include_headers`"
             )
         }
         guard let author = fields.first(where: { $0.isNamed("From") })?.domain else {
@@ -97,6 +105,20 @@ public enum MessageLint {
             "is of \(covering[0].domain), and From of \(author); providers want a signature of the "
                 + "domain in From"
         )
+    }
+
+    private static func reports(_ fields: [RawField]) -> [LintFinding] {
+        let wanted = ["CFBL-Address", "CFBL-Feedback-ID"].filter { name in
+            fields.contains { $0.isNamed(name) }
+        }
+        let signatures = fields.filter { $0.isNamed("DKIM-Signature") }.map { Signature($0.value) }
+        guard wanted.first == "CFBL-Address", !signatures.isEmpty,
+            !signatures.contains(where: { wanted.allSatisfy($0.covers) })
+        else { return [] }
+        let text =
+            "does not cover \(wanted.joined(separator: " and ")), so no provider reports "
+            + "complaints there; in opendkim.conf write `\(signHeaders)`"
+        return [LintFinding(field: "DKIM-Signature", text: text)]
     }
 
     private static func lengths(_ fields: [RawField]) -> [LintFinding] {

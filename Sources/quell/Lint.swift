@@ -22,6 +22,9 @@ struct Lint: ParsableCommand {
     @Flag(name: .long, help: "Print JSON.") var json = false
 
     func run() throws {
+        guard file == "-" || FileManager.default.fileExists(atPath: file) else {
+            throw Failure(.usage, "\(file): no such file")
+        }
         let message =
             file == "-"
             ? Array(FileHandle.standardInput.readData(ofLength: Lint.mostBytes))

@@ -7,7 +7,7 @@ import subprocess
 import dkim
 import pytest
 
-from cluster import quell
+from cluster import ROOT, quell
 
 SIGNED = "h=From:Subject:List-Unsubscribe:List-Unsubscribe-Post"
 GOOD = {
@@ -29,6 +29,7 @@ def test_a_good_message():
     done = lint(GOOD)
     assert done.returncode == 0 and "nothing stands against" in done.stdout, done
     assert json.loads(lint(GOOD, "--json").stdout) == {"findings": []}
+    assert quell("lint", "/no/such/message.eml").returncode == 64
 
 
 @pytest.mark.parametrize("field, value, says", [
@@ -38,6 +39,8 @@ def test_a_good_message():
     ("List-Unsubscribe", "=?utf-8?q?=3Chttps=3A//u=2Eexample=2Ecom/u/A?=\r\n =?utf-8?q?A=3E?=",
      "encoded by a mail library"),
     ("List-Unsubscribe", "<https://u.example.com/u/AAAA\r\n AAAA>", "folded inside <>"),
+    ("List-Unsubscribe", "https://u.example.com/u/A, <mailto:a@m.example.com>", "outside <>"),
+    ("CFBL-Address", "complaints@m.example.com; report=arf", "does not cover CFBL-Address"),
     ("List-Unsubscribe-Post", "", "is missing"),
     ("List-Unsubscribe-Post", "List-Unsubscribe=Yes", "what it must be"),
     ("DKIM-Signature", "", "is missing"),
@@ -69,7 +72,9 @@ def test_real_signers(tmp_path):
 
     done = opendkim("")
     assert done.returncode == 1 and "cover List-Unsubscribe-Post" in done.stdout, done
-    assert opendkim("SignHeaders *,+list-unsubscribe,+list-unsubscribe-post\n").returncode == 0
+    advice = re.search("`(SignHeaders [^`]+)`", done.stdout)[1]
+    assert advice in (ROOT / "Docs" / "links.md").read_text(encoding="utf-8")
+    assert opendkim(advice + "\n").returncode == 0
     for names, code in ((None, 1), ([name.encode() for name in list(GOOD)[1:]], 0)):
         signature = dkim.sign(
             mail.read_bytes(), b"a", b"example.com", key.read_bytes(), include_headers=names)
