@@ -244,6 +244,8 @@ public struct NodeStatus: Sendable {
     public let digest: String?
     /// Own writes that no majority of voters is known to hold; nil when the node does not say.
     public let owed: Int64?
+    /// Domains whose hard bounces it puts on probation.
+    public let probationsCount: Int64
     /// How far it is on its way into the cluster; nil when it is a part of it.
     public let joining: JoinStatus?
     /// The others, as it sees them.
@@ -269,6 +271,7 @@ public struct NodeStatus: Sendable {
         stalenessMillis = json["lease"]?["staleness_ms"]?.integer
         digest = json["marks"]?["digest"]?.string
         owed = json["owed"]?.integer
+        probationsCount = json["probations"]?.integer ?? 0
         joining = JoinStatus(json["joining"])
         peers = (json["peers"]?.array ?? []).compactMap(PeerStatus.init)
         self.json = json.text

@@ -59,6 +59,8 @@ struct DevStart: ParsableCommand {
     @Option(name: .long, help: "As in `quell serve`.")
     var authservID: String?
     @Option(name: .long, help: "As in `quell serve`.")
+    var massBounces: String?
+    @Option(name: .long, help: "As in `quell serve`.")
     var functions: String?
     @Option(name: .long, help: "As in `quell serve`.")
     var functionsDir: String?
@@ -91,6 +93,7 @@ struct DevStart: ParsableCommand {
             ("--public-url", publicURL), ("--loops", loops),
             ("--repair-interval", repairInterval), ("--holds", holds),
             ("--mail-domain", mailDomain), ("--authserv-id", authservID),
+            ("--mass-bounces", massBounces),
             ("--functions", functions), ("--functions-dir", functionsDir.map(DevCluster.absolute)),
         ]
     }

@@ -221,6 +221,7 @@ enum ClusterCheck {
         found += seen.gone.map {
             .warning("\($0.name) was evicted and still runs: \(Survey.advice(on: $0))")
         }
+        if let probation = seen.probation { found.append(.warning(probation)) }
         found += try together(doors) + backup(doors)
         found += doors.addresses.flatMap(CertificateCheck.findings)
         if found.isEmpty { found.append(.good("all nodes are ready")) }

@@ -40,6 +40,8 @@ struct Serve: ParsableCommand {
     var mailDomain: String?
     @Option(name: .long, help: "Mail server whose Authentication-Results are believed.")
     var authservID: String?
+    @Option(name: .long, help: "Hard bounces in ten minutes that put a domain on probation.")
+    var massBounces: String?
     @Option(name: .long, help: "Host under which others reach this node.")
     var advertise: String?
     @Flag(name: .long, help: "Allow plain HTTP beyond loopback.")
@@ -118,7 +120,7 @@ struct Serve: ParsableCommand {
             (.name, name), (.dataDirectory, directory), (.basePort, basePort), (.listen, listen),
             (.adminListen, adminListen), (.mailListen, mailListen),
             (.lmtpListen, lmtpListen), (.mailDomain, mailDomain), (.authservID, authservID),
-            (.advertise, advertise),
+            (.advertise, advertise), (.massBounces, massBounces),
             (.insecureListen, insecureListen ? "true" : nil),
             (.zone, zone), (.region, region), (.join, join),
             (.bootstrap, bootstrap ? "true" : nil), (.voters, voters), (.clusterKey, clusterKey),

@@ -63,6 +63,7 @@ struct Status: ParsableCommand {
                 )
             }
         }
+        if let probation = seen.probation { print(probation) }
         for why in seen.missed { print("not reached: \(why)") }
         for node in seen.gone {
             print("\(node.name)\tEVICTED\tstill runs and serves nobody: \(Survey.advice(on: node))")
@@ -115,6 +116,13 @@ struct Survey {
 
     /// Those that answered hold the same marks.
     var isEqual: Bool { Set(nodes.map { "\($0.marksCount) \($0.digest ?? "")" }).count == 1 }
+
+    /// What to say while a provider calls everybody unknown.
+    var probation: String? {
+        guard let count = nodes.map(\.probationsCount).max(), count > 0 else { return nil }
+        return "hard bounces of \(count == 1 ? "1 domain" : "\(count) domains") are on probation: "
+            + "the log names which, and `quell undo --reason hard_bounce` takes them back"
+    }
 
     /// What to do with a node that was ruled out and still runs.
     static func advice(on node: NodeStatus) -> String {

@@ -344,6 +344,7 @@ extension NodeLoop: HTTPService {
             )
             json.endObject()
             json.field("owed", holders?.owedCount ?? owedCount)
+            json.field("probations", bounces.openCount)
             json.key("backup")
             if let backupMillis { json.time(millis: backupMillis) } else { json.null() }
             json.key("format")

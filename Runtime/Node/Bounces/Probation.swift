@@ -9,6 +9,7 @@ import Cluster
 import Storage
 import Suppression
 import Token
+import Wire
 
 extension NodeLoop {
     /// A write as it is minted: unchanged where it reports no hard bounce.
@@ -62,7 +63,14 @@ extension NodeLoop {
     /// Says once which domain is on probation: only a node that takes a report sees its name.
     func nameProbation(of domain: DomainTag, _ name: String) {
         guard bounces.isOpen(domain), namedDomains.insert(domain).inserted else { return }
-        log.warning("hard bounces of a domain are on probation", ["domain": name])
+        let from = Timestamp.text(millis: now().wallMillis - Limits.bounceWindowMillis)
+        log.warning(
+            "hard bounces of a domain are on probation",
+            [
+                "domain": name, "people": "\(config.massBouncesCount) in ten minutes",
+                "help": "quell undo --reason hard_bounce --domain \(name) --from \(from) --to TIME",
+            ]
+        )
     }
 
     /// Puts on probation what was written for good before its breaker opened.

@@ -509,7 +509,7 @@ extension Shape {
         "why": text.orNull,
         "lease": object(["valid": flag, "staleness_ms": count.orNull]),
         "marks": object(["count": count, "digest": text.orNull]), "owed": count,
-        "backup": time.orNull,
+        "probations": count, "backup": time.orNull,
         "format": object([
             "runs": count, "disk": count,
             "refused": list(object(["address": text, "speaks": text])),
