@@ -2,6 +2,7 @@
 
 Whatever it delivers goes to a sink on this machine, and it never looks a name up."""
 
+import socket
 import subprocess
 from pathlib import Path
 
@@ -93,6 +94,11 @@ class Postfix:
         """Opens the sink: until then whatever is on its way waits in the queue."""
         self.sinking = subprocess.Popen(
             ["/usr/sbin/smtp-sink", "-u", "nobody", f"127.0.0.1:{self.sink}", "10"])
+
+        def listens() -> bool:
+            with socket.socket() as probe:
+                return probe.connect_ex(("127.0.0.1", self.sink)) == 0
+        eventually(listens, "the sink listens")
 
     def flush(self) -> None:
         """Tries all that waits."""

@@ -6,67 +6,164 @@ import socket
 
 import pytest
 
+from api import Api
 from cluster import ROOT, Cluster, address, eventually
 from postfix import Postfix
 
 PAGE = (ROOT / "Docs" / "postfix.md").read_text(encoding="utf-8")
 
 
-def settings(cluster: Cluster) -> str:
-    """The lines of the page, with this cluster's ports."""
-    (printed,) = re.findall(r"```ini\n(smtpd_recipient.*?)```", PAGE, re.S)
-    return printed.replace("8104", cluster.node.entry["policy"].split(":")[1]).replace(
-        "8105", cluster.node.entry["socketmap"].split(":")[1])
+def settings(cluster: Cluster, beginning: str = "smtpd_recipient") -> str:
+    """The lines of the page that begin so, with this cluster's ports."""
+    (printed,) = re.findall(rf"```ini\n({beginning}.*?)```", PAGE, re.S)
+    for port, door in (("8104", "policy"), ("8105", "socketmap"), ("8106", "lmtp")):
+        printed = printed.replace(f"127.0.0.1:{port}", cluster.node.entry[door])
+    return printed
 
 
-@pytest.fixture(name="mail")
-def _mail(cluster, tmp_path):
-    with Postfix(tmp_path, settings(cluster)) as made:
+@pytest.fixture(scope="module", name="three")
+def _three(tmp_path_factory):
+    with Cluster(tmp_path_factory.mktemp("postfix") / "dev", "--mail-domain", "m.example.com",
+                 "--staleness-bound", "5s", "--loops", "1", nodes=3) as made:
         yield made
 
 
-def send(mail: Postfix, *recipients: str) -> dict[str, tuple[int, bytes]]:
+def send(mail, *recipients, sender="news@example.com", header="Subject: News"):
     """A message to some; who was refused."""
     with smtplib.SMTP("127.0.0.1", mail.port, timeout=20) as client:
         try:
-            return client.sendmail("news@example.com", recipients, "Subject: News\r\n\r\nHello\r\n")
+            return client.sendmail(sender, recipients, f"{header}\r\n\r\nHello\r\n")
         except smtplib.SMTPRecipientsRefused as refused:
             return refused.recipients
 
 
-def test_refused_when_taken_and_dropped_when_queued(cluster, api, mail):
+def opts_out(cluster, person):
+    """At another node than the one that Postfix asks."""
+    Api(cluster.nodes[1]).suppress(person)
+    eventually(lambda: Api(cluster.node).decision(person) == "deny", "Postfix's node hears of it")
+
+
+def show(mail):
+    """What became of each recipient, for `pytest -s`."""
+    print("", *(line for line in mail.log.splitlines() if "to=<" in line), sep="\n")
+
+
+@pytest.mark.parametrize("beginning", ["smtpd_recipient", "compatibility_level"])
+def test_refused_when_taken_and_dropped_when_queued(three, tmp_path, beginning):
     """Who opted out is refused at RCPT; who does while the mail waits gets nothing of it either."""
-    gone, stays, leaves = address(), address(), address()
-    api.suppress(gone)
-    refused = send(mail, gone, stays, leaves)
-    assert list(refused) == [gone] and refused[gone][0] == 554, refused
-    assert b"suppressed, " in refused[gone][1]
-    eventually(lambda: mail.said(stays, "deferred") and mail.said(leaves, "deferred"), "waits", 20)
+    gone, stays, leaves = address("gone"), address("stays"), address("leaves")
+    opts_out(three, gone)
+    with Postfix(tmp_path, settings(three, beginning)) as mail:
+        refused = send(mail, gone, stays, leaves)
+        assert list(refused) == [gone] and refused[gone][0] == 554, refused
+        assert b"suppressed, " in refused[gone][1]
+        eventually(lambda: mail.said(stays, "deferred") and mail.said(leaves, "deferred"), "waits")
 
-    api.suppress(leaves)
-    mail.receive()
-    mail.flush()
-    eventually(lambda: mail.said(stays, "status=sent (250"), "the other gets it", 20)
-    eventually(lambda: mail.said(leaves, "relay=none"), "the one who left does not", 20)
-    assert not mail.said(leaves, "status=sent (250"), mail.log
-
-
-def test_waits_while_nobody_knows(fresh, tmp_path):
-    """A node that proves nothing delays mail: at RCPT, and in the queue."""
-    cluster = fresh(nodes=3)
-    # Two, as Postfix remembers the one that it looked up last.
-    people = [address(), address()]
-    with Postfix(tmp_path / "mail", settings(cluster)) as mail:
-        send(mail, *people)
-        eventually(lambda: all(mail.said(one, "deferred") for one in people), "the mail waits", 20)
-        for node in cluster.nodes:
-            node.kill()
+        opts_out(three, leaves)
         mail.receive()
         mail.flush()
-        refused = send(mail, address())
-        assert [code // 100 for code, _ in refused.values()] == [4], refused
-        eventually(lambda: "transport_maps lookup" in mail.log, "the table is out of reach", 20)
-        assert not any(mail.said(one, "status=sent") for one in people), mail.log
+        eventually(lambda: mail.said(stays, "status=sent (250"), "the other gets it", 20)
+        eventually(lambda: mail.said(leaves, "status=sent (Quell: suppressed"), "discarded", 20)
+        assert not mail.said(leaves, "status=sent (250"), mail.log
+        show(mail)
+
+
+def test_both_ways_in_one_instance(three, tmp_path):
+    """An opt-out comes in by mail, and stops the one message that waits."""
+    person = address()
+    link, = Api(three.node).links([person])
+    box = link["headers"]["List-Unsubscribe"].partition("<mailto:")[2].partition("?")[0]
+    with Postfix(tmp_path, settings(three, "compatibility_level")) as mail:
+        assert not send(mail, person, sender=link["return_path"])
+        eventually(lambda: mail.said(person, "deferred"), "the mail waits", 20)
+        assert not send(mail, box, sender=person, header="Subject: unsubscribe")
+        eventually(lambda: mail.said(box, "250 2.0.0 Quell: suppressed"), "the opt-out", 20)
+        mail.flush()
+        eventually(lambda: mail.said(person, "status=sent (Quell: suppressed"), "discarded", 20)
+
+
+def test_a_reload_forgets_the_last_answer(three, tmp_path):
+    """Without it, Postfix would not ask again about its only recipient for 30 seconds."""
+    person = address()
+    with Postfix(tmp_path, settings(three)) as mail:
+        assert not send(mail, person)
+        eventually(lambda: mail.said(person, "deferred"), "the mail waits", 20)
+        opts_out(three, person)
+        mail.receive()
+        mail.run("postfix", "reload")
+        eventually(lambda: "reload --" in mail.log, "the reload")
+
+        def discarded():
+            mail.flush()
+            return mail.said(person, "status=sent")
+        eventually(discarded, "the mail leaves the queue", 20, every=0.5)
+        assert mail.said(person, "status=sent (Quell: suppressed"), mail.log
+
+
+def test_a_sender_or_a_header_names_the_stream(three, tmp_path):
+    """Who has stopped the news gets receipts from the same Postfix."""
+    person = address()
+    opts_out(three, person)
+    with Postfix(tmp_path / "senders", settings(three, "smtpd_restriction_classes")) as mail:
+        assert send(mail, person, sender="a@news.example.com")[person][0] == 554
+        assert not send(mail, person, sender="a@shop.example.com")
+
+    streams = tmp_path / "streams"
+    front = settings(three, "header_checks").replace("/etc/postfix/streams", str(streams))
+    with Postfix(tmp_path / "news", settings(three)) as news:
+        rule = re.search(r"^/\^List-Id.*\n", PAGE, re.M)[0]
+        streams.write_text(rule.replace("2525", str(news.port)))
+        news_id = Api(three.node).links([person])[0]["headers"]["List-Id"]
+        with Postfix(tmp_path / "front", front + "myhostname = front.example.com\n") as mail:
+            mail.receive()
+            assert not send(mail, person, header=f"List-Id: {news_id}")
+            eventually(lambda: mail.said(person, "Quell: suppressed"), "the news are refused", 20)
+            assert not mail.said(person, "status=sent")
+            assert not send(mail, person, header="Subject: Receipt")
+            eventually(lambda: mail.said(person, "status=sent (250"), "the receipt arrives", 20)
+
+
+def test_waits_while_nobody_knows(three, tmp_path):
+    """A node that is cut off delays mail at both doors, as one that is gone; then it goes out."""
+    # Two, as Postfix remembers the one that it looked up last.
+    people = [address(), address()]
+    with (Postfix(tmp_path / "both", settings(three, "compatibility_level")) as mail,
+          Postfix(tmp_path / "policy", settings(three, "smtpd_restriction_classes")) as policy):
+        def refusal(server, to="reader@example.org"):
+            (code, text), = send(server, to, sender="a@news.example.com").values()
+            return f"{code} {text.decode()}"
+
+        assert not send(mail, *people)
+        eventually(lambda: all(mail.said(one, "deferred") for one in people), "the mail waits", 20)
+        try:
+            for node in three.nodes[1:]:
+                node.kill()
+            eventually(lambda: Api(three.node).decision(people[0]) == "unknown", "no lease", 20)
+            assert re.match("450 4.3.0 .*Quell: nobody knows", refusal(policy))
+            for to in (address(), "complaints@m.example.com"):
+                assert re.match("451 4.3.0 .*Temporary lookup failure", refusal(mail, to))
+            mail.receive()
+            mail.flush()
+            eventually(lambda: all(mail.said(one, "deferred (address resolver failure)")
+                                   for one in people), "the mail stays", 20)
+            assert re.search("warning: .*Quell: nobody knows", mail.log)
+            three.node.kill()
+            assert re.match("451 4.3.5 .*Server configuration problem", refusal(policy))
+            assert refusal(mail).startswith("451 ")
+            assert not any(mail.said(one, "status=sent") for one in people), mail.log
+        finally:
+            for node in three.nodes:
+                node.kill()
+                node.run(wait=False)
+            for node in three.nodes:
+                node.wait_ready()
+
+        def delivered():
+            mail.flush()
+            return all(mail.said(one, "status=sent (250") for one in people)
+        eventually(delivered, "nothing was lost", 60, every=0.5)
+        show(policy)
+        show(mail)
 
 
 def ask(where: str, question: bytes) -> bytes:
