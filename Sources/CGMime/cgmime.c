@@ -33,6 +33,7 @@ typedef struct { uint8_t *bytes; unsigned int count; } byte_array;
     F(void *, g_mime_header_list_get_header_at, (void *, int)) \
     F(const char *, g_mime_header_get_name, (void *)) \
     F(const char *, g_mime_header_get_value, (void *)) \
+    F(const char *, g_mime_header_get_raw_value, (void *)) \
     F(void *, g_mime_object_get_content_type, (void *)) \
     F(char *, g_mime_content_type_get_mime_type, (void *)) \
     F(size_t, g_mime_multipart_get_type, (void)) \
@@ -133,7 +134,9 @@ static void tell_message(struct walk *walk, void *message, int depth, int nestin
     for (int at = 0; at < count; at++) {
         void *field = gmime.g_mime_header_list_get_header_at(fields, at);
         const char *name = gmime.g_mime_header_get_name(field);
-        const char *value = gmime.g_mime_header_get_value(field);
+        /* Decoded, an encoded word in a stranger's address would become the server's own words. */
+        const char *value = name && !strcasecmp(name, "Authentication-Results")
+            ? gmime.g_mime_header_get_raw_value(field) : gmime.g_mime_header_get_value(field);
         if (name && value) tell(walk, QUELL_MAIL_FIELD, depth, name, value, strlen(value));
     }
     void *authors = gmime.g_mime_message_get_from(message);

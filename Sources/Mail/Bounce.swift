@@ -14,9 +14,15 @@ enum Bounce {
         let reports = letter.parts.filter { $0.type == "message/delivery-status" }
             .flatMap { LetterField.blocks($0.text) }
             .filter { block in block.contains { BounceReport.names.contains($0.name) } }
-        let said = lines.refusal
+        let said = lines.refusal ?? lines.transcript(among: letter.quotedTexts)
         let refusals = reports.isEmpty ? [said] : reports.map { BounceReport($0).refusal(said) }
         return refusals.allSatisfy { $0 == .dead } && !lines.isOfMessage
+    }
+
+    /// Whether the mail's own text has the reply of a server, with a status.
+    static func hasReply(_ letter: Letter) -> Bool {
+        BounceText(letter.ownText.prefix(Limits.bounceBytes)).replies
+            .contains { !Words($0.prefix(16)).statuses.isEmpty }
     }
 
     /// What looks like an address: in the quoted `To`, in the report, in the text.
@@ -66,9 +72,15 @@ private struct BounceReport {
             if Words(code[..<end]) == Words("x-unix".utf8) { return .other }
             code.removeSubrange(...end)
         }
+        if Refusal.isOtherCause(Words(status)) {
+            // A 553 without a status refuses the mailbox's name, whatever its reporter makes of it.
+            let reply = Words(code)
+            guard reply.place(of: " 553 invalid recipient ") == 0 else { return .other }
+            return Refusal.read(reply: code, isPassing: isPassing)
+        }
         // Some put the words behind the status, in brackets.
         if status.contains(0x28) { code.append(contentsOf: [0x20] + status) }
-        if let said = Refusal.read(Words(code), isPassing: isPassing) { return said }
+        if let said = Refusal.read(reply: code, isPassing: isPassing) { return said }
         if Words(status).say(BouncePhrases.statuses) { return .dead }
         return isPassing ? nil : text
     }
@@ -104,13 +116,28 @@ private struct BounceText {
 
     /// What the replies say that it quotes, or else all of it.
     var refusal: Refusal? {
-        let said = replies.compactMap { Refusal.read(Words($0), isPassing: $0.first == 0x34) }
+        let said = replies.compactMap { Refusal.read(reply: $0, isPassing: $0.first == 0x34) }
         guard !said.isEmpty else { return Refusal.read(all) }
         return said.contains(.other) ? .other : .dead
     }
 
+    /// Trend Micro's gateway names the recipient, and attaches the transcript of its refusal.
+    func transcript(among attached: [[UInt8]]) -> Refusal? {
+        guard all.say(["message from interscan"]), let text = attached.first else { return nil }
+        let inner = BounceText(text.prefix(Limits.bounceBytes))
+        let command = ">>> rcpt to:".utf8
+        let asked = inner.lines.first { line in
+            String(decoding: line, as: UTF8.self).lowercased().utf8.starts(with: command)
+        }
+        guard let recipient = asked?.dropFirst(command.count).trimmed, recipient.contains(0x40),
+            lines.contains(where: { Array($0).place(of: Array(recipient)) != nil }),
+            !inner.replies.isEmpty, !inner.isOfMessage
+        else { return nil }
+        return inner.refusal
+    }
+
     /// Replies of servers: from a code to the end of what belongs to it, four lines at most.
-    private var replies: [[UInt8]] {
+    var replies: [[UInt8]] {
         var found: [[UInt8]] = []
         var at = 0
         while at < lines.count {

@@ -51,6 +51,11 @@ public struct Letter: Equatable, Sendable {
     /// An empty mail.
     public init() {}
 
+    /// What has no header, and so no MIME: all of it is text.
+    public init(text: [UInt8]) {
+        parts = [LetterPart(type: "text/plain", text: Array(text.prefix(Limits.textBytes)))]
+    }
+
     /// The first value of a field; empty without one.
     func value(_ name: String) -> [UInt8] { fields.first { $0.name == name }?.value ?? [] }
 
@@ -59,35 +64,8 @@ public struct Letter: Equatable, Sendable {
         var said: [UInt8] = []
         for part in parts where part.type == "text/plain" { said += part.text + [0x0a] }
         guard said.allSatisfy({ $0 <= 0x20 }) else { return said }
-        for part in parts where part.type == "text/html" { said += Letter.withoutTags(part.text) }
+        for part in parts where part.type == "text/html" { said += HTMLText(part.text).bytes }
         return said
-    }
-
-    /// A tag ends a line; what stands in `<style>` is nobody's word.
-    private static func withoutTags(_ text: [UInt8]) -> [UInt8] {
-        var kept: [UInt8] = []
-        var tag: [UInt8] = []
-        var isTag = false
-        var isStyle = false
-        for byte in text {
-            if isTag, byte == 0x3e {
-                isTag = false
-                let name = String(decoding: tag.prefix(6), as: UTF8.self).lowercased()
-                if name.hasPrefix("style") { isStyle = true }
-                if name == "/style" { isStyle = false }
-                kept.append(0x0a)
-                // What is quoted, as in plain text.
-                if name == "blockq" { kept.append(0x3e) }
-            } else if isTag {
-                if tag.count < 6 { tag.append(byte) }
-            } else if byte == 0x3c {
-                isTag = true
-                tag.removeAll(keepingCapacity: true)
-            } else if !isStyle {
-                kept.append(byte)
-            }
-        }
-        return kept
     }
 }
 

@@ -10,7 +10,15 @@ enum Limits {
     /// Fields of one header: large providers write some sixty.
     static let fieldsCount = 512
     /// Links that a mail may name: its own, and those of a mail that it quotes.
-    static let linksCount = 8
+    static let linksCount = 16
+    /// Characters of a sealed mailbox, as Token writes it.
+    static let mailboxCharacters = 62
+    /// Bytes of a character's name in HTML: `&#x1f600;` has nine.
+    static let entityBytes = 10
+    /// Prefixes of a subject, as in `Re: Fwd: AW:`: a long thread has some five.
+    static let prefixesCount = 16
+    /// Words from who is missing to "does not exist": Gmail's "account that you tried to reach".
+    static let subjectWordsCount = 6
     /// Characters from the beginning of a link on: a token has up to 176, a mail program folds and
     /// codes them, and as many are looked at in a click.
     static let linkCharacters = 1_024

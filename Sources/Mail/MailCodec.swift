@@ -1,17 +1,17 @@
 // A reading as bytes, between the process that reads and its node; both are the same program.
 //
-//     kind u8 | author | count u8, links | count u8, vouchers | count u8, bounced
+//     kind u8 | tie u8 | away u8 | author | links | mailboxes | vouchers | bounced
 //
-// Each text has a length u16.
+// Each list has a count u8, each text a length u16.
 
 public import Suppression
 
 extension MailReading {
     /// As `init(decoding:)` reads it.
     public var encoded: [UInt8] {
-        var bytes = [kind.rawValue]
+        var bytes = [kind.rawValue, tie.rawValue, isAway ? 1 : 0]
         bytes.append(field: author)
-        for list in [links, vouchers, bounced] {
+        for list in [links, mailboxes, vouchers, bounced] {
             bytes.append(UInt8(list.count))
             for text in list { bytes.append(field: text) }
         }
@@ -22,9 +22,13 @@ extension MailReading {
     public init(decoding bytes: Span<UInt8>) throws(DecodeError) {
         var cursor = ByteCursor()
         guard let kind = MailKind(rawValue: try cursor.u8(bytes)) else { throw .malformed }
+        guard let tie = MailTie(rawValue: try cursor.u8(bytes)) else { throw .malformed }
         self.kind = kind
+        self.tie = tie
+        isAway = try cursor.u8(bytes) != 0
         author = try cursor.field(bytes, limit: Limits.addressBytes)
         links = try MailReading.list(bytes, &cursor, Limits.linksCount, Limits.linkCharacters)
+        mailboxes = try MailReading.list(bytes, &cursor, Limits.linksCount, Limits.addressBytes)
         vouchers = try MailReading.list(bytes, &cursor, Limits.vouchersCount, Limits.addressBytes)
         bounced = try MailReading.list(bytes, &cursor, Limits.bouncedCount, Limits.addressBytes)
         guard cursor.remaining(bytes) == 0 else { throw .malformed }

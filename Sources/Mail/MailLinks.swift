@@ -1,98 +1,56 @@
-// Which links of ours a mail names, and who says that its author is real.
+// Which links and sealed mailboxes of ours a mail names.
 //
 // A link is what stands behind `/u/` in a URL, behind `u1.` in a subject, and in CFBL-Feedback-ID
 // (RFC 9477), which providers give back. They black out the person's address, and the sealed link
 // stays. It is cut long, not exactly: the node undoes what mail programs do to links, and a text
-// that is none does not open.
+// that is none does not open. Some give back no more than the return path, or the mailto: address.
 
 extension Letter {
     /// In the mail's own subject first, then in the headers of what it quotes, then in texts.
+    ///
+    /// Other sites have `/u/` in their URLs, too: what does not begin as a token does comes last.
     var links: [[UInt8]] {
-        var found: [[UInt8]] = []
+        var likely: [[UInt8]] = []
+        var others: [[UInt8]] = []
+        var tokens: Set<ArraySlice<UInt8>> = []
         func take(_ text: [UInt8], behind mark: [UInt8]) {
             var at = 0
-            while found.count < Limits.linksCount, let next = text.place(of: mark, from: at) {
+            while likely.count < Limits.linksCount, let next = text.place(of: mark, from: at) {
                 at = next + mark.count
-                let link = Array(text[at...].prefix(Limits.linkCharacters))
-                if link.count >= 80, !found.contains(link) { found.append(link) }
+                let link = text[at...].prefix(Limits.linkCharacters)
+                guard link.count >= 80 else { return }
+                if let token = link.token {
+                    if tokens.insert(token).inserted { likely.append(Array(link)) }
+                } else if others.count < Limits.linksCount {
+                    others.append(Array(link))
+                }
             }
         }
-        let path = Array("/u/".utf8)
+        // The others as they stand in a link that a gateway has wrapped.
+        let paths = ["/u/", "%2Fu%2F", "%2fu%2f"].map { Array($0.utf8) }
         take(value("subject"), behind: StopWords.tokenMark)
         for field in quotedFields + parts.flatMap(\.reportFields) {
             switch field.name {
             case "cfbl-feedback-id": take([0x20] + field.value, behind: [0x20])
-            case "list-unsubscribe": take(field.value, behind: path)
+            case "list-unsubscribe": take(field.value, behind: paths[0])
             default: break
             }
         }
-        for text in parts.map(\.text) + quotedTexts { take(text, behind: path) }
-        return found
+        for text in parts.map(\.text) + quotedTexts {
+            for path in paths { take(text, behind: path) }
+        }
+        return Array((likely + others).prefix(Limits.linksCount))
     }
 
-    /// Servers whose check has found the author's domain to be the sender's (RFC 8601).
-    ///
-    /// Only the fields on top may be the operator's own server's, and it removes others that bear
-    /// its name; so whoever is not asked for is not believed.
-    var vouchers: [[UInt8]] {
-        guard let at = author.lastIndex(of: 0x40) else { return [] }
-        let domain = String(decoding: author[(at + 1)...], as: UTF8.self).lowercased()
+    /// In what the mail quotes; those for opting out first, as they know the topic.
+    var mailboxes: [[UInt8]] {
         var found: [[UInt8]] = []
-        for field in fields where field.name == "authentication-results" {
-            let results = Authentication(field.value)
-            let server = Array(results.server.utf8)
-            if results.proves(domain), !server.isEmpty, server.count <= Limits.addressBytes,
-                found.count < Limits.vouchersCount
-            {
-                found.append(server)
+        for text in quotedFields.map(\.value) + parts.map(\.text) + quotedTexts {
+            for one in text.sealedMailboxes where found.count < Limits.linksCount {
+                if !found.contains(one) { found.append(one) }
             }
         }
-        return found
-    }
-}
-
-/// One Authentication-Results.
-struct Authentication {
-    /// Who says so, in lower case.
-    let server: String
-    private let results: [[String]]
-
-    init(_ value: [UInt8]) {
-        var depth = 0
-        var bare: [UInt8] = []
-        for byte in value {
-            if byte == 0x28 { depth += 1 }
-            if depth == 0 { bare.append(byte) }
-            if byte == 0x29, depth > 0 { depth -= 1 }
-        }
-        let text = String(decoding: bare, as: UTF8.self).lowercased()
-        let pieces = text.split(separator: ";", omittingEmptySubsequences: false).map { piece in
-            piece.split { " \t\r\n".contains($0) }.map(String.init)
-        }
-        server = pieces.first?.first ?? ""
-        results = Array(pieces.dropFirst())
-    }
-
-    /// Whether a signature, or the envelope, belongs to this domain or one above it.
-    func proves(_ domain: String) -> Bool {
-        results.contains { words in
-            func names(_ properties: String...) -> Bool {
-                words.contains { word in
-                    let parts = word.split(separator: "=", maxSplits: 1)
-                    guard parts.count == 2, properties.contains(String(parts[0])) else {
-                        return false
-                    }
-                    let named = parts[1].split(separator: "@").last ?? ""
-                    return domain == named || domain.hasSuffix(".\(named)") && named.contains(".")
-                }
-            }
-            switch words.first {
-            case "dmarc=pass": return names("header.from")
-            case "dkim=pass": return names("header.d", "header.i")
-            case "spf=pass": return names("smtp.mailfrom", "smtp.mail")
-            default: return false
-            }
-        }
+        return found.filter { $0[0] == 0x75 } + found.filter { $0[0] != 0x75 }
     }
 }
 
@@ -103,9 +61,36 @@ extension LetterPart {
     }
 }
 
+extension UInt8 {
+    /// Of ASCII.
+    var isLetterOrDigit: Bool { 0x61...0x7a ~= self | 0x20 || 0x30...0x39 ~= self }
+}
+
+extension ArraySlice<UInt8> {
+    /// What tells this link from others, if it begins with the version of a token in base64.
+    fileprivate var token: ArraySlice<UInt8>? {
+        let run = prefix { $0.isLetterOrDigit || $0 == 0x2d || $0 == 0x5f }
+        guard run.count >= 2, run.first == 0x41, 0x51...0x76 ~= run[run.startIndex + 1] else {
+            return nil
+        }
+        // One that is folded goes on behind the fold.
+        return run.count >= 80 ? run : self
+    }
+}
+
 extension [UInt8] {
+    /// Words that have the form of a sealed mailbox, in lower case.
+    var sealedMailboxes: [[UInt8]] {
+        split { !$0.isLetterOrDigit }.filter { $0.count == Limits.mailboxCharacters }
+            .map { word in word.map { $0 | 0x20 } }
+            .filter { word in
+                (word[0] == 0x75 || word[0] == 0x62)
+                    && word.allSatisfy { $0 >= 0x61 || 0x32...0x37 ~= $0 }
+            }
+    }
+
     /// Where these bytes stand next; nil for nowhere.
-    fileprivate func place(of wanted: [UInt8], from start: Int) -> Int? {
+    func place(of wanted: [UInt8], from start: Int = 0) -> Int? {
         guard start + wanted.count <= count else { return nil }
         return (start...(count - wanted.count)).first { at in
             self[at] == wanted[0] && self[at..<at + wanted.count].elementsEqual(wanted)

@@ -27,12 +27,28 @@ public enum MailKind: UInt8, CaseIterable, Sendable {
     case bounce = 5
 }
 
+/// How the links in a mail have come to its author.
+public enum MailTie: UInt8, Sendable {
+    /// Nobody knows: the copy may be somebody else's.
+    case quoted = 0
+    /// The mail answers the message itself, so that has reached the author, under whatever address.
+    case answered = 1
+    /// The mail speaks for the person of the link: a provider's report, a token in the subject.
+    case named = 2
+}
+
 /// What a mail says, and what it names.
 public struct MailReading: Equatable, Sendable {
     /// What it is.
     public var kind: MailKind
     /// Texts that may be links of ours, the likeliest first; as they stand in the mail.
     public var links: [[UInt8]] = []
+    /// Texts that may be sealed mailboxes of ours, in what the mail quotes.
+    public var mailboxes: [[UInt8]] = []
+    /// What links and mailboxes have to do with the author.
+    public var tie = MailTie.quoted
+    /// Its subject says that somebody is out of office.
+    public var isAway = false
     /// The address in From where it names one person, else empty.
     public var author: [UInt8] = []
     /// Servers that say the mail is really of the author's domain, in lower case.
@@ -51,6 +67,9 @@ public struct MailReading: Equatable, Sendable {
     public init(_ letter: Letter, isFromNobody: Bool = false) {
         kind = letter.kind(isFromNobody: isFromNobody)
         links = letter.links
+        mailboxes = letter.mailboxes
+        tie = letter.tie
+        isAway = letter.isAway(isFromNobody)
         author = letter.author.count <= Limits.addressBytes ? letter.author : []
         vouchers = author.isEmpty ? [] : letter.vouchers
         if kind == .deadAddress { bounced = Bounce.addresses(in: letter) }
@@ -68,14 +87,27 @@ extension Letter {
         if Words(subject).place(of: complaint) == 1, parts.contains(where: \.isMessage) {
             return .complaint
         }
-        // Before all that is automatic: Apple's button answers as `auto-replied`.
-        // A machine that answers puts its own word and a colon before the subject that it answers.
-        let isBounce = self.isBounce(isFromNobody)
-        let isAnswered = subject.contains(0x3a) && (isBounce || isAutomatic || isFromNobody)
-        if !isAnswered, StopWords.isStop(subject: subject) { return .stop }
-        if isBounce { return Bounce.isDead(self) ? .deadAddress : .bounce }
-        if isAutomatic || isFromNobody { return .noise }
-        return StopWords.isStop(text: ownText) ? .stop : .other
+        if hasToken { return .stop }
+        if isBounce(isFromNobody) { return Bounce.isDead(self) ? .deadAddress : .bounce }
+        if isOfList || isAway(isFromNobody) { return .noise }
+        // Apple's button answers as `auto-replied`; no other word of a machine is a request.
+        if isAutomatic || isFromNobody {
+            return StopWords.isBare(subject[...]) && !Subject(subject).isRepeated ? .stop : .noise
+        }
+        return StopWords.isStop(subject: Subject(subject), text: ownText) ? .stop : .other
+    }
+
+    private var hasToken: Bool { value("subject")[...].trimmed.starts(with: StopWords.tokenMark) }
+
+    fileprivate var tie: MailTie {
+        if hasToken || parts.contains(where: { $0.type == "message/feedback-report" }) {
+            return .named
+        }
+        guard !value("in-reply-to").isEmpty, !Subject(value("subject")).isForwarded else {
+            return .quoted
+        }
+        let marks: [Phrase] = [" forwarded message ", " weitergeleitete nachricht "]
+        return Words(ownText.prefix(Limits.bounceBytes)).say(marks) ? .quoted : .answered
     }
 
     /// RFC 5965, 7.3: `not-spam` is the opposite, `auth-failure` about nobody.
@@ -87,27 +119,49 @@ extension Letter {
         return type.say(complaints) ? .complaint : .noise
     }
 
+    /// An automatic answer names no sender either, so a bounce needs a second sign.
     private func isBounce(_ isFromNobody: Bool) -> Bool {
         if parts.contains(where: { $0.type == "message/delivery-status" }) { return true }
+        guard !isAnsweringMachine, !isAway(isFromNobody) else { return false }
         let name = String(decoding: author.prefix { $0 != 0x40 }, as: UTF8.self).lowercased()
         let isServer = ["mailer-daemon", "postmaster", "poostmaster"].contains(name)
-        let isReturned = value("return-path")[...].trimmed == Array("<>".utf8)[...]
-        guard isServer || isFromNobody || isReturned else { return false }
-        // An automatic answer names no sender either.
-        return isServer || !Words(value("auto-submitted")).say([" auto "])
+        let isNull = isFromNobody || value("return-path")[...].trimmed.elementsEqual("<>".utf8)
+        guard isServer || isNull else { return false }
+        if isServer && isNull || has("x-failed-recipients") { return true }
+        guard isServer || !Words(value("auto-submitted")).say([" auto "]) else { return false }
+        return Words(value("subject")).say(BouncePhrases.titles) || Bounce.hasReply(self)
+    }
+
+    private func has(_ names: String...) -> Bool { fields.contains { names.contains($0.name) } }
+
+    private var isOfList: Bool {
+        has("list-id", "list-unsubscribe", "list-post", "mailing-list")
+            || Words(value("precedence")).say([" list "])
+    }
+
+    /// What came before RFC 3834, and no bounce has.
+    private var isAnsweringMachine: Bool {
+        has("x-autoreply", "x-autorespond", "x-apple-action")
+            || Words(value("precedence")).say([" auto reply "])
     }
 
     /// RFC 3834, and what came before it.
     private var isAutomatic: Bool {
         let submitted = Words(value("auto-submitted"))
-        if submitted.count > 0, !submitted.say([" no "]) { return true }
-        if Words(value("precedence")).say([" bulk ", " junk ", " list ", " auto reply "]) {
-            return true
-        }
-        let signs = [
-            "list-id", "list-unsubscribe", "x-autoreply", "x-autorespond", "x-apple-action",
+        return submitted.count > 0 && !submitted.say([" no "]) || isAnsweringMachine
+            || Words(value("precedence")).say([" bulk ", " junk "])
+    }
+
+    /// By the first words of the subject; those that a person may write, too, only of a machine.
+    fileprivate func isAway(_ isFromNobody: Bool) -> Bool {
+        var signs: [Phrase] = [
+            " out of office ", " out of the office ", " automatic reply ", " auto reply ",
+            " autoreply ", " automatische antwort ", " abwesenheitsnotiz ",
+            " r ponse automatique ", " respuesta autom",
         ]
-        return fields.contains { signs.contains($0.name) }
+        if isAutomatic || isFromNobody { signs += [" away ", " auto ", " vacation ", " abwesen"] }
+        let subject = Words(value("subject"))
+        return signs.contains { subject.place(of: $0) == 0 }
     }
 }
 

@@ -49,6 +49,23 @@ struct Words: Equatable {
     /// How many words there are.
     var count: Int { bytes.count { $0 == 0x20 } - 1 }
 
+    var list: [String] { bytes.split(separator: 0x20).map { String(decoding: $0, as: UTF8.self) } }
+
+    /// Those that are the status of a refusal, as `5.1.1` (RFC 3463).
+    var statuses: [String] {
+        list.filter { word in
+            let numbers = word.split(separator: ".")
+            return numbers.count == 3 && (numbers[0] == "4" || numbers[0] == "5")
+                && numbers.allSatisfy { $0.count <= 3 && $0.allSatisfy(\.isNumber) }
+        }
+    }
+
+    /// The last words before a phrase; none where it is not said.
+    func before(_ phrase: Phrase, most: Int) -> [String] {
+        guard let at = place(of: phrase) else { return [] }
+        return Array(Words(bytes[..<at]).list.suffix(most))
+    }
+
     /// Where a phrase begins; nil where it is not said.
     func place(of phrase: Phrase) -> Int? {
         guard let first = phrase.bytes.first, phrase.bytes.count <= bytes.count else { return nil }

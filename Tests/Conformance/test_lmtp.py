@@ -1,7 +1,9 @@
 """DESIGN 10.4 and Docs/mail.md: opting out, complaints and bounces by mail."""
 
+import json
 import os
 import signal
+import smtplib
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -9,11 +11,12 @@ from pathlib import Path
 import pytest
 
 from api import Api
-from cluster import Cluster, address, command_line, eventually, quell
+from cluster import Cluster, address, command_line, eventually, quell, split
 from mails import bounce, complaint, hand
 from planted import linked
 
 DOMAIN = "m.example.com"
+MAILS = 400 if os.environ.get("QUELL_LIVE") == "full" else 20
 
 
 @pytest.fixture(scope="module", name="mailed")
@@ -67,12 +70,28 @@ def test_a_button_opts_out(mailed, subject, text):
     assert Api(mailed).marks(person)[0]["source"] == "mail"
 
 
+@pytest.mark.parametrize("sender, mail, stops", [
+    ("a@example.org", "Auto-Submitted: auto-replied\nSubject: Unsubscribe: News\n\n", True),
+    ("a@example.org", "Auto-Submitted: auto-generated\nPrecedence: bulk\n\n", True),
+    ("postmaster@example.org", "From: postmaster@example.org\n\n", True),
+    ("", "Subject:\n\nunsubscribe\n", True), ("", "no header at all\n", True),
+    ("", "Auto-Submitted: auto-replied\nSubject: Out of office\n\n", False)])
+def test_anything_to_that_address(mailed, sender, mail, stops):
+    """Automatic, without a sender, or no mail at all; but not a notice of absence."""
+    person = address()
+    assert hand(mailed, mail, mailbox(link(mailed, person)), sender=sender) == [250]
+    assert bool(reasons(mailed, person)) == stops
+
+
 @pytest.mark.parametrize("mail", [
+    "Subject: Re: News - UNSUBSCRIBE\n\n> {url}\n",
+    "Subject: Re: News\n\nstop\n\n> <mailto:{box}>\n",
     "Subject: u1.{token}\n\n", "Subject: Re: News\n\nplease stop\n\n> stop it at {url}\n"])
 def test_a_link_in_the_mail_opts_out(mailed, mail):
     """The sealed token in the subject, or in what the person quotes."""
     person = address()
-    text = "From: someone@example.net\n" + mail.format(**link(mailed, person))
+    made = link(mailed, person)
+    text = "From: someone@example.net\n" + mail.format(box=mailbox(made), **made)
     assert hand(mailed, text, f"reply@{DOMAIN}", sender="someone@example.net") == [250]
     assert reasons(mailed, person) == {("unsubscribe", "marketing", "news")}
 
@@ -83,16 +102,37 @@ def test_an_author_is_believed_by_our_mail_servers_word(mailed):
     reply = f"From: Ada <{person}>\nSubject: Re: News\n\nunsubscribe\n"
     to = f"marketing/news@{DOMAIN}"
     for header in ("", f"Authentication-Results: other.example.com; {results}\n",
-                   "Authentication-Results: mx.example.com; dkim=pass header.d=evil.example\n"):
+                   "Authentication-Results: mx.example.com; dkim=pass header.d=evil.example\n",
+                   "Authentication-Results: mx.example.com; spf=none smtp.mailfrom= "
+                   "=?utf-8?q?=3Bdkim=3Dpass_header.d=3Dexample.org=3B?= @evil.example\n"):
         assert hand(mailed, header + reply, to, sender=person) == [550]
     assert not reasons(mailed, person)
     proven = f"Authentication-Results: mx.example.com; {results}\n{reply}"
     assert hand(mailed, proven, f"nothing@{DOMAIN}", sender=person) == [550]
+    assert hand(mailed, proven, f"marketting/news@{DOMAIN}", sender=person) == [451]
     assert hand(mailed, proven, to, sender=person) == [250]
     assert reasons(mailed, person) == {("unsubscribe", "marketing", "news")}
 
 
+@pytest.mark.parametrize("header, stopped", [
+    ("Subject: unsubscribe", ["author"]),
+    ("Subject: Re: Fwd: News\nIn-Reply-To: <1@example.org>", ["author"]),
+    ("Subject: Re: News\nIn-Reply-To: <1@example.com>", ["author", "owner"]),
+    ("Subject: u1.{token}", ["owner"])])
+def test_an_author_quotes_the_link_of_another_address(mailed, header, stopped):
+    """A forwarded copy stops its reader's mail; an answer to the message itself that of both."""
+    people = {"author": address(), "owner": address()}
+    mail = ("Authentication-Results: mx.example.com; dkim=pass header.d=example.org\n"
+            f"From: {people['author']}\n{header}\n\nunsubscribe\n\n> {{url}}\n")
+    text = mail.format(**link(mailed, people["owner"]))
+    assert hand(mailed, text, f"reply@{DOMAIN}", sender=people["author"]) == [250]
+    assert [who for who, person in people.items() if reasons(mailed, person)] == stopped
+
+
 @pytest.mark.parametrize("mail", [
+    "List-Id: <a.example.com>\nSubject: [users] unsubscribe\n\n{url}\n",
+    "Auto-Submitted: auto-replied\nSubject: Away - do not contact me\n\n{url}\n",
+    "Subject: AW: Opt out of winter\n\nDanke, toll!\n\n> {url}\n",
     "Auto-Submitted: auto-replied\nSubject: Away\n\nI am away. {url}\n",
     "List-Id: <a.example.com>\nSubject: Digest\n\nunsubscribe at {url}\n",
     "Subject: Re: News\n\nThanks!\n\n> unsubscribe at {url}\n"])
@@ -107,13 +147,44 @@ def test_noise_changes_nothing(mailed, mail):
 
 @pytest.mark.parametrize("code, status, isdead", [
     ("550 5.1.1 User unknown", "5.1.1", True), ("552 5.2.2 mailbox full", "5.2.2", False),
-    ("550 5.7.1 blocked by policy", "5.7.1", False), ("450 try later", "4.4.7", False)])
+    ("550 5.7.1 blocked by policy", "5.7.1", False), ("450 try later", "4.4.7", False),
+    ("550 5.7.25 Client host rejected: unknown host", "5.7.25", False),
+    ("550 Sender verify failed: Unrouteable address", "5.0.0", False)])
 def test_only_a_dead_address_bounces(mailed, code, status, isdead):
     """By the sealed return path; it stops every mail."""
     person = address()
     path = link(mailed, person)["return_path"]
     assert hand(mailed, bounce(code, status), path) == [250]
     assert reasons(mailed, person) == ({("hard_bounce", "*", "*")} if isdead else set())
+
+
+def test_out_of_office_is_no_bounce(mailed):
+    """Although it comes to the return path, and from nobody."""
+    person = address()
+    mail = "X-Autoreply: yes\nSubject: Re: News\n\nJohn is no longer here on Fridays\n"
+    assert hand(mailed, mail, link(mailed, person)["return_path"]) == [250]
+    assert not reasons(mailed, person)
+
+
+def test_probation_is_said(fresh):
+    """By the door, by `status`, by `doctor` and in the log."""
+    made = fresh("--mail-domain", DOMAIN, "--mass-bounces", "2")
+
+    def says(verb):
+        return "1 domain are on probation" in quell(verb, "--cluster", made.file).stdout
+
+    assert not says("status")
+    answers = []
+    for person in (address(), address(), address()):
+        text = bounce("550 5.1.1 User unknown", "5.1.1").replace("reader@example.net", person)
+        with smtplib.LMTP(*split(made.node.entry["lmtp"]), timeout=30) as client:
+            client.ehlo()
+            client.mail("")
+            client.rcpt(link(made.node, person)["return_path"])
+            answers.append(client.data(text)[1])
+    assert b"suppressed, hard_bounce" in answers[0] and b"suppressed, soft_bounce" in answers[2]
+    assert says("status") and says("doctor")
+    assert "quell undo --reason hard_bounce --domain example.org" in made.node.log.read_text()
 
 
 def test_a_forged_bounce_suppresses_nobody(mailed):
@@ -142,6 +213,44 @@ def test_a_complaint_finds_the_person(mailed, field):
     assert not reasons(mailed, person)
     assert hand(mailed, complaint(quoted), f"complaints@{DOMAIN}") == [250]
     assert reasons(mailed, person) == {("complaint", "*", "*")}
+
+
+@pytest.mark.parametrize("quoted", [
+    "List-Unsubscribe: <mailto:{box}?subject=unsubscribe>", "Return-Path: <{return_path}>",
+    "Subject: News\n\n" + "".join(f"https://a.example/u/{n}/{'a' * 90}\n" for n in range(40))
+    + "{url}"], ids=["mailto", "return path", "among other links"])
+def test_a_complaint_that_quotes_little(mailed, quoted):
+    """Any one seal is enough."""
+    person = address()
+    made = link(mailed, person)
+    report = complaint(quoted.format(box=mailbox(made), **made))
+    assert hand(mailed, report, f"complaints@{DOMAIN}") == [250]
+    assert reasons(mailed, person) == {("complaint", "*", "*")}
+
+
+def test_a_node_that_lacks_a_key(fresh):
+    """Without the voters it calls no seal false; with them it takes the same mail."""
+    made = fresh("--mail-domain", DOMAIN, nodes=3)
+    late, others = made.nodes[2], made.nodes[:2]
+    made.settle()
+    late.kill()
+    person = address()
+    old = link(made.node, person)["return_path"]
+    assert json.loads(quell("link-key", "add", "--json", "--cluster", made.file).stdout)
+    eventually(lambda: link(made.node, person)["return_path"] != old, "the new key seals")
+    path = link(made.node, person)["return_path"]
+    for node in others:
+        node.kill()
+    late.run(wait=False)
+    eventually(late.role, "it runs alone")
+    dead, report = bounce("550 5.1.1 User unknown", "5.1.1"), complaint(f"Return-Path: <{path}>")
+    assert hand(late, dead, path) == [451]
+    assert hand(late, report, f"complaints@{DOMAIN}") == [451]
+    assert hand(late, f"Subject: stop\n\n> {path}\n", f"reply@{DOMAIN}", sender=person) == [451]
+    for node in others:
+        node.run(wait=False)
+    eventually(lambda: hand(late, dead, path) == [250], "it has the key", 30, every=0.2)
+    assert reasons(late, person) == {("hard_bounce", "*", "*")}
 
 
 def test_each_recipient_has_its_answer(mailed):
@@ -179,33 +288,45 @@ def test_without_a_majority_the_mail_stays(fresh):
     assert Api(made.node).decision(person) == "deny"
 
 
-def test_a_voter_dies_meanwhile(fresh):
-    """Each mail that was answered 250 is one mark on every node; all others come again."""
-    made = fresh("--mail-domain", DOMAIN, nodes=3)
-    people = [address() for _ in range(200)]
-    boxes = dict(zip(people, map(mailbox, Api(made.node).links(people))))
+def swaks(node, box):
+    """An opt-out by a program for testing mail servers; whether it has heard 250 for it."""
+    host, port = split(node.entry["lmtp"])
+    done = subprocess.run(
+        ["swaks", "--protocol", "LMTP", "--server", host, "--port", str(port), "--to", box,
+         "--from", "a@example.org", "--helo", "a.example.org", "--header", "Subject: unsubscribe"],
+        capture_output=True, text=True, timeout=90, check=False)
+    assert "<** 5" not in done.stdout, done
+    return "250 2.0.0 Quell: suppressed, unsubscribe" in done.stdout
+
+
+@pytest.mark.parametrize("victim", [2, 0], ids=["another", "the one that answers"])
+def test_a_voter_dies_meanwhile(fresh, victim):
+    """Each mail that was answered 250 is one mark without the dead voter; the others come again."""
+    made = fresh("--mail-domain", DOMAIN, "--loops", "1", nodes=3)
+    people = [address() for _ in range(MAILS)]
+    boxes = dict(zip(people, map(mailbox, Api(made.node).links(people)), strict=True))
     taken, put_off = [], []
 
     def send(person):
-        code, = hand(made.node, "Subject: unsubscribe\n\n", boxes[person], sender=person)
-        (taken if code == 250 else put_off).append(person)
-        assert code in (250, 451)
+        (taken if swaks(made.node, boxes[person]) else put_off).append(person)
 
-    with ThreadPoolExecutor(8) as clients:
+    with ThreadPoolExecutor(4) as clients:
         sending = [clients.submit(send, person) for person in people]
-        eventually(lambda: len(taken) > 50, "a quarter is taken")
-        made.nodes[2].kill()
+        eventually(lambda: len(taken) >= MAILS // 4, "a quarter is taken", 120)
+        made.nodes[victim].kill()
         for one in sending:
             one.result()
-    for person in put_off[:]:
-        eventually(lambda person=person: hand(
-            made.node, "Subject: unsubscribe\n\n", boxes[person], sender=person) == [250],
-            "it comes again", every=0.5)
-    made.nodes[2].run()
+    survivor = made.nodes[1]
+    eventually(lambda: all(reasons(survivor, person) for person in taken), "none is lost", 30)
+    for person in put_off:
+        eventually(lambda one=person: swaks(survivor, boxes[one]), "it comes again", 60)
+    made.nodes[victim].run()
     made.settle()
     for node in made.nodes:
         assert all(len(Api(node).marks(person)) == 1 for person in people)
-    eventually(lambda: made.node.status()["marks"]["count"] == len(people), "a mark each")
+    assert all(len(Api(survivor).marks(person)[0]["ids"]) == 1 for person in taken)
+    eventually(lambda: made.node.status()["marks"]["count"] == MAILS, "a mark each")
+    print(f"{MAILS} mails: {len(taken)} answered 250, {len(put_off)} came again, {MAILS} marks")
 
 
 def test_a_reader_that_ends_costs_one_mail(fresh):
@@ -223,16 +344,3 @@ def test_a_reader_that_ends_costs_one_mail(fresh):
     os.kill(readers[0], signal.SIGKILL)
     assert hand(node, mail, boxes[1], sender=people[1]) == [451]
     assert hand(node, mail, boxes[1], sender=people[1]) == [250]
-
-
-def test_swaks(mailed):
-    """A program for testing mail servers finds one."""
-    person = address()
-    box = mailbox(link(mailed, person))
-    host, port = mailed.entry["lmtp"].split(":")
-    done = subprocess.run(
-        ["swaks", "--protocol", "LMTP", "--server", host, "--port", port, "--to", box,
-         "--from", person, "--header", "Subject: unsubscribe"],
-        capture_output=True, text=True, timeout=60, check=False)
-    assert done.returncode == 0 and "250 2.0.0 Quell: suppressed, unsubscribe" in done.stdout, done
-    assert reasons(mailed, person)

@@ -1,29 +1,51 @@
 """What Quell reads in mails of real servers, beside what another reader found in them."""
 
+import collections
 import json
+import re
 import struct
 import subprocess
 import tarfile
 
 import pytest
 
-from cluster import BINARY
-from mails import SHARED, expected
+from api import Api
+from cluster import BINARY, address
+from mails import SHARED, expected, hand
 
 KINDS = ["other", "noise", "stop", "complaint", "dead", "bounce"]
 
-# The other reader calls these filtered, in the servers' own words the user is unknown.
+# Docs/decisions/0034-only-a-dead-address.md says why.
+MISSED = {"lhost-exim-37", "lhost-postfix-80"}
 UNKNOWN = {
-    "lhost-activehunter-02", "lhost-exchange2003-04", "lhost-mailfoundry-01", "lhost-office365-04",
-    "lhost-postfix-07", "lhost-receivingses-02", "lhost-sendmail-48", "lhost-x1-01", "lhost-x1-03",
-    "lhost-x2-01", "rfc3464-42", "rfc3464-57"}
+    "lhost-activehunter-02", "lhost-exchange2003-04", "lhost-mailfoundry-01", "lhost-postfix-07",
+    "lhost-receivingses-02", "lhost-x1-01", "lhost-x1-03", "lhost-x2-01", "rfc3464-42"}
+UNREAD = {f"lhost-dragonfly-{number}" for number in (10, 22, 24, 26)}
+
+
+@pytest.fixture(scope="module", name="labelled")
+def _labelled():
+    """The mails by name, under what the other reader takes them for."""
+    if not expected():
+        pytest.skip(f"{SHARED} is not there: 315 mails of real servers")
+    entries = map(json.loads, expected().read_text(encoding="utf-8").splitlines())
+    reports = {entry["file"]: entry["reports"] for entry in entries}
+    found = collections.defaultdict(dict)
+    with tarfile.open(SHARED / "mails.tar.gz") as mails:
+        for member in mails:
+            name = member.name.rpartition("/")[2]
+            if name not in reports:
+                continue
+            said = reports[name]
+            label = ("nothing" if not said else "hard" if all(one["hard"] for one in said)
+                     else "complaint" if said[0]["feedback"] == "abuse" else "other")
+            found[label][name.removesuffix(".eml")] = mails.extractfile(member).read()
+    return found
 
 
 @pytest.fixture(scope="module", name="read")
 def _read():
-    """Reads mails as a node does, in the process that it has for it; the kind of each."""
-    if not expected():
-        pytest.skip(f"{SHARED} is not there: 315 mails of real servers")
+    """Reads mails without a sender, as bounces come, in a node's process for it; their kind."""
     with subprocess.Popen([BINARY, "mail-child"], stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE) as child:
         def frame():
@@ -33,38 +55,41 @@ def _read():
         assert frame() == b""
 
         def read(mail):
-            child.stdin.write(struct.pack(">I", len(mail) + 1) + b"\0" + mail)
+            child.stdin.write(struct.pack(">I", len(mail) + 1) + b"\1" + mail)
             child.stdin.flush()
             return KINDS[frame()[0]]
         yield read
         child.stdin.close()
 
 
-def test_bounces_and_complaints(read):
-    """Dead addresses are found, and nothing else is taken for one."""
-    reports = {}
-    for line in expected().read_text(encoding="utf-8").splitlines():
-        entry = json.loads(line)
-        reports[entry["file"]] = entry["reports"]
-    found, missed, wrong, differing = [], [], [], set()
-    complaints = 0
-    with tarfile.open(SHARED / "mails.tar.gz") as mails:
-        for member in mails:
-            name = member.name.rpartition("/")[2]
-            if name not in reports or not reports[name]:
-                continue
-            kind = read(mails.extractfile(member).read())
-            complaints += kind == "complaint"
-            if all(report["hard"] for report in reports[name]):
-                (found if kind == "dead" else missed).append(name)
-            elif kind == "dead":
-                if {report["reason"] for report in reports[name]} == {"filtered"}:
-                    differing.add(name.removesuffix(".eml"))
-                else:
-                    wrong.append(name)
-    print(f"{len(found)} found, {len(missed)} missed, {len(wrong)} wrong, "
-          f"{len(differing)} differing, {complaints} complaints")
-    assert not wrong
-    assert differing <= UNKNOWN
-    assert len(found) >= 91 and len(missed) <= 4, missed
-    assert complaints == 6
+def test_bounces(labelled, read):
+    """Dead addresses are found, and where the two readers differ the docs say so."""
+    kinds = {label: {name: read(mail) for name, mail in mails.items()}
+             for label, mails in labelled.items()}
+    dead = {label: {name for name, kind in found.items() if kind == "dead"}
+            for label, found in kinds.items()}
+    for label, found in sorted(kinds.items()):
+        print(f"the other reader's {label}: {len(dead[label])} of {len(found)} taken for dead")
+    assert set(kinds["hard"]) - dead["hard"] == MISSED and len(dead["hard"]) == 93
+    assert dead["other"] == UNKNOWN
+    assert dead["nothing"] == UNREAD
+    assert {name for found in kinds.values() for name, kind in found.items()
+            if kind == "complaint"} == set(kinds["complaint"])
+
+
+def test_complaints_find_their_person(labelled, fresh):
+    """Each provider's report, had the message in it been ours: by any one of its sealed fields."""
+    node = fresh("--mail-domain", "m.example.com").node
+    api = Api(node)
+    assert len(labelled["complaint"]) == 6
+    for name, mail in labelled["complaint"].items():
+        text = mail.decode("ascii", "ignore").replace("\r", "")
+        at = re.search(r"(?im)^Content-Type: message/rfc822.*\n(.+\n)*\n", text).end()
+        for field in ("List-Unsubscribe", "CFBL-Feedback-ID", "Return-Path"):
+            person = address()
+            link, = api.links([person])
+            value = link["headers"].get(field, f"<{link['return_path']}>")
+            ours = f"{text[:at]}{field}: {value}\n{text[at:]}"
+            assert hand(node, ours, "complaints@m.example.com") == [250]
+            assert [mark["reason"] for mark in api.marks(person)] == ["complaint"], (name, field)
+    print("6 of 6 complaints with their person")

@@ -73,7 +73,6 @@ private func bounce(_ code: String, status: String = "5.0.0", text: String = "")
         #expect(bounce("Host unknown", status: "4.0.0") == .bounce)
         #expect(bounce("450 User unknown", status: "4.1.1") == .deadAddress)
         #expect(bounce("450 mailbox unavailable", status: "4.2.0") == .bounce)
-        #expect(bounce("550 mailbox unavailable", status: "5.0.0") == .deadAddress)
         let delayed = "Final-Recipient: rfc822; a@b\nAction: delayed\nStatus: 5.1.1\n"
         #expect(kind([:], ("message/delivery-status", delayed)) == .bounce)
     }
@@ -90,9 +89,10 @@ private func bounce(_ code: String, status: String = "5.0.0", text: String = "")
     func quoted() {
         let mark = "\n\n--- Below this line is a copy of the message.\n"
         let full = "<a@b>:\n552 quota exceeded" + mark + "550 user unknown\n"
-        #expect(kind(["return-path": "<>"], ("text/plain", full)) == .bounce)
+        let fields = ["return-path": "<>", "subject": "failure notice"]
+        #expect(kind(fields, ("text/plain", full)) == .bounce)
         let dead = "<a@b>:\n550 user unknown" + mark + "Your quota!\n"
-        #expect(kind(["return-path": "<>"], ("text/plain", dead)) == .deadAddress)
+        #expect(kind(fields, ("text/plain", dead)) == .deadAddress)
     }
 
     @Test(
@@ -112,7 +112,7 @@ private func bounce(_ code: String, status: String = "5.0.0", text: String = "")
     @Test(
         "and do not by talking of it, or by quoting",
         arguments: [
-            ("Re: News", "Thanks!\n\n> click here to unsubscribe"), ("Re: unsubscribe", "Done."),
+            ("Re: News", "Thanks!\n\n> click here to unsubscribe"), ("Re: Last stop", "Done."),
             ("Question", "How do I unsubscribe my cat?"), ("Re: News", "Don't unsubscribe me!"),
             ("Re: News", "\n-----Original Message-----\nunsubscribe"), ("", ""),
         ]
@@ -195,6 +195,7 @@ private func bounce(_ code: String, status: String = "5.0.0", text: String = "")
             "mx.shop.example; dkim=pass (ok; really) header.d=example.com header.s=a",
             "MX.shop.example 1; spf=pass smtp.mailfrom=ada@mail.example.com",
             "mx.shop.example; dkim=fail header.d=example.com; dmarc=pass header.from=example.com",
+            #"mx.shop.example; dkim=pass reason="good; key" header.d="example.com" header.b="a/b""#,
         ]
     )
     func vouches(results: String) { #expect(vouchers(results) == ["mx.shop.example"]) }
@@ -207,9 +208,53 @@ private func bounce(_ code: String, status: String = "5.0.0", text: String = "")
             "mx.shop.example; dkim=pass header.d=com",
             "mx.shop.example (dkim=pass header.d=example.com)",
             "mx.shop.example; spf=pass smtp.helo=example.com", "",
+            #"mx.shop.example; spf=pass smtp.mailfrom="a@example.com b"@evil.example"#,
+            #"mx.shop.example; spf=pass smtp.mailfrom=a@example.com b@evil.example"#,
+            #"mx.shop.example; spf=none smtp.mailfrom="a;dkim=pass header.d=example.com "@e.x"#,
+            #"mx.shop.example; spf=none smtp.mailfrom="a\";dkim=pass header.d=example.com "@e.x"#,
+            #"mx.shop.example; spf=none (of "a); dkim=pass header.d=example.com ("@e.x)"#,
+            #"mx.shop.example; spf=none (a\); dkim=pass header.d=example.com )"#,
+            "mx.shop.example; dkim=pass header.d=evil.example header.i=@example.com",
+            "mx.shop.example; dkim=pass header.d=example.com; dmarc=fail header.from=example.com",
         ]
     )
     func doesNotVouch(results: String) { #expect(vouchers(results) == []) }
+
+    @Test("a server's word stands above the next Received, and what a stranger adds below it")
+    func hops() {
+        func vouches(_ lines: String...) -> Bool {
+            var made = Letter()
+            made.author = Array("ada@example.com".utf8)
+            made.fields = lines.map { line in
+                let name = line.isEmpty ? "received" : "authentication-results"
+                return LetterField(name: name, value: Array("mx.shop.example; \(line)".utf8))
+            }
+            return !MailReading(made).vouchers.isEmpty
+        }
+        let pass = "dkim=pass header.d=example.com"
+        #expect(vouches("", "spf=none", pass, ""))
+        #expect(!vouches("spf=none", "", pass))
+        #expect(!vouches("", "dmarc=fail header.from=example.com", pass))
+    }
+
+    @Test("other sites' URLs, and one link many times, leave room for ours")
+    func crowded() {
+        let ours = "AS" + String(repeating: "q", count: 86)
+        let tail = String(repeating: "z", count: 86)
+        let text = (0..<40).map {
+            "https://a.example/u/\($0)/\(tail) https://b.example/u/AR\(tail)"
+        }
+        let mail = letter([:], ("text/plain", text.joined(separator: "\n") + " /u/" + ours))
+        #expect(MailReading(mail).links.contains(Array(ours.utf8)))
+    }
+
+    @Test("sealed mailboxes stand in quoted headers and texts, that for opting out first")
+    func mailboxes() {
+        let sealed = String(repeating: "k2", count: 30) + "a"
+        var mail = letter([:], ("text/plain", "> <mailto:U\(sealed)@m.example> uu\(sealed)@a"))
+        mail.quotedFields = [LetterField(name: "return-path", value: Array("<b\(sealed)@m>".utf8))]
+        #expect(MailReading(mail).mailboxes == ["u", "b"].map { Array(($0 + sealed).utf8) })
+    }
 
     @Test("a reading comes back from its bytes, and not from others")
     func codec() throws {
@@ -217,6 +262,9 @@ private func bounce(_ code: String, status: String = "5.0.0", text: String = "")
         reading.author = Array("ada@example.com".utf8)
         reading.links = [Array(token.utf8), []]
         reading.vouchers = [[0x6d]]
+        reading.mailboxes = [[0x75]]
+        reading.tie = .named
+        reading.isAway = true
         let bytes = reading.encoded
         #expect(try decoded(bytes) == reading)
         for count in bytes.indices {

@@ -6,6 +6,9 @@
 //     451     not durable, not read, nobody knows: the mail server keeps the mail and comes again
 //     550     somebody wants to stop, and nothing proves who: the answer goes back to them
 //
+// That a seal is none of ours is said only by a node that has just heard from the voters: another
+// may lack its key or its tenant.
+//
 // Always strict, whatever the node's policy: a click comes once, a mail comes again by itself.
 
 import Cluster
@@ -21,14 +24,14 @@ struct HandedMail {
     let sinceNanos: UInt64
     /// Nil while it is read, or written.
     var replies: [LMTPReply?]
-    /// What each is told once its write is durable.
-    var promises: [String]
+    /// The mark that each waits for.
+    var keys: [MarkKey?]
 
     init(_ recipients: [[UInt8]], nowNanos: UInt64) {
         self.recipients = recipients
         sinceNanos = nowNanos
         replies = Array(repeating: nil, count: recipients.count)
-        promises = Array(repeating: "", count: recipients.count)
+        keys = Array(repeating: nil, count: recipients.count)
     }
 }
 
@@ -42,7 +45,9 @@ extension ServingLoop: LMTPService {
             return nil
         } catch {
             // A bounce of long ago is taken, and changes nothing.
-            return error == .expired ? nil : LMTPReply(550, "5.1.1", "Quell: no such mailbox")
+            guard error != .expired else { return nil }
+            guard knowsAllKeys else { return .later(MailVerdict.behind) }
+            return LMTPReply(550, "5.1.1", "Quell: no such mailbox")
         }
     }
 
@@ -68,17 +73,19 @@ extension ServingLoop: LMTPService {
                 continue
             }
             let verdict = judge(reading, for: recipient)
-            door.metrics.mails[verdict.outcome.rawValue].add()
+            if let outcome = verdict.outcome { door.metrics.mails[outcome.rawValue].add() }
             switch verdict {
             case .nothing(let why):
                 answer(exchange, part, LMTPReply(250, "2.0.0", "Quell: \(why)"))
             case .unproven(let why):
                 answer(exchange, part, LMTPReply(550, "5.7.1", "Quell: \(why)"))
-            case .suppress(let key, let ref):
-                letters[exchange]?.promises[part] = "suppressed, \(key.reason.name ?? "")"
+            case .later(let why): answer(exchange, part, .later(why))
+            case .suppress(let key, let ref, let also):
+                letters[exchange]?.keys[part] = key
                 let tenant = catalog.tenant(key.person.tenant)
+                let named = tenant.map { drafts(naming: [(key, ref)], $0) } ?? []
                 send(
-                    (tenant.map { drafts(naming: [(key, ref)], $0) } ?? []) + [draft(key, .mail)],
+                    named + ([key] + also).map { draft($0, .mail) },
                     policy: .strict,
                     isOptOut: true,
                     caller: Caller(door: .lmtp, exchange: exchange, part: UInt32(part)),
@@ -94,10 +101,25 @@ extension ServingLoop: LMTPService {
         let part = Int(caller.part)
         switch outcome {
         case .durable:
-            let promise = letters[caller.exchange]?.promises[part] ?? ""
+            let promise = letters[caller.exchange]?.keys[part].map(written) ?? ""
             answer(caller.exchange, part, LMTPReply(250, "2.0.0", "Quell: \(promise)"))
         case .refused: answer(caller.exchange, part, .later("not on enough disks yet"))
         }
+    }
+
+    /// What has become of a mark: the node loop may have put a bounce on probation.
+    private func written(_ key: MarkKey) -> String {
+        func stands(_ key: MarkKey) -> Bool {
+            do {
+                return try known(key)?.isSuppressed(atSeconds: now().wallMillis / 1_000) == true
+            } catch { return false }
+        }
+        if key.reason != .hardBounce || stands(key) {
+            return "suppressed, \(key.reason.name ?? "")"
+        }
+        // A cache node may know neither.
+        return stands(key.probation)
+            ? "suppressed, soft_bounce: its domain is on probation" : "suppressed, for a bounce"
     }
 
     /// Notes an answer; all of them leave together, in the order of the recipients.
@@ -117,128 +139,11 @@ extension ServingLoop: LMTPService {
             lmtp?.complete(exchange, mail.replies.map { $0 ?? late })
         }
     }
-
-    /// Whom a sealed mailbox is about.
-    private func claims(of mailbox: [UInt8], _ id: UInt32) throws(TokenError) -> MailClaims {
-        let tenants = catalog.allTenants
-        let owners = tenants.filter { tenant in tenant.ring.keys.contains { $0.id == id } }
-        var fault = TokenError.unknownKey
-        // A key that no register names is made from the cluster's secret, once for each tenant.
-        let tried = owners.isEmpty ? tenants.prefix(Limits.mailTenantsCount) : owners[...]
-        for tenant in tried {
-            do throws(TokenError) {
-                return try tenant.ring.openMailbox(mailbox, nowMillis: now().wallMillis)
-            } catch { fault = error }
-        }
-        throw fault
-    }
-
-    /// What a mail means for one of its recipients.
-    private func judge(_ reading: MailReading, for recipient: [UInt8]) -> MailVerdict {
-        let mailbox = MailPlace.mailbox(of: recipient)
-        if let id = SealedMailbox.key(of: mailbox) {
-            let found: MailClaims
-            do { found = try claims(of: mailbox, id) } catch {
-                return .nothing("a return path of long ago")
-            }
-            return judge(reading.kind, found)
-        }
-        switch reading.kind {
-        case .noise: return .nothing("automatic, no request")
-        case .other: return .nothing("no request in it")
-        case .deadAddress, .bounce: return .nothing("a bounce that nothing proves")
-        case .complaint:
-            // A 5xx would end the provider's reports.
-            guard let claims = linked(reading) else { return .nothing("no link of ours in it") }
-            return suppress(claims, .complaint)
-        case .stop:
-            if let claims = linked(reading) { return suppress(claims, .unsubscribe) }
-            guard let claims = author(reading, of: mailbox) else {
-                return .unproven(
-                    "who asks, about which mail? use the unsubscribe link of the message"
-                )
-            }
-            return suppress(claims, .unsubscribe)
-        }
-    }
-
-    /// A mailbox that is sealed says who is meant.
-    private func judge(_ kind: MailKind, _ found: MailClaims) -> MailVerdict {
-        switch (kind, found.purpose) {
-        case (.noise, _): .nothing("automatic, no request")
-        case (.complaint, _): suppress(found.claims, .complaint)
-        case (.stop, _), (.other, .unsubscribe): suppress(found.claims, .unsubscribe)
-        case (.other, .returnPath): .nothing("no request in it")
-        case (.deadAddress, .returnPath): suppress(found.claims, .hardBounce)
-        case (.bounce, .returnPath): .nothing("the address may be alive")
-        case (.deadAddress, .unsubscribe), (.bounce, .unsubscribe): .nothing("a bounce")
-        }
-    }
-
-    private func suppress(_ claims: LinkClaims, _ reason: Reason) -> MailVerdict {
-        guard let tenant = catalog.tenant(claims.person.tenant), !tenant.isDeleted else {
-            return .nothing("the sender is no more")
-        }
-        // Nobody is there for any mail.
-        let scope = reason == .hardBounce ? .tenant : claims.scope
-        let heard = tenant.heard(reason, in: scope)
-        return .suppress(MarkKey(person: claims.person, scope: scope, reason: heard), claims.ref)
-    }
-
-    /// Of the links that a mail names, the first that is ours.
-    private func linked(_ reading: MailReading) -> LinkClaims? {
-        for link in reading.links { if let (_, claims) = opened(link) { return claims } }
-        return nil
-    }
-
-    /// The author, where our mail server vouches and the mailbox names the mail that is meant.
-    private func author(_ reading: MailReading, of mailbox: [UInt8]) -> LinkClaims? {
-        let address = reading.author
-        guard let server = config.authservID, reading.vouchers.contains(Array(server.utf8)),
-            case .success(let place) = MailPlace.find(MailPlace.name(in: mailbox), in: catalog),
-            let recipient = recipient(address.span, place.tenant)
-        else { return nil }
-        let person = Person(tenant: place.tenant.id, recipient: recipient)
-        return LinkClaims(person: person, scope: place.scope)
-    }
-}
-
-/// What becomes of a mail for one recipient.
-private enum MailVerdict {
-    /// With what the sender calls the person.
-    case suppress(MarkKey, [UInt8])
-    case nothing(String)
-    case unproven(String)
-
-    var outcome: MailOutcome {
-        switch self {
-        case .suppress(let key, _):
-            switch key.reason {
-            case .complaint: .complaint
-            case .hardBounce: .bounce
-            default: .optOut
-            }
-        case .nothing: .nothing
-        case .unproven: .unproven
-        }
-    }
 }
 
 extension LMTPReply {
     /// The mail server keeps the mail.
     fileprivate static func later(_ why: String) -> LMTPReply {
         LMTPReply(451, "4.3.0", "Quell: \(why)")
-    }
-}
-
-extension MailPlace {
-    /// What stands before the `@`.
-    fileprivate static func mailbox(of address: [UInt8]) -> [UInt8] {
-        Array(address[..<(address.lastIndex(of: 0x40) ?? address.endIndex)])
-    }
-
-    /// A mailbox names mail as Postfix's tables do, with `=` for the `@` behind a tenant.
-    fileprivate static func name(in mailbox: [UInt8]) -> [UInt8] {
-        mailbox.map { $0 == 0x3d ? 0x40 : $0 }
     }
 }

@@ -2,7 +2,7 @@
 //
 //     child says first     length u32 | nothing, or why it cannot
 //     node                 length u32 | from nobody u8 | mail
-//     child                length u32 | reading (Mail's codec); nothing for what is no mail
+//     child                length u32 | reading (Mail's codec)
 //
 // The node's end has a deadline for each mail, and begins another process after one that missed it,
 // ended, or has read some thousand.
@@ -22,7 +22,7 @@ struct MailChild {
     private var process: (pid: pid_t, toChild: Int32, fromChild: Int32)?
     private var readCount = 0
 
-    /// What a mail means; nil if it cannot be read, now or ever.
+    /// What a mail means; nil if it cannot be read now.
     mutating func read(_ mail: [UInt8], isFromNobody: Bool) -> MailReading? {
         if readCount >= Limits.mailsPerChildCount { end() }
         if process == nil { start() }
@@ -108,8 +108,9 @@ public enum MailWork {
         LetterReader.confine()
         guard MailPipe.write(MailPipe.frame([]), to: 1, until: .max) else { return nil }
         while let order = MailPipe.read(from: 0, until: .max), let first = order.first {
-            let letter = LetterReader.read(Array(order.dropFirst()))
-            let reading = letter.map { MailReading($0, isFromNobody: first == 1).encoded } ?? []
+            let content = Array(order.dropFirst())
+            let letter = LetterReader.read(content) ?? Letter(text: content)
+            let reading = MailReading(letter, isFromNobody: first == 1).encoded
             guard MailPipe.write(MailPipe.frame(reading), to: 1, until: .max) else { break }
         }
         return nil
