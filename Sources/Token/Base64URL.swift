@@ -27,8 +27,8 @@ enum Base64URL {
     }
 
     /// The bytes, or nil when the text is not what `encode` writes.
-    static func decode(_ text: Span<UInt8>) -> [UInt8]? {
-        guard text.count % 4 != 1, text.count <= Limits.tokenCharacters else { return nil }
+    static func decode(_ text: Span<UInt8>, limit: Int = Limits.tokenCharacters) -> [UInt8]? {
+        guard text.count % 4 != 1, text.count <= limit else { return nil }
         var out: [UInt8] = []
         out.reserveCapacity(text.count * 3 / 4)
         var pending: UInt32 = 0

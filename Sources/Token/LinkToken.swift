@@ -70,7 +70,12 @@ public enum LinkToken {
     /// The first 12 characters are version and tenant to the bit; `open` reads the others, and
     /// reading all of them twice would cost a click 0.3 us.
     public static func tenant(of text: Span<UInt8>) -> TenantID? {
-        guard text.count == length(of: text),
+        text.count == length(of: text) ? tenant(ofBeginning: text) : nil
+    }
+
+    /// The same of a text that may be cut or changed further on.
+    public static func tenant(ofBeginning text: Span<UInt8>) -> TenantID? {
+        guard text.count >= tenantCharacters,
             let bytes = Base64URL.decode(text.extracting(0..<tenantCharacters))
         else { return nil }
         var cursor = ByteCursor()
