@@ -177,11 +177,12 @@ struct Checkpoint {
             }
             if let register = entry.change.register {
                 try merge(register, transaction, &damage)
+                try keepAct(entry.change, transaction)
             }
             if case .consent(let key, _, let evidence) = entry.change.body {
                 let millis = entry.change.time.wallMillis
                 let proof = Proof(key: key, dot: entry.change.dot, millis: millis, evidence)
-                try keep(proof, transaction)
+                if try !transaction.isErased(key.person, tables) { try keep(proof, transaction) }
             }
             if let request = entry.change.request {
                 try remember(request, of: entry.change, at: now, transaction)
@@ -261,6 +262,7 @@ struct Checkpoint {
                 }
                 continue
             }
+            if key.reason == .erasure { try transaction.erase(key.person, passage, tables) }
             // The first opt-out of a person is its own history.
             let isAlone = at - first == 1 && !changes[Int(order[first].at)].change.isNote
             if isAlone, passage.before.isEmpty { continue }

@@ -102,6 +102,17 @@ public final class ExpiringFile: Sendable {
         try transaction.commit()
     }
 
+    /// Deletes some records as `write` does; where there is none, nothing is written.
+    public func remove(
+        lookingFrom position: inout [UInt8],
+        limit: Int,
+        isOver: ([UInt8]) -> Bool
+    ) throws(StorageError) {
+        let transaction = try WriteTransaction(environment)
+        try prune(transaction, from: &position, limit: limit, isOver)
+        try transaction.commit()
+    }
+
     private func prune(
         _ transaction: borrowing WriteTransaction,
         from position: inout [UInt8],

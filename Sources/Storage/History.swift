@@ -121,7 +121,9 @@ extension Checkpoint {
         _ transaction: borrowing WriteTransaction
     ) throws(StorageError) {
         let dropped = passage.dropped
-        guard !dropped.isEmpty else { return }
+        guard !dropped.isEmpty, try !transaction.isErased(passage.key.person, tables) else {
+            return
+        }
         var (count, isImported) = try past(of: passage, transaction)
         for one in dropped where count < Limits.pastOfMarkCount {
             let stands =

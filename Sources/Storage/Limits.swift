@@ -57,6 +57,10 @@ extension Limits {
     /// Suppressions kept of one mark behind those that it names: whoever has a link may press its
     /// button all day, and 3 KB tell as much as all of it.
     static let pastOfMarkCount = 32
+    /// Milliseconds that a scrub waits for the log to be emptied: it was replayed just before.
+    static let scrubCloseMillis: UInt64 = 600_000
+    /// Bytes of a segment that a scrub clears with one write: 16 flushes a segment.
+    static let scrubStepBytes = 1 << 20
     /// Idempotency keys forgotten in one checkpoint: twice what it can add.
     public static let forgetRequestsCount = 2 * checkpointChangesCount
 

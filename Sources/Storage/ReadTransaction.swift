@@ -220,7 +220,7 @@ public enum StoredMark: Equatable, Sendable {
         switch try read(dot.key, in: tables.index, into: &buffer) {
         case .absent: return nil
         case .damaged: return .damaged
-        case .intact: return DotTarget(buffer)
+        case .intact: return try withRefs(DotTarget(buffer))
         }
     }
 

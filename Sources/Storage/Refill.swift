@@ -137,6 +137,7 @@ public struct Refill {
         }
         let meta = opening.state.tables.meta
         let transaction = try WriteTransaction(opening.state.environment)
+        try transaction.eraseAll(opening.state.tables)
         try transaction.set(.sketchKey0, to: key.k0, in: meta)
         try transaction.set(.sketchKey1, to: key.k1, in: meta)
         try transaction.set(scan.digest, in: meta)

@@ -19,7 +19,7 @@ extension Checkpoint {
         var found: [ToldRef] = []
         for entry in changes {
             guard case .refs(let refs) = entry.change.body else { continue }
-            for one in refs.entries {
+            for one in refs.entries where !one.isBlank {
                 let ref = KeptRef(time: entry.change.time, sealed: one.sealed)
                 found.append(ToldRef(key: one.key, ref: ref))
             }
@@ -50,6 +50,7 @@ extension Checkpoint {
         _ told: ToldRef,
         _ transaction: borrowing WriteTransaction
     ) throws(StorageError) {
+        guard try !transaction.isErased(told.key.person, tables) else { return }
         var key: [UInt8] = []
         told.key.encode(into: &key)
         let kept = told.ref

@@ -31,7 +31,7 @@ extension DotTarget {
         case .holds, .own: return nil
         case .list, .refs, .opaque:
             var bytes: [UInt8] = []
-            change.encode(into: &bytes)
+            change.withoutRefs.encode(into: &bytes)
             self = .whole(bytes)
         }
     }

@@ -1,0 +1,116 @@
+// Erasure: while a mark of that reason stands against somebody, nothing is kept but their marks.
+//
+//     the mark comes     their rows of `evidence` and `history` go, in the same transaction
+//     while it stands    no such row is written, whoever brings it
+//
+// The mark is the order. It reaches every node as marks do, by push, pull, repair or a restore, so
+// a node that was off erases when it learns of it, and no list of people to forget has to travel.
+// What the files still hold in pages and sectors that are no longer used: Scrub.swift.
+
+public import Suppression
+
+extension Person {
+    /// The mark that says that they asked to be forgotten.
+    public var erasure: MarkKey { MarkKey(person: self, scope: .tenant, reason: .erasure) }
+}
+
+extension WriteTransaction {
+    /// Whether an erasure stands; a damaged mark says no, as nothing erased comes back.
+    func isErased(_ person: Person, _ tables: StateTables) throws(StorageError) -> Bool {
+        var key: [UInt8] = []
+        person.erasure.encode(into: &key)
+        var buffer = Unsealed()
+        guard case .intact = try read(key, in: tables.marks, into: &buffer) else { return false }
+        return decodedMark(buffer)?.suppressions.isEmpty == false
+    }
+
+    /// Erases where a person's erasure mark has changed from one state to the other.
+    ///
+    /// A node that was off may learn of an erasure and of its end at once; it erases as well.
+    func erase(
+        _ person: Person,
+        _ passage: (before: Mark, after: Mark),
+        _ tables: StateTables
+    ) throws(StorageError) {
+        let wasMissed = passage.after.covered.contains { !passage.before.hasSeen($0) }
+        guard wasMissed || !passage.after.suppressions.isEmpty else { return }
+        try deleteRows(of: person, in: tables.evidence)
+        try deleteRows(of: person, in: tables.history)
+    }
+
+    /// Erases everybody against whom an erasure stands: sources of a restore may differ in age.
+    func eraseAll(_ tables: StateTables) throws(StorageError) {
+        for table in [tables.evidence, tables.history] {
+            var start: [UInt8] = [0]
+            while let key = try firstKey(from: start, in: table) {
+                start = key + [0]
+                guard key.count >= MarkKey.encodedBytes else { continue }
+                var place = ByteCursor()
+                let person: Person
+                do { person = try MarkKey(key.span, at: &place).person } catch { continue }
+                if try isErased(person, tables) { try deleteRows(of: person, in: table) }
+            }
+        }
+    }
+
+    private func deleteRows(of person: Person, in table: Table) throws(StorageError) {
+        var prefix: [UInt8] = []
+        person.encode(into: &prefix)
+        while let key = try firstKey(from: prefix, in: table), key.starts(with: prefix) {
+            try delete(key, in: table)
+        }
+    }
+
+    private func firstKey(from start: [UInt8], in table: Table) throws(StorageError) -> [UInt8]? {
+        var found: [UInt8]?
+        let cursor = try self.cursor(table)
+        _ = try cursor.seek(start) { key, _ in found = key.copied }
+        return found
+    }
+}
+
+extension ReadTransaction {
+    /// Whether an erasure stands in the state, and the state has nothing but marks of the person.
+    public func isErased(_ person: Person) throws(StorageError) -> Bool {
+        guard case .present(let mark) = try mark(person.erasure), !mark.suppressions.isEmpty
+        else { return false }
+        var prefix: [UInt8] = []
+        person.encode(into: &prefix)
+        var hasRows = false
+        for table in [\StateTables.evidence, \StateTables.history] {
+            _ = try walk(table, after: prefix) { key, _ in
+                if person.starts(key) { hasRows = true }
+                return false
+            }
+        }
+        return !hasRows
+    }
+
+    /// The tenants that have marks.
+    public func tenants() throws(StorageError) -> [TenantID] {
+        var all: [TenantID] = []
+        var next: UInt64? = 0
+        while let lowest = next.take() {
+            var start: [UInt8] = []
+            start.append(bigEndian: lowest)
+            try walkMarks(from: start) { key, _ in
+                guard key.count >= 8 else { return true }
+                let id: UInt64 = key.copied.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+                all.append(TenantID(raw: id))
+                if id < .max { next = id + 1 }
+                return false
+            }
+        }
+        return all
+    }
+}
+
+extension Span<UInt8> {
+    /// The bytes, to keep beyond their transaction.
+    var copied: [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(count)
+        for i in indices { bytes.append(self[i]) }
+        return bytes
+    }
+}

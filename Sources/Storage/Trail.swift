@@ -1,0 +1,81 @@
+// The trail: every write of a register, which is all that admins do.
+//
+//     key     33 zeros | dot of the write 24 B                      in the table `history`
+//     value   milliseconds since 1970 u64, 0 for not known | register, without its signature
+//
+// A register keeps its last value alone, as a mark does. No tenant has the id 0, so these rows lie
+// ahead of everybody's history, and backups and seals have them without knowing of them.
+
+public import Suppression
+
+/// One write of a register.
+public struct Act: Equatable, Sendable {
+    /// When, in milliseconds since 1970; 0 where a pull brought it.
+    public let millis: UInt64
+    /// What was written; the value is empty where it may hold a secret.
+    public let register: Register
+
+    static let prefix: [UInt8] = [UInt8](repeating: 0, count: MarkKey.encodedBytes)
+    /// Registers whose values are kept: a secret that was replaced must not stay for ever.
+    fileprivate static let plain: [[UInt8]] = [
+        "key/", "admin/", "deployer/", "voters", "function/", "ban/", "stream/", "topic/",
+        "format", "ledger", "undo",
+    ].map { Array($0.utf8) }
+}
+
+extension Checkpoint {
+    /// Notes the write of a register; a replay finds it there.
+    mutating func keepAct(
+        _ change: Change,
+        _ transaction: borrowing WriteTransaction
+    ) throws(StorageError) {
+        guard let register = change.register, register != .refused,
+            let dot = change.indexedDots.last
+        else { return }
+        let isPlain = Act.plain.contains { register.name.starts(with: $0) }
+        let kept = Register(
+            name: register.name,
+            generation: register.generation,
+            final: register.final,
+            value: isPlain ? register.value : [],
+            author: register.author,
+            signature: []
+        )
+        record.begin { $0.append(contentsOf: Act.prefix + dot.key) }
+        record.seal {
+            $0.append(bigEndian: change.time.wallMillis)
+            kept.encode(into: &$0)
+        }
+        try transaction.putIfAbsent(record, in: tables.history)
+    }
+}
+
+extension ReadTransaction {
+    /// Some acts behind a place, and where to go on; nil at the end.
+    ///
+    /// - Throws: `.corrupt` where one cannot be read: a trail with a hole is none.
+    public func acts(
+        after place: [UInt8],
+        limit: Int
+    ) throws(StorageError) -> (acts: [Act], next: [UInt8]?) {
+        var acts: [Act] = []
+        var next: [UInt8]?
+        var isDamaged = false
+        var buffer = Unsealed()
+        _ = try walk(\.history, after: Act.prefix + place) { key, value in
+            let bytes = key.copied
+            guard bytes.starts(with: Act.prefix) else { return false }
+            do throws(DecodeError) {
+                try buffer.open(key: key, value: value)
+                var cursor = buffer.cursor
+                let millis = try cursor.u64(buffer.bytes.span)
+                let register = try Register(buffer.bytes.span, at: &cursor)
+                acts.append(Act(millis: millis, register: register))
+            } catch { isDamaged = true }
+            if acts.count >= limit { next = Array(bytes.dropFirst(Act.prefix.count)) }
+            return next == nil && !isDamaged
+        }
+        guard !isDamaged else { throw .corrupt("an entry of the trail is damaged") }
+        return (acts, next)
+    }
+}
