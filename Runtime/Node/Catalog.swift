@@ -68,6 +68,8 @@ struct KnownTenant: Sendable {
     var streams: NameTable<KnownStream> = NameTable()
     /// What functions may use for it, by name.
     var secrets: [String: [UInt8]] = [:]
+    /// How its pages look; nil for as they come.
+    var look: PageLook?
 
     /// The words for a scope, `*` for a wildcard; nil for an id that no register names.
     func words(of scope: Scope) -> (stream: [UInt8], topic: [UInt8])? {
@@ -124,6 +126,10 @@ final class Catalog: Sendable {
     let format: UInt16?
     /// Under which marks are hashed for digests; nil until the cluster's secret is known.
     let sketchKey: SketchKey?
+    /// Signs statements; nil until the cluster's secret is known.
+    let notary: Notary?
+    /// The newest seal of the history; nil before the first.
+    let ledgerHead: LedgerHead?
     /// What links name the cluster by; 0 until its secret is known.
     let clusterID: UInt64
     /// What functions may use for everybody, by name.
@@ -171,6 +177,8 @@ final class Catalog: Sendable {
         voters = builder.voters
         format = builder.format
         sketchKey = builder.sketchKey
+        notary = builder.notary
+        ledgerHead = builder.ledgerHead
         clusterID = builder.clusterID
         sharedSecrets = builder.sharedSecrets
         unusable = builder.unusable
@@ -256,6 +264,8 @@ struct CatalogBuilder {
     var voters: VoterSet?
     var format: UInt16?
     var sketchKey: SketchKey?
+    var notary: Notary?
+    var ledgerHead: LedgerHead?
     var clusterID: UInt64 = 0
     var sharedSecrets: [String: [UInt8]] = [:]
     var unusable: [String] = []
@@ -316,6 +326,9 @@ struct CatalogBuilder {
             if let route = FunctionRoute(path + "/*") { linkRoutes.append(route) }
             if isAllowed { prefixes.append(path) }
         case .ban(let digest, let name): bans.append(KnownBan(digest: digest, name: name))
+        case .ledger(let number, let head, let millis):
+            ledgerHead = LedgerHead(number: number, hash: head, sealedMillis: millis)
+        case .pages: byRank[1].append((register, setting))
         case .tenant: byRank[0].append((register, setting))
         case .stream: byRank[1].append((register, setting))
         case .topic: byRank[2].append((register, setting))
@@ -332,6 +345,7 @@ struct CatalogBuilder {
             return
         }
         sketchKey = SketchKey(bytes: secret.derivedKey("sketch-1"))
+        notary = Notary(secret)
         clusterID = CatalogBuilder.prefix(secret.derivedKey("cluster-id-1")) | 1
         for (register, setting) in byRank.joined() {
             do { try add(register, setting, secret) } catch { reject(register) }
@@ -389,6 +403,8 @@ struct CatalogBuilder {
             } else {
                 tenants[tenant]?.secrets[name] = opened
             }
+        case .pages(let tenant, let json): tenants[tenant]?.look = PageLook.kept(json)
+        case .ledger: break
         case .key, .admin, .clusterSecret, .voters, .format, .deployer, .function, .ban,
             .prefix, .recovery, .backup, .era, .accept:
             break

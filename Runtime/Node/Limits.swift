@@ -136,6 +136,14 @@ enum Limits {
     static let recognisedKeysCount = 8
     /// Checks of a batch answered in one turn: about 0.5 ms.
     static let checksPerTurnCount = 512
+    /// Minutes of traffic that a node keeps for its console: a day, 400 KB.
+    static let trafficMinutesCount = 1_440
+    /// Milliseconds without rows after which the console takes the next ones for another list.
+    static let importPauseMillis: UInt64 = 60_000
+    /// Rows of the history that the node loop reads for one page of facts or acts: about 2 ms.
+    static let historyPageCount = 512
+    /// Bytes of the place where such a page ends: a table and a key of 57.
+    static let historyPlaceBytes = 64
     /// Links of a batch made in one turn: about 1 ms.
     static let linksPerTurnCount = 128
     /// Marks of an export read in one turn: about 0.5 ms, and 64 KiB of answer.
@@ -232,6 +240,9 @@ enum Limits {
     static let stateWordsCount = 1_024
     /// Records on the disk that a write looks at, for whether they are over.
     static let stateDiskSweepCount = 1_024
+    /// Records on the disk that are held against the erasures each second: about 5 ms, and a
+    /// million in eight minutes.
+    static let stateErasedSweepCount = 2_048
     /// Milliseconds that functions' state may take to write its last second down at the end.
     static let stateEndMillis = 1_000
     /// Bytes that functions may keep on a node, as an operator may set it.

@@ -36,6 +36,8 @@ struct Caller: Hashable, Sendable {
     let exchange: Exchange
     /// Which part of an import, or of what a function staged, or which recipient; 0 for all else.
     var part: UInt32 = 0
+    /// The answer names nodes: those that hold a write, or all that keep marks.
+    var asksForNodes = false
 }
 
 /// To a serving loop.
@@ -49,6 +51,8 @@ enum LoopMessage: Sendable {
     /// The gate said yes; a page may offer to take back these of the drafts. No dots where a cache
     /// node owes the write and nobody has minted any.
     case acknowledged(Caller, Durability, DotRange?, undoable: [Int])
+    /// The nodes that a caller has asked for, just ahead of its answer.
+    case nodes(Caller, [String])
     /// The gate said no.
     case refused(Caller, Refusal)
     /// Every write before the question shows in the state from this local sequence number on.

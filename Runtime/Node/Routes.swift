@@ -75,7 +75,7 @@ struct Methods: OptionSet, Sendable {
 /// The routes of the public listener, the busiest first.
 enum PublicRoute: RouteTable {
     case optOut, check, suppressions, suppress, consent, links, imports, export, changes, people
-    case history, undo
+    case history, undo, report, proof
     case functionMethods, function, live, ready, openAPI
 
     static let all = allCases
@@ -87,6 +87,8 @@ enum PublicRoute: RouteTable {
         case .suppressions: Route("/v1/suppressions", [.get, .head], .key(.suppress))
         case .suppress: Route("/v1/suppressions", .post, .key(.suppress))
         case .history: Route("/v1/history", .get, .key(.suppress))
+        case .report: Route("/v1/report", .get, .key(.suppress))
+        case .proof: Route("/v1/proof", .get, .anybody)
         case .consent: Route("/v1/consents", .post, .key(.consent))
         case .undo: Route("/v1/undo", .post, .key(.consent))
         case .links: Route("/v1/links", .post, .key(.link))
@@ -120,6 +122,7 @@ enum AdminRoute: RouteTable {
     case page, style, script
     case session, logIn, logOut
     case check, suppressions, suppress, consent, history
+    case facts, tellHead, trail, look, setLook, traffic
     case status, members, leave, evict
     case voters, changeVoters
     case releases, finalize
@@ -156,6 +159,12 @@ enum AdminRoute: RouteTable {
         case .suppress: Route("/v1/suppressions", .post, .admin)
         case .history: Route("/v1/history", .get, .viewing)
         case .consent: Route("/v1/consents", .post, .admin)
+        case .facts: Route("/v1/ledger", .get, .admin)
+        case .tellHead: Route("/v1/ledger", .post, .admin)
+        case .trail: Route("/v1/trail", .get, .admin)
+        case .look: Route("/v1/pages", .get, .admin)
+        case .setLook: Route("/v1/pages", .post, .admin)
+        case .traffic: Route("/v1/traffic", .get, .viewing)
         case .status: Route("/v1/status", [.get, .head], .viewing)
         case .members: Route("/v1/members", [.get, .head], .viewing)
         case .leave: Route("/v1/leave", .post, .admin)

@@ -83,6 +83,8 @@ public struct Suppressed: Sendable {
     public let until: String?
     /// What the caller may not expect: mail that goes on all the same.
     public let note: String?
+    /// What `quell verify` checks, where it was asked for.
+    public let receipt: String?
     /// The node's answer as one line of JSON.
     public let json: String
 }

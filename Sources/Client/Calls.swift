@@ -79,6 +79,7 @@ extension QuellClient {
     ///   - until: when a `soft_bounce` or a `pause` ends, RFC 3339 or a day alone; nil leaves it to
     ///     the node. No other reason ends by itself.
     ///   - ref: what the sender calls the person, told with each change of the mark.
+    ///   - receipt: the answer has a signed receipt.
     ///   - idempotencyKey: makes repeats of this very request harmless; random when nil.
     public func suppress(
         address: String,
@@ -87,9 +88,10 @@ extension QuellClient {
         reason: String? = nil,
         until: String? = nil,
         ref: String? = nil,
+        receipt: Bool = false,
         idempotencyKey: String? = nil
     ) throws(ClientError) -> Suppressed {
-        var request = Request(post: "/v1/suppressions") { json in
+        var request = Request(post: "/v1/suppressions" + (receipt ? "?receipt" : "")) { json in
             json.field("address", address)
             json.field("stream", stream)
             json.field("topic", topic)
@@ -107,6 +109,7 @@ extension QuellClient {
             durability: durability,
             until: json["until"]?.string,
             note: json["note"]?.string,
+            receipt: json["receipt"]?.string,
             json: json.text
         )
     }

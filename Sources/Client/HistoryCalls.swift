@@ -71,7 +71,7 @@ public struct PersonHistory: Sendable {
     /// Nothing yet.
     public init() {}
 
-    fileprivate init(lines: [HistoryLine], wholeSince: String?) {
+    init(lines: [HistoryLine], wholeSince: String?) {
         self.lines = lines
         self.wholeSince = wholeSince
     }

@@ -31,6 +31,8 @@ public struct AuditRules: Sendable {
     public var transactional: Set<String> = []
     /// Milliseconds behind an opt-out in which a message may still go out.
     public var graceMillis: UInt64 = 60_000
+    /// Of each message that should not have been sent, the oldest opt-out is looked for.
+    public var measuresDelays: Bool = false
 
     /// The usual ones.
     public init() {}
@@ -54,6 +56,8 @@ public struct SentAudit {
     public private(set) var findings: [AuditFinding] = []
     /// Messages that it was found of.
     private var found: Set<Int> = []
+    /// Of those, since when the oldest opt-out stood; a bounce is none.
+    private var optedOut: [Int: UInt64] = [:]
 
     /// Begins with nothing.
     public init(_ rules: AuditRules) { self.rules = rules }
@@ -130,7 +134,8 @@ public struct SentAudit {
             if json["suppressed"]?.bool == true, let since, let start = Timestamp.parse(since),
                 start + rules.graceMillis < message.millis
             {
-                note(nth, reason, since)
+                note(nth, reason, since, millis: start)
+                if rules.measuresDelays { open.insert(nth) }
             } else {
                 open.insert(nth)
             }
@@ -140,7 +145,7 @@ public struct SentAudit {
     /// People whose marks do not tell, with their messages.
     public func undecided() -> [String: [Int]] {
         var people: [String: [Int]] = [:]
-        for nth in open.subtracting(found) {
+        for nth in rules.measuresDelays ? open : open.subtracting(found) {
             people[messages[nth].address, default: []].append(nth)
         }
         return people
@@ -165,16 +170,24 @@ public struct SentAudit {
                     isUnknown = true
                     continue
                 }
-                note(nth, line.reason, line.at ?? "an unknown time")
-                isUnknown = false
-                break
+                note(nth, line.reason, line.at ?? "an unknown time", millis: line.millis)
             }
-            if isUnknown { unknownCount += 1 }
+            if isUnknown, !found.contains(nth) { unknownCount += 1 }
         }
         return unknownCount
     }
 
-    private mutating func note(_ nth: Int, _ reason: String, _ since: String) {
+    /// How many messages went out later than a deadline allows.
+    public func lateCount(_ deadline: OptOutDeadline) -> Int {
+        optedOut.count { nth, since in
+            messages[nth].millis > deadline.end(after: since, graceMillis: rules.graceMillis)
+        }
+    }
+
+    private mutating func note(_ nth: Int, _ reason: String, _ since: String, millis: UInt64) {
+        if reason != Reason.hardBounce.name, reason != Reason.softBounce.name {
+            optedOut[nth] = min(optedOut[nth] ?? .max, millis)
+        }
         // Two marks of one person may both forbid it.
         guard found.insert(nth).inserted else { return }
         findings.append(AuditFinding(message: messages[nth], reason: reason, since: since))

@@ -55,6 +55,8 @@ public enum Limits {
     public static let forgoneKeysCount = 65_536
     /// Bytes of a sealed secret for functions: 8 KiB, four certificates, and what sealing adds.
     public static let sealedSettingBytes = 8_192 + 64
+    /// Bytes of the look of a tenant's pages: a logo of 10 KiB, and words in a few languages.
+    public static let pagesSettingBytes = 24_576
     /// Bytes of a human name of a tenant, stream, topic or key.
     public static let nameBytes = 64
 }

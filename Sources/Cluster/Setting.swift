@@ -13,6 +13,8 @@
 //     format                               u16: written on every disk from now on (upgrade)
 //     deployer/PUBLICKEY                   name
 //     function/NAME                        digest 0 or 32 B | previous digest 0 or 32 B | more
+//     ledger                               number u64 | head 32 B | when, milliseconds u64
+//     pages/T                              JSON: how its pages look
 //     ban/DIGEST                           digest 32 B | name of the function
 //     secret/T/NAME                        name | sealed value, empty for one that is no more
 //     prefix/PATH                          path | u8 1, or 0 for one that is allowed no more
@@ -115,6 +117,10 @@ public enum Setting: Equatable, Sendable {
     case ban(ArtifactDigest, name: String)
     /// Functions may have paths of their own below this one, such as `/pages`.
     case prefix(String, isAllowed: Bool)
+    /// The newest seal of the history.
+    case ledger(number: UInt64, head: [UInt8], sealedMillis: UInt64)
+    /// How the pages of a tenant look.
+    case pages(TenantID, json: [UInt8])
     /// To whom backups are sealed, by public key.
     case recovery(publicKey: [UInt8])
     /// When a backup was last made and proved.
@@ -147,6 +153,8 @@ public enum Setting: Equatable, Sendable {
             case .function(let activation): "function/" + activation.name
             case .secret(let tenant, let name, _): "secret/" + hex(tenant.raw) + "/" + name
             case .ban(let digest, _): "ban/" + digest.bytes.map { hex($0) }.joined()
+            case .ledger: "ledger"
+            case .pages(let tenant, _): "pages/" + hex(tenant.raw)
             // The path begins with the slash.
             case .prefix(let path, _): "prefix" + path
             case .recovery(let publicKey): "recovery/" + publicKey.map { hex($0) }.joined()
@@ -211,6 +219,13 @@ public enum Setting: Equatable, Sendable {
         case .ban(let digest, let name):
             out.append(field: digest.bytes)
             out.append(field: Array(name.utf8))
+        case .ledger(let number, let head, let sealedMillis):
+            out.append(bigEndian: number)
+            out.append(field: head)
+            out.append(bigEndian: sealedMillis)
+        case .pages(let tenant, let json):
+            out.append(bigEndian: tenant.raw)
+            out.append(field: json)
         case .prefix(let path, let isAllowed):
             out.append(field: Array(path.utf8))
             out.append(isAllowed ? 1 : 0)
@@ -295,6 +310,13 @@ public enum Setting: Equatable, Sendable {
         case "ban":
             guard let digest = ArtifactDigest(try cursor.secret(bytes)) else { throw .malformed }
             self = .ban(digest, name: try cursor.name(bytes))
+        case "ledger":
+            let number = try cursor.u64(bytes)
+            let head = try cursor.secret(bytes)
+            self = .ledger(number: number, head: head, sealedMillis: try cursor.u64(bytes))
+        case "pages":
+            let tenant = TenantID(raw: try cursor.u64(bytes))
+            self = .pages(tenant, json: try cursor.field(bytes, limit: Limits.pagesSettingBytes))
         case "prefix":
             let path = try cursor.name(bytes)
             self = .prefix(path, isAllowed: try cursor.flag(bytes))

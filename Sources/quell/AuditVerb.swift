@@ -35,6 +35,8 @@ struct Audit: ParsableCommand {
     var transactional: [String] = []
     @Option(name: .long, help: "How long after an opt-out mail may still go out, as 60s or 10d.")
     var grace = "60s"
+    @Flag(name: .long, help: "Count what was too late for GDPR, Gmail, Yahoo, CAN-SPAM and CASL.")
+    var deadlines = false
     @OptionGroup var target: Target
     @Flag(name: .long, help: "One JSON object a finding, and one at the end.")
     var json = false
@@ -45,6 +47,8 @@ struct Audit: ParsableCommand {
         var findings = 0
         var invalid = 0
         var unknown = 0
+        /// By the name of a deadline.
+        var late: [String: Int] = [:]
         /// Somebody whose history says since when nodes know everything.
         var somebody: String?
     }
@@ -55,6 +59,10 @@ struct Audit: ParsableCommand {
         rules.topic = topic
         rules.transactional = Set(transactional)
         rules.graceMillis = try graceMillis()
+        rules.measuresDelays = deadlines
+        guard !deadlines || rules.graceMillis <= 172_800_000 else {
+            throw Failure(.usage, "--grace \(grace) would hide what is later than 48 hours")
+        }
         let doors = try target.publicDoors()
         let nodes = try EveryNode(doors)
         let input = try open()
@@ -127,6 +135,7 @@ struct Audit: ParsableCommand {
         total.messages += audit.count
         total.findings += audit.findings.count
         total.invalid += audit.invalidCount
+        for one in OptOutDeadline.all { total.late[one.name, default: 0] += audit.lateCount(one) }
     }
 
     private func write(_ finding: AuditFinding) {
@@ -151,6 +160,13 @@ struct Audit: ParsableCommand {
             wholeSince = try nodes.history(of: address).wholeSince
         }
         let unjudged = total.unknown + log.faultsCount
+        for one in OptOutDeadline.all where deadlines {
+            let count = total.late[one.name] ?? 0
+            let row = JSONText.object([
+                ("deadline", .text(one.name)), ("late", .number(Int64(count))),
+            ])
+            print(json ? row : "\(one.words)\t\(count) too late")
+        }
         if json {
             print(
                 JSONText.object([

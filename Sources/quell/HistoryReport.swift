@@ -30,7 +30,7 @@ struct HistoryReport {
             }
             if addresses.count > 1 { print("\(address.name):") }
             if history.lines.isEmpty { print("nothing is known of \(address.name)") }
-            for line in history.lines { print(text(of: line)) }
+            for line in history.lines { print(HistoryReport.text(of: line)) }
             if let since = history.wholeSince { print("every change since \(since) is here") }
         }
         guard nodes.unreached.isEmpty else {
@@ -39,7 +39,8 @@ struct HistoryReport {
         }
     }
 
-    private func text(of line: HistoryLine) -> String {
+    /// One change for people.
+    static func text(of line: HistoryLine) -> String {
         let place = "\(line.stream ?? "?"):\(line.topic ?? "?")"
         let time = line.at ?? "at an unknown time"
         if line.isConsent {
@@ -76,9 +77,17 @@ final class EveryNode {
     /// What those who answer know together.
     func history(of address: String) throws(Failure) -> PersonHistory {
         var history = PersonHistory()
+        try each { client throws(ClientError) in
+            history.join(try client.history(address: address))
+        }
+        return history
+    }
+
+    /// Asks one after the other; fails when none answers.
+    func each(_ ask: (QuellClient) throws(ClientError) -> Void) throws(Failure) {
         for (node, client) in clients where !unreached.contains(node) {
             do throws(ClientError) {
-                history.join(try client.history(address: address))
+                try ask(client)
             } catch {
                 let failure = Failure(error)
                 // A cache node saw no change, so nothing of it is missing.
@@ -95,6 +104,5 @@ final class EveryNode {
             }
         }
         if unreached.count == clients.count, let last { throw last }
-        return history
     }
 }

@@ -36,6 +36,8 @@ struct Suppress: ParsableCommand {
     var until: String?
     @Option(name: .long, help: "Your own name for the person, told with each change. One address.")
     var ref: String?
+    @Flag(name: .long, help: "Print a signed receipt for each, which `quell verify` checks.")
+    var receipt = false
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print the node's JSON.")
     var json = false
@@ -47,6 +49,7 @@ struct Suppress: ParsableCommand {
         guard ref == nil || all.count == 1 else { throw Failure.refOfMany }
         var refused: [String] = []
         var isOneStored = false
+        var unsignedCount = 0
         for address in all {
             let done: Suppressed
             do throws(Failure) {
@@ -57,7 +60,8 @@ struct Suppress: ParsableCommand {
                         topic: scope.topic,
                         reason: reason,
                         until: until,
-                        ref: ref
+                        ref: ref,
+                        receipt: receipt
                     )
                 }
             } catch {
@@ -75,7 +79,17 @@ struct Suppress: ParsableCommand {
             }
             let place = "\(scope.stream):\(scope.topic)"
             let end = done.until.map { " until \($0)" } ?? ""
-            print("suppressed \(address.name) in \(place)\(end) (\(done.durability))")
+            let line = "suppressed \(address.name) in \(place)\(end) (\(done.durability))"
+            if receipt {
+                note(line)
+                guard let signed = done.receipt else {
+                    unsignedCount += 1
+                    continue
+                }
+                print(signed)
+            } else {
+                print(line)
+            }
             if let why = done.note, notes.insert(why).inserted { note(why) }
         }
         guard refused.isEmpty else {
@@ -84,6 +98,9 @@ struct Suppress: ParsableCommand {
                 .rejectedRows,
                 "\(refused.count) of \(all.count) addresses are not suppressed; see above"
             )
+        }
+        guard unsignedCount == 0 else {
+            throw Failure(.unknown, "\(unsignedCount) came without a receipt; is the node older?")
         }
     }
 }

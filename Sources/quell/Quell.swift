@@ -15,6 +15,8 @@ import Node
             MakeLink.self, Import.self, Export.self, Status.self, Members.self, Repair.self,
             TenantVerb.self, StreamVerb.self, TopicVerb.self, KeyVerb.self, LinkKeyVerb.self,
             AdminKeyVerb.self,
+            ReportVerb.self, Erase.self, ScrubVerb.self, Verify.self, ProofVerb.self,
+            SealVerb.self, TrailVerb.self, PagesVerb.self,
             DeployerVerb.self, ContextVerb.self, Doctor.self, Voters.self, Leave.self, Evict.self,
             UpgradeVerb.self, Backup.self, RestoreVerb.self, Recover.self, Forward.self, Audit.self,
             UndoVerb.self, Lint.self, Fn.self, FunctionChild.self, MailChildVerb.self,

@@ -68,6 +68,25 @@ def test_a_repeated_opt_out_keeps_its_first_time(cluster, tmp_path):
     assert audit(cluster, "-", "--stream", "marketing", code=1, stdin=text)[0] == [2]
 
 
+def test_deadlines(cluster, tmp_path):
+    """Each law's count of what was too late, from the first opt-out, weekends left out."""
+    reader, friday = address(), 1_700_222_400  # 2023-11-17T12:00:00Z
+    imported(cluster, tmp_path, [reader], friday)
+    wider = quell("import", "-", "--stream", "*", "--cluster", cluster.file,
+                  stdin=f"address,unsubscribed_at\n{reader},2023-11-30T12:00:00Z\n")
+    assert wider.returncode == 0, wider
+    eventually(lambda: len(Api(cluster.node).ok(
+        "GET", f"/v1/history?address={reader}")["history"]) == 2, "both")
+    delays = [30, 3_600, 2 * DAY, 2 * DAY + 1, 14 * DAY, 14 * DAY + 1]
+    done = quell("audit", "--sent", "-", "--stream", "marketing", "--deadlines", "--json",
+                 "--cluster", cluster.file,
+                 stdin="to,at\n" + "".join(f"{reader},{friday + delay}\n" for delay in delays))
+    assert done.returncode == 1, done
+    late = {row["deadline"]: row["late"]
+            for row in map(json.loads, done.stdout.splitlines()) if "deadline" in row}
+    assert late == {"gdpr": 5, "providers": 3, "can_spam": 1, "casl": 1}
+
+
 def test_what_cannot_be_read_is_not_left_out(cluster, tmp_path):
     """A row without a time is no proof: exit code 2, and the row is named."""
     log = tmp_path / "sent.csv"

@@ -10,13 +10,13 @@ import urllib.parse
 import pytest
 from selenium.webdriver.common.keys import Keys
 
-from api import Api, problem
+from api import Api, one_click, problem
 from browser import Browser
 from cluster import Cluster, address, call, eventually, quell
 from fn import deploy, edit, greet
 from planted import delete, linked
 
-PAGES = ["Health", "Person", "Functions", "Lists", "Voters and repair"]
+PAGES = ["Health", "Traffic", "Person", "Functions", "Lists", "Voters and repair"]
 
 
 @pytest.fixture(scope="module")
@@ -258,6 +258,42 @@ def test_roll_a_function_back(browser, three, tmp_path):
     browser.reads(f"greet serves {first[:12]} again.")
     eventually(lambda: call(three.node.http, "GET", "/f/greet/Ada").text.startswith("Hello"),
                "the first version answers")
+
+    deploy(three, folder, "--canary", "10")
+    go(browser, "Health")
+    go(browser, "Functions")
+    browser.reads("On trial as a canary", "10 %")
+    browser.keep_picture("canary")
+    assert browser.findings() == []
+    browser.press("Promote greet")
+    browser.press("Promote")
+    browser.reads("The trial of greet is over.")
+    eventually(lambda: call(three.node.http, "GET", "/f/greet/Ada").text.startswith("Welcome"),
+               "the canary answers everybody")
+
+
+def test_traffic(browser, fresh):
+    """Plots, budgets and lists say what the node has done; a team sees its own lists alone."""
+    one = fresh()
+    api, readers = Api(one.node), [address() for _ in range(3)]
+    for reader in readers:
+        one_click(one.node, api.token(reader))
+    api.check_many(readers + [address() for _ in range(1_200)])
+    assert quell("import", "-", "--stream", "marketing", "--cluster", one.file,
+                 stdin="".join(f"list.{n}@people.example\n" for n in range(2_500))).returncode == 0
+    browser.resize(1280)
+    enter(browser, one.node, one.add_key("view"))
+    go(browser, "Traffic")
+    browser.reads("Opt-outs by link\n3 in all", "Checks allowed\n1,200 in all", "0 of 1,203",
+                  "100 %", "2,500")
+    bars = browser.driver.execute_script(
+        "return [...document.querySelectorAll('figure path')].map(one => one.getBBox().height > 0)")
+    assert bars == [True, True, False, True, True, False]
+    browser.keep_picture("traffic")
+    assert quell("tenant", "add", "rival", "--cluster", one.file).returncode == 0
+    rival = json.loads(quell("key", "add", "look", "--tenant", "rival", "--scopes", "view",
+                             "--json", "--cluster", one.file).stdout)["key"]
+    assert ask(one.node, bearer(rival), "/v1/traffic").json()["imports"] == []
 
 
 def test_repair_with_its_differences(browser, three, tmp_path):

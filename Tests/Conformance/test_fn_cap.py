@@ -12,8 +12,9 @@ import pytest
 import redis
 
 from api import Api
-from cluster import Cluster, address, call, eventually, split
+from cluster import Cluster, address, call, eventually, quell, split
 from fn import LATER, deploy, edit, fn, shipped
+from statements import said as stated
 
 THREADS = {"state", "state-disk", "state-remove"}
 
@@ -194,6 +195,27 @@ def test_counts_outlive_a_node(three):
         node.run()
         eventually(lambda: decision(node, person, "m0") == "allow", "it knows again")
         assert decision(node, person, "m9") == "deny"
+
+
+def test_an_erasure_takes_the_counts(three):
+    """From memory and file, also of a node that was off; a signed check counts as any does."""
+    person, away = address(), three.nodes[2]
+    eventually(lambda: len({kept(each) for each in three.nodes}) == 1, "all know the same")
+    before = kept(three.node)
+    answer = Api(three.node).ok("GET", f"/v1/check?stream=marketing&address={person}&signed")
+    assert stated(answer["statement"])["results"][0]["decision"] == "allow"
+    all_have_written(three, before + 1)
+    away.stop()
+    Api(three.node).suppress(person, "*", "*", "erasure")
+    away.run()
+    all_keep(three, before)
+    digest = bytes.fromhex(
+        Api(three.node).ok("POST", "/v1/people", {"addresses": [person]})["people"][0])
+    away.stop()
+    assert quell("scrub", "--data", away.data).returncode == 0
+    assert digest not in (away.data / "handlers.mdb").read_bytes()
+    away.run()
+    all_keep(three, before)
 
 
 def test_counts_outlive_all_nodes(three):

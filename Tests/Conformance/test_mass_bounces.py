@@ -122,6 +122,7 @@ def test_a_provider_calls_everybody_unknown(three, firing):
     undo(three, "december.example", *EVER, "--apply", code=1)
     last = api.ok("GET", f"/v1/history?address={people[0]}")["history"][-1]
     assert last["evidence"]["operation"] == done["operation"]
+    assert quell("trail", "--cluster", three.file).stdout.count(done["operation"]) == 1
 
 
 def test_a_service_that_repeats_itself(three):

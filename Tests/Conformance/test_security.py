@@ -15,6 +15,7 @@ import pytest
 
 from api import Api, problem
 from cluster import ROOT, Cluster, address, call, quell
+from statements import said
 
 PAGE = ROOT / "Docs" / "security.md"
 MARKS = (
@@ -202,6 +203,7 @@ def test_another_tenants_key(tenants):
         "suppressions-head": (f"?address={reader}", None, 200),
         "suppress-post": ("", {**place, "address": reader}, 404),
         "history-get": (f"?address={reader}", None, 200),
+        "report-get": (f"?address={reader}", None, 200),
         "consent-post": ("", {**place, **consent}, 404),
         "undo-post": ("", {"reason": "hard_bounce", "domain": "*", "from": "2020-01-01",
                            "to": "2099-01-01", "apply": True}, 200),
@@ -219,6 +221,9 @@ def test_another_tenants_key(tenants):
                 assert set(answer.json()) == {"cursor", "staleness_ms"}, "no line, only the end"
             elif operation["operationId"] == "people-post":
                 assert answer.json() != own.send("POST", "/v1/people", body).json()
+            elif operation["operationId"] == "report-get":
+                told = said(answer.json()["statement"])
+                assert told["marks"] == told["history"] == [] and told["tenant"] != "demo"
             elif operation["operationId"] == "undo-post":
                 assert answer.json()["kept"] == 0
                 assert own.ok("POST", "/v1/undo", body)["kept"] == 1

@@ -276,6 +276,63 @@ async function health() {
   ];
 }
 
+// Traffic.
+
+const sum = (numbers) => numbers.reduce((all, one) => all + one, 0);
+const number = (count) => count.toLocaleString("en");
+
+/** A bar for each minute, an hour at least; its caption says the same in words. */
+function plot(title, counts, kind = "") {
+  const width = Math.max(60, counts.length);
+  const most = Math.max(...counts);
+  const words = `${number(sum(counts))} in all, at most ${number(most)} a minute`;
+  const picture = place("plot").content.firstElementChild.cloneNode(true);
+  picture.setAttribute("viewBox", `0 0 ${width} 100`);
+  picture.setAttribute("aria-label", `${title}: ${words}`);
+  picture.setAttribute("class", kind);
+  picture.firstElementChild.setAttribute("d", counts.map((count, at) => count === 0 ? ""
+    : `M${width - counts.length + at} 100v${-Math.max(2, 96 * count / most)}h1V100z`).join(""));
+  const hours = Math.round(width / 6) / 10;
+  return make("figure", {},
+    make("figcaption", {}, make("b", {}, title), make("br"), words), picture,
+    make("p", {}, make("span", {}, `${hours} h ago`), make("span", {}, "now")));
+}
+
+/** One objective: how much of what it may get wrong is left. */
+function objective(title, percent, wrong, all) {
+  const left = all === 0 ? 1 : 1 - wrong / (all * (100 - percent) / 100);
+  return [title, `${percent} %`, `${number(wrong)} of ${number(all)}`,
+    left > 0 ? good(`${Math.floor(left * 100)} %`) : bad("spent")];
+}
+
+async function traffic() {
+  const { minutes, imports, at } = await get("v1/traffic");
+  const total = (...names) => sum(names.flatMap((name) => minutes[name]));
+  const pace = ({ rows, first, last }) =>
+    number(Math.round(rows * 1000 / Math.max(1000, Date.parse(last) - Date.parse(first))));
+  const isComing = (list) => Date.parse(at) - Date.parse(list.last) < 5000;
+  return [
+    make("p", {}, "What this node has answered since its start, a day at most."),
+    make("div", { class: "plots" },
+      plot("Opt-outs by link", minutes.clicks), plot("All writes", minutes.acknowledged),
+      plot("Refused writes", minutes.refused, "wrong"), plot("Checks allowed", minutes.allowed),
+      plot("Checks denied", minutes.denied), plot("Checks unknown", minutes.unknown, "wrong")),
+    make("h2", {}, "Objectives"),
+    table(["Objective", "Goal", "Missed", "Budget left"], [
+      objective("Writes are answered yes", 99.95, total("refused"),
+        total("refused", "acknowledged")),
+      objective("Every node denies within 1.05 s", 99, total("late"), total("seen")),
+      objective("Checks are allow or deny", 99.9, total("unknown"),
+        total("allowed", "denied", "unknown")),
+    ]),
+    make("h2", {}, "Imported lists"),
+    table(["Tenant", "Begun", "Rows so far", "Rows a second", "State"], imports.map((list) => [
+      list.tenant, time(list.first), number(list.rows), pace(list),
+      isComing(list) ? "coming in" : "no more rows",
+    ])),
+  ];
+}
+
 // One person.
 
 async function tenants() {
@@ -382,8 +439,12 @@ async function functions() {
         one.error ? bad(`Error: ${one.error}.`) : good("No error.")),
       failures.length === 0 ? null
         : table(["Failure", "Times"], failures.map(([cause, count]) => [cause, count])),
-      wanted?.digest
-        && button("Roll back", (event) => rollBack(one.name, event.target), "plain", one.name),
+      wanted?.trial ? trial(wanted, label(one.name, wanted.trial.digest)) : null,
+      wanted?.reverted ? make("p", {}, bad(
+        `The voters took ${label(one.name, wanted.reverted.digest)} back.`)) : null,
+      wanted?.digest && !wanted.trial
+        ? button("Roll back", (event) => rollBack(one.name, event.target), "plain", one.name)
+        : null,
       versions(one.name).length === 0 ? null : table(["Version", "Published", "Message", "Nodes"],
         versions(one.name).map((version) => [
           label(one.name, version.digest), time(version.published), version.message || "-",
@@ -393,6 +454,29 @@ async function functions() {
         make("summary", {}, "Last lines of its log"),
         make("pre", {}, one.lines.slice(-20).map((line) => `${line.at} ${line.text}\n`).join(""))));
   });
+}
+
+/** A version on trial: what each node has seen of it, and its two ends. */
+function trial({ name, trial: { kind, percent, digest }, reports }, version) {
+  const end = (word, text, path, body) => button(word, async ({ target }) => {
+    if (!await confirmed(`${word}: ${name}?`, text, word)) return;
+    await attempt(async () => {
+      await ask("POST", path, {}, { name, ...body });
+      await fill("functions");
+      say(`The trial of ${name} is over.`);
+    }, target);
+  }, "plain", name);
+  return make("div", {},
+    make("h3", {}, `On trial as a ${kind}: ${version}, ${percent} %`),
+    table(["Node", "Calls", "Failed", "Differing", "State"],
+      reports.filter((one) => one.digest === digest).map((one) => [
+        one.node, one.calls, one.failed, one.differing,
+        one.broken ? bad(one.cause ?? "broken") : good("well"),
+      ])),
+    make("p", {},
+      end("Promote", "It serves everybody from now on.", "v1/functions/promote"), " ",
+      end("End trial", "What serves answers everybody again.", `v1/functions/${kind}`,
+        { percent: 0 })));
 }
 
 async function rollBack(name, source) {
@@ -479,6 +563,7 @@ async function repair(isDry, result, source) {
 
 const pages = {
   health: { title: "Health", content: health, isLive: true },
+  traffic: { title: "Traffic", content: traffic, isLive: true },
   person: { title: "Person", content: person },
   functions: { title: "Functions", content: functions },
   lists: { title: "Lists", content: lists },

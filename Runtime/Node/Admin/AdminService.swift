@@ -126,9 +126,14 @@ extension NodeLoop: HTTPService {
         switch route {
         case .live, .ready, .metrics, .openAPI, .page, .style, .script, .session, .logIn, .logOut,
             .check, .suppressions, .history, .status, .members, .voters, .repairProgress, .streams,
-            .topics:
+            .topics, .traffic:
             throw Refused.noAdminPath
         case .suppress, .consent: return try relay(route, call, for: .admin(admin), exchange)
+        case .facts: try facts(call, into: &answer)
+        case .tellHead: return try tellHead(call, by: admin, exchange)
+        case .trail: try trail(call, into: &answer)
+        case .look: try pages(call, into: &answer)
+        case .setLook: return try setPages(call, by: admin, exchange)
         case .leave: try leave(into: &answer)
         case .evict: try evict(call, into: &answer)
         case .changeVoters: return try changeVoters(try call.json(), exchange)
@@ -191,6 +196,7 @@ extension NodeLoop: HTTPService {
                 json.endObject()
             }
         case .status: status(into: &answer)
+        case .traffic: traffic(for: viewer, into: &answer)
         case .members: members(into: &answer)
         case .voters: answer.json { write(core.votersInForce, into: &$0) }
         case .repairProgress: repairProgress(into: &answer)

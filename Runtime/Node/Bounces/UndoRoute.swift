@@ -153,6 +153,9 @@ final class UndoJob: StateJob {
             if meant.isEmpty { continue }
             if isHard { hardCount += 1 } else { probationCount += 1 }
             guard let record else { continue }
+            if hardCount + probationCount == 1 {
+                part.append(.undoAct(record.evidence, atMillis: loop.now().wallMillis))
+            }
             let evidence = try tenant.ring.sealEvidence(record.evidence, of: key)
             part.append(.consent(key, covers: meant.map(\.dot), evidence: evidence))
         }

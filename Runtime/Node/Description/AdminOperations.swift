@@ -18,6 +18,12 @@ extension AdminRoute: DescribedRoutes {
         case .script: Operation("Its script.", as: "text/javascript")
         case .session, .logIn, .logOut: session
         case .check, .suppressions, .suppress, .consent, .history: person(method)
+        case .facts: .facts
+        case .tellHead: .tellHead
+        case .trail: .trail
+        case .traffic: .traffic
+        case .look: .look
+        case .setLook: .setLook
         case .status: Operation("This node.", answer: .status)
         case .members:
             Operation(

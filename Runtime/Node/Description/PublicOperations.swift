@@ -28,9 +28,12 @@ extension PublicRoute: DescribedRoutes {
                     "history": .list(.happening), "node": .text, "whole_since": Shape.time.orNull,
                 ])
             )
+        case .report: .report
+        case .proof: .proof
         case .suppress:
             Operation(
                 "Stop mail.",
+                query: [.receipt],
                 json: .object(
                     ["address": .address, "stream": .nameOrAll],
                     optional: [
@@ -40,7 +43,7 @@ extension PublicRoute: DescribedRoutes {
                 ),
                 answer: .object(
                     ["id": .text, "durability": .words(["quorum", "local"])],
-                    optional: ["until": .time, "note": .text]
+                    optional: ["until": .time, "note": .text, "receipt": .text]
                 ),
                 .notFound,
                 .conflict,
@@ -146,7 +149,7 @@ extension Operation {
 
     fileprivate static let optOut = Operation(
         "Opt out (RFC 8058), or a button of the page. What is no form of the page is an opt-out.",
-        query: [.preferences],
+        query: [.preferences, .receipt],
         as: "text/plain",
         .tooManyRequests,
         .unavailable
@@ -164,6 +167,7 @@ extension Operation {
             Parameter("topic", .text, "Which of the stream; left out: any."),
             Parameter("address", .text, "Whom to; may be repeated.", isRequired: true),
             Parameter("message", .text, "Your name for it, where a function counts messages."),
+            .signed,
         ],
         answer: .checked,
         .notFound
@@ -171,6 +175,7 @@ extension Operation {
 
     fileprivate static let checkMany = Operation(
         "May these be sent? The results come in the order asked.",
+        query: [.signed],
         json: .object(
             ["stream": .nameOrAll, "addresses": .list(.text, 1, Limits.batchAddressesCount)],
             optional: ["topic": Shape.text.orNull, "message": .any]
@@ -262,18 +267,17 @@ extension Shape {
         ],
         optional: ["return_path": text]
     )
-    fileprivate static let checked = object([
-        "results": list(
-            object(
-                [
-                    "address": text, "decision": words(["allow", "deny", "unknown"]),
-                    "reason": text.orNull, "since": time.orNull,
-                ],
-                optional: ["not_before": time]
-            )
-        ),
-        "staleness_ms": count.orNull, "node": text,
-    ])
+    private static let result = object(
+        [
+            "address": text, "decision": words(["allow", "deny", "unknown"]),
+            "reason": text.orNull, "since": time.orNull,
+        ],
+        optional: ["not_before": time]
+    )
+    fileprivate static let checked = object(
+        ["results": list(result), "staleness_ms": count.orNull, "node": text],
+        optional: ["statement": text]
+    )
     private static let tally = object(["count": count, "line": count])
     fileprivate static let imported = object(
         [

@@ -85,6 +85,7 @@ final class NodeLoop: Turn {
     /// Which domains call too many people unknown, and which of them the log has named.
     var bounces: BounceBreaker
     var namedDomains: Set<DomainTag> = []
+    var traffic = Traffic()
     var unsaidKeys = UnsaidKeys()
     /// What the log has committed, on its way to whoever follows it.
     var feed: FeedDesk
@@ -242,6 +243,7 @@ final class NodeLoop: Turn {
         case .write(let write): requested(write)
         case .checkpoint(let loop, let caller):
             store.requestCheckpoint()
+            if caller.asksForNodes { tell(loop, .nodes(caller, keepers)) }
             tell(loop, .checkpointing(caller, through: shownThrough))
         case .follow(let loop, let hasReaders): follow(loop, hasReaders)
         case .listening(let index): listening.insert(index)
@@ -421,6 +423,7 @@ final class NodeLoop: Turn {
         defer { if hasGuests { guests.step(.did(.show(sequence: sequence, change))) } }
         keeper.insert(change)
         countBounce(change)
+        countImport(change)
         shownThrough = max(shownThrough, sequence)
         // What people are called no check asks for; the feed hears of it by itself.
         if change.refs != nil, change.request == nil { return }
@@ -483,6 +486,7 @@ final class NodeLoop: Turn {
         step(.ticked)
         feedTick()
         bouncesTick()
+        if traffic.isDue(atNanos: now) { noteTraffic() }
         if hasGuests { guests.tick() }
         holders?.tick()
         joiningTick()

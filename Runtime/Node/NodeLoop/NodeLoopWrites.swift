@@ -138,6 +138,7 @@ extension NodeLoop {
         if durability == .local { owed.insert(dots.interval, of: dots.origin) }
         switch waiters.removeValue(forKey: ticket) {
         case .serving(let loop, let caller, let undoable):
+            if caller.asksForNodes { tell(loop, .nodes(caller, core.voters(holding: dots))) }
             // If the mailbox is full the caller times out and asks again; the write is durable.
             tell(loop, .acknowledged(caller, durability, dots, undoable: undoable))
         case .guest(let number, let undoable):

@@ -20,6 +20,8 @@ struct CheckQuestion {
     private(set) var addresses: [[UInt8]] = []
     /// Not empty.
     private(set) var message: [UInt8]?
+    /// The answer is signed as well.
+    var record: CheckRecord?
     private var stream: [UInt8]?
     private var topic: [UInt8]?
     private var others: [(name: [UInt8], value: [UInt8])] = []

@@ -33,6 +33,7 @@ extension ServingLoop {
         }
         let (tenant, key) = (asker.tenant, asker.key)
         let (scope, streamClass) = try question.place(in: tenant)
+        question.record = try record(of: question, call, tenant, scope)
         let addresses = question.addresses
         guard addresses.count <= Limits.checksPerTurnCount else {
             guard hasRoomForJob(of: tenant.id, into: &answer) else { return .answered }
@@ -63,12 +64,12 @@ extension ServingLoop {
                 of: queries,
                 tenant,
                 message: question.message,
-                .http(exchange, addresses, verdicts)
+                .http(exchange, addresses, verdicts, question.record)
             )
             return .later
         }
         tally(verdicts[...])
-        answer.checks(addresses, verdicts, staleness, node: config.name)
+        answer.checks(addresses, verdicts, staleness, node: config.name, question.record)
         return .answered
     }
 
@@ -158,7 +159,8 @@ extension HTTPAnswer {
         _ addresses: [[UInt8]],
         _ verdicts: [(Verdict, isValid: Bool)],
         _ stalenessNanos: UInt64?,
-        node: String
+        node: String,
+        _ record: CheckRecord? = nil
     ) {
         json { json in
             json.beginObject()
@@ -170,6 +172,9 @@ extension HTTPAnswer {
             json.endArray()
             json.staleness(stalenessNanos)
             json.field("node", node)
+            if let record {
+                json.field("statement", record.signed(addresses, verdicts, stalenessNanos))
+            }
             json.endObject()
         }
     }

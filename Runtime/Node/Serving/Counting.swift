@@ -45,7 +45,7 @@ struct CountedChecks {
     /// Where the answer goes.
     enum Answer {
         /// GET or POST /v1/check.
-        case http(Exchange, [[UInt8]], [(Verdict, isValid: Bool)])
+        case http(Exchange, [[UInt8]], [(Verdict, isValid: Bool)], CheckRecord?)
         /// A piece of a long one; its verdicts begin here.
         case job(CheckJob, first: Int)
         /// A run of commands.
@@ -171,13 +171,13 @@ extension ServingLoop {
     private func settle(_ checks: CountedChecks, _ refused: [(place: Int, Verdict)]) {
         let now = now()
         switch checks.answer {
-        case .http(let exchange, let addresses, var verdicts):
+        case .http(let exchange, let addresses, var verdicts, let record):
             for (place, verdict) in refused { verdicts[place].0 = verdict }
             view.confirm(checks.queries, now: now, &verdicts[...])
             let staleness = view.stalenessNanos(now: now)
             tally(verdicts[...])
             completeHTTP(exchange) {
-                $0.checks(addresses, verdicts, staleness, node: config.name)
+                $0.checks(addresses, verdicts, staleness, node: config.name, record)
             }
         case .job(let job, let first):
             job.settle {

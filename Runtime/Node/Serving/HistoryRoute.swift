@@ -44,10 +44,23 @@ extension ServingLoop {
             throw Refused(.badRequest, "`address` is no e-mail address.")
         }
         let person = Person(tenant: tenant.id, recipient: recipient)
-        let (all, fromMillis) = try happenings(of: person)
-        let proves = asker.key.scopes.contains(.consent)
+        let members = try history(of: person, tenant, proves: asker.key.scopes.contains(.consent))
         answer.json { json in
             json.beginObject()
+            members(&json)
+            json.field("node", config.name)
+            json.endObject()
+        }
+    }
+
+    /// Writes `history` and `whole_since` into an open object.
+    func history(
+        of person: Person,
+        _ tenant: KnownTenant,
+        proves: Bool
+    ) throws -> (inout JSONWriter) -> Void {
+        let (all, fromMillis) = try happenings(of: person)
+        return { [self] json in
             json.key("history")
             json.beginArray()
             for one in all {
@@ -55,10 +68,8 @@ extension ServingLoop {
                 json.happening(one, tenant, by: name, proves: proves)
             }
             json.endArray()
-            json.field("node", config.name)
             json.key("whole_since")
             if let fromMillis { json.time(millis: fromMillis) } else { json.null() }
-            json.endObject()
         }
     }
 

@@ -57,6 +57,7 @@ final class CheckJob: Job {
     var tenant: TenantID { key.tenant }
     private let addresses: [[UInt8]]
     private let message: [UInt8]?
+    private let record: CheckRecord?
     private let key: KnownKey
     private let scope: Scope
     private let streamClass: StreamClass
@@ -75,6 +76,7 @@ final class CheckJob: Job {
         self.exchange = exchange
         addresses = question.addresses
         message = question.message
+        record = question.record
         self.key = key
         self.scope = scope
         self.streamClass = streamClass
@@ -94,8 +96,9 @@ final class CheckJob: Job {
             return false
         }
         guard verdicts.count == addresses.count else { return false }
+        let node = loop.config.name
         loop.completeHTTP(exchange) {
-            $0.checks(self.addresses, self.verdicts, self.stalenessNanos, node: loop.config.name)
+            $0.checks(self.addresses, self.verdicts, self.stalenessNanos, node: node, self.record)
         }
         return true
     }
@@ -278,7 +281,8 @@ extension ServingLoop {
     func begin(_ job: StateJob, into answer: inout HTTPAnswer) -> Disposition {
         let exchange = job.exchange
         guard hasRoomForJob(of: job.tenant, into: &answer) else { return .answered }
-        guard node.post(.checkpoint(loop: index, Caller(door: .http, exchange: exchange))) else {
+        let caller = Caller(door: .http, exchange: exchange, asksForNodes: job is ReportJob)
+        guard node.post(.checkpoint(loop: index, caller)) else {
             answer.unavailable("This node is too busy; try again later.")
             return .answered
         }

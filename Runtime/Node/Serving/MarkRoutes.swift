@@ -37,17 +37,15 @@ extension ServingLoop {
         }
         let stamp = try stamp(call, body, tenant, asker.key)
         let named = drafts(naming: [(mark, try ref(body))], tenant)
+        let address = try body.required("address")
+        let isWeak = tenant.isWeak(mark.reason, in: try scope(of: body, tenant))
         send(
             named + [draft(mark, .api, until: until)],
             policy: .strict,
             stamp: stamp,
-            caller: Caller(door: call.door, exchange: exchange),
+            caller: caller(of: call, exchange, about: .address(address)),
             by: asker.key,
-            pending: .suppression(
-                tenant: tenant.id,
-                mark,
-                isWeak: tenant.isWeak(mark.reason, in: try scope(of: body, tenant))
-            )
+            pending: .suppression(tenant: tenant.id, mark, isWeak: isWeak)
         )
         return .later
     }

@@ -35,7 +35,7 @@ extension ServingLoop {
                 )
                 return .answered
             }
-            page(call, nil, .badToken, exchange, into: &answer)
+            page(call, nil, .badToken, of: self.tenant(ofBroken: token), exchange, into: &answer)
             return .answered
         }
         switch call.method {
@@ -44,9 +44,9 @@ extension ServingLoop {
             answer.field("Allow", "GET, HEAD, OPTIONS, POST")
             answer.sendEmpty()
             return .answered
-        case .post: return post(call, claims, tenant, exchange, into: &answer)
+        case .post: return post(call, token, claims, tenant, exchange, into: &answer)
         case .get, .head:
-            page(call, Described(claims, tenant, call), .page, exchange, into: &answer)
+            page(call, Described(claims, tenant, call), .page, of: tenant, exchange, into: &answer)
             return .answered
         default:
             answer.methodNotAllowed("GET, HEAD, OPTIONS, POST")
@@ -72,6 +72,7 @@ extension ServingLoop {
 
     private func post(
         _ call: Call,
+        _ link: [UInt8],
         _ claims: LinkClaims,
         _ tenant: KnownTenant,
         _ exchange: Exchange,
@@ -91,7 +92,7 @@ extension ServingLoop {
         switch intent {
         case .page, .choose(.topics([])):
             // With no topic ticked: that is a choice, too, and the page says what it did.
-            page(call, described, .page, exchange, into: &answer)
+            page(call, described, .page, of: tenant, exchange, into: &answer)
             return .answered
         case .oneClick: (outcome, source) = (.oneClick, .oneClick)
         case .confirm(let all):
@@ -120,8 +121,8 @@ extension ServingLoop {
             drafts,
             policy: config.policy,
             isOptOut: true,
-            caller: Caller(door: .http, exchange: exchange),
-            pending: .optOut(response, tenant: tenant.id, keys: keys)
+            caller: caller(of: call, exchange, about: .link(link)),
+            pending: .optOut(dressed(response, tenant, call), tenant: tenant.id, keys: keys)
         )
         return .later
     }
@@ -182,7 +183,7 @@ extension ServingLoop {
                 nowMillis: now().wallMillis
             )
         } catch {
-            page(call, described, .undoRefused, exchange, into: &answer)
+            page(call, described, .undoRefused, of: tenant, exchange, into: &answer)
             return .answered
         }
         let evidence = Array("{\"method\":\"undo\"}".utf8)
@@ -192,11 +193,12 @@ extension ServingLoop {
             from: peer(of: exchange),
             isPreferences: call.asksForPreferences
         )
+        let shown = dressed(response, tenant, call)
         send(
             drafts,
             policy: .strict,
             caller: Caller(door: .http, exchange: exchange),
-            pending: .optOut(response, tenant: tenant.id, keys: items.map(\.key))
+            pending: .optOut(shown, tenant: tenant.id, keys: items.map(\.key))
         )
         return .later
     }
@@ -232,6 +234,7 @@ extension ServingLoop {
         _ call: Call,
         _ described: Described?,
         _ outcome: Outcome,
+        of tenant: KnownTenant?,
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) {
@@ -240,7 +243,8 @@ extension ServingLoop {
             from: peer(of: exchange),
             isPreferences: described != nil && call.asksForPreferences
         )
-        response.write(body: response.body, durability: nil, into: &answer)
+        let shown = dressed(response, tenant, call)
+        shown.write(body: shown.body, durability: nil, into: &answer)
     }
 
     private func request(
@@ -291,7 +295,7 @@ private struct Described {
         self.claims = TokenClaims(
             scope: claims.scope,
             person: claims.person,
-            tenantName: tenant.name,
+            tenantName: tenant.look?.name ?? tenant.name,
             streamName: isWhole ? [] : words?.stream ?? [],
             topicName: isWide ? [] : words?.topic ?? []
         )

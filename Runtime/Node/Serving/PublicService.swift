@@ -67,7 +67,7 @@ extension ServingLoop: HTTPService {
                     let most = signedBytes(name, Call(head, bytes), head, bytes)
                     return most > 0 ? .signer(most) : .nobody
                 }
-            case .functionMethods, .live, .ready, .openAPI: return .nobody
+            case .functionMethods, .live, .ready, .openAPI, .proof: return .nobody
             default: break
             }
             return asker.map { .tenant($0.tenant.id) } ?? .anybody
@@ -160,6 +160,7 @@ extension ServingLoop: HTTPService {
             answer.start(.ok)
             answer.send("text/plain; charset=utf-8", "alive\n")
         case .ready: ready(call, into: &answer)
+        case .proof: try Witness(catalog, node: config.name).introduce(into: &answer)
         case .openAPI:
             let text = OpenAPI.publicText
             answer.start(.ok)
@@ -186,6 +187,9 @@ extension ServingLoop: HTTPService {
         case .history:
             try needMarks()
             try history(call, by: asker, into: &answer)
+        case .report:
+            try needMarks()
+            return try report(call, by: asker, exchange, into: &answer)
         case .consent:
             try needMarks()
             return try consent(call, by: asker, exchange, into: &answer)
@@ -199,7 +203,7 @@ extension ServingLoop: HTTPService {
             return try undo(call, by: asker, exchange, into: &answer)
         // Served whole only when it has no body.
         case .imports: throw Refused(.badRequest, "Send the list as the request's body.")
-        case .optOut, .changes, .function, .functionMethods, .live, .ready, .openAPI:
+        case .optOut, .changes, .function, .functionMethods, .live, .ready, .openAPI, .proof:
             throw Refused.noPath
         }
         return .answered

@@ -85,6 +85,8 @@ final class ServingLoop: Turn {
     var letters: [Exchange: HandedMail] = [:]
     /// Checks that wait for it.
     var counting = Counting()
+    /// What the receipts of writes in flight will say.
+    var receipts: [Caller: AskedReceipt] = [:]
     var recognised: [RecognisedKey] = []
     var imports: [Exchange: ImportSession] = [:]
     /// Rows that may still be read in this turn.
@@ -213,6 +215,7 @@ final class ServingLoop: Turn {
             complete(caller) { answer, started in
                 acknowledged(answer, durability, dots, undoable, started)
             }
+        case .nodes(let caller, let names): named(names, for: caller)
         case .refused(let caller, let refusal):
             complete(caller) { _, _ in .refused(refusal) }
         case .functions(let runtime):
@@ -325,6 +328,7 @@ final class ServingLoop: Turn {
     ) {
         guard let waiting = pending.removeValue(forKey: caller) else { return }
         let outcome = decide(waiting.answer, waiting.startedNanos)
+        let receipt = receipt(for: caller, waiting.answer, outcome)
         // An import offers its part again, and nobody was told no.
         if case .refused(let refusal) = outcome, caller.door != .imports, caller.door != .undo {
             door.metrics.refusals[Int(refusal.rawValue)].add()
@@ -332,12 +336,14 @@ final class ServingLoop: Turn {
         // False means that the caller has gone; the write is durable all the same.
         switch caller.door {
         case .http:
-            _ = server?.complete(caller.exchange) { outcome.write(waiting.answer, into: &$0) }
+            _ = server?.complete(caller.exchange) {
+                outcome.write(waiting.answer, receipt: receipt, into: &$0)
+            }
         case .resp:
             _ = resp?.complete(caller.exchange) { outcome.write(waiting.answer, into: &$0) }
         case .admin:
             var answer = HTTPAnswer(after: [], isHead: false, closes: false, keepsOldAlive: false)
-            outcome.write(waiting.answer, into: &answer)
+            outcome.write(waiting.answer, receipt: receipt, into: &answer)
             answerAdmin(caller.exchange, answer)
         case .imports: importAnswered(caller, outcome)
         case .staged: stagedAnswered(caller, outcome)

@@ -310,6 +310,30 @@ struct View: Judge, ~Copyable {
         return (try reader.past(of: person), try reader.historyFromMillis())
     }
 
+    /// Whether the state has an erasure of the person, and nothing else of them but marks.
+    mutating func isErased(_ person: Person) throws(StorageError) -> Bool {
+        try renew()
+        return try reader.isErased(person)
+    }
+
+    /// A page of the history as facts.
+    mutating func facts(
+        after place: [UInt8],
+        limit: Int
+    ) throws(StorageError) -> (facts: [Fact], next: [UInt8]?) {
+        try renew()
+        return try reader.facts(after: place, limit: limit)
+    }
+
+    /// A page of the trail.
+    mutating func acts(
+        after place: [UInt8],
+        limit: Int
+    ) throws(StorageError) -> (acts: [Act], next: [UInt8]?) {
+        try renew()
+        return try reader.acts(after: place, limit: limit)
+    }
+
     /// What the state on disk remembers of an idempotency key, within its 24 hours.
     mutating func request(
         _ id: Recipient,

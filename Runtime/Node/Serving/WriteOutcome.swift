@@ -14,18 +14,19 @@ enum WriteOutcome {
     /// Not acknowledged.
     case refused(Refusal)
 
-    func write(_ waiting: PendingWrite.Answer, into answer: inout HTTPAnswer) {
+    func write(_ waiting: PendingWrite.Answer, receipt: String?, into answer: inout HTTPAnswer) {
         switch self {
         case .durable(let durability, let text, let until):
             switch waiting {
             case .optOut(let response, _, _):
-                response.write(body: text, durability: durability, into: &answer)
+                response.write(body: text, durability: durability, receipt: receipt, into: &answer)
             case .suppression(_, let key, let isWeak):
                 answer.json { json in
                     json.beginObject()
                     json.key("id")
                     json.string(text.span)
                     json.field("durability", durability.name)
+                    if let receipt { json.field("receipt", receipt) }
                     if let until {
                         json.key("until")
                         json.time(millis: until * 1_000)
@@ -152,9 +153,26 @@ extension Response {
     fileprivate var isPage: Bool { contentType.holds(ignoringCase: "text/html", at: 0) }
 
     /// Sends a function's response with the headers that every page must carry.
-    func write(body: [UInt8], durability: Durability?, into answer: inout HTTPAnswer) {
+    func write(
+        body: [UInt8],
+        durability: Durability?,
+        receipt: String? = nil,
+        into answer: inout HTTPAnswer
+    ) {
+        var body = body
         answer.start(HTTPStatus.of(status))
-        for header in PageHeaders.all { answer.field(header.name, header.value) }
+        let hasLogo = isPage && body.offset(of: PageLook.logoStart) != nil
+        for header in PageHeaders.all {
+            if hasLogo, "\(header.name)" == "Content-Security-Policy" {
+                answer.field(header.name, "\(header.value); img-src data:")
+            } else {
+                answer.field(header.name, header.value)
+            }
+        }
+        if let receipt {
+            answer.field("Quell-Receipt", receipt)
+            if isPage { body = body.showing(receipt: receipt) }
+        }
         if let durability { answer.field("Quell-Durability", durability.header) }
         answer.send(type: contentType.span, body.span)
     }

@@ -45,6 +45,7 @@ final class StateDesk {
         start = { mailbox in
             StateStart(
                 door: parts.state,
+                store: parts.store,
                 directory: parts.config.dataDirectory,
                 memoryBytes: parts.config.stateMemoryBytes,
                 own: parts.identity.nodeID,

@@ -19,6 +19,7 @@ final class StateDisk: Sendable {
 
     private let file: ExpiringFile
     private let directory: String
+    private let store: Store
     private let door: StateDoor
     private let log: NodeLog
     private let queue = Mutex<[Job]>([])
@@ -31,23 +32,25 @@ final class StateDisk: Sendable {
     static func open(
         _ directory: String,
         memoryBytes: Int,
+        _ store: Store,
         _ door: StateDoor,
         _ log: NodeLog
     ) throws(StorageError) -> (StateDisk, [StateRecord], [StateReach]) {
         let bytes = max(16 * memoryBytes, 1 << 30)
         do throws(StorageError) {
-            return try read(directory, bytes, door, log)
+            return try read(directory, bytes, store, door, log)
         } catch {
             guard case .corrupt = error else { throw error }
             log.warning("the state of functions is damaged; other nodes give it again", error)
             try ExpiringFile.remove(from: directory)
-            return try read(directory, bytes, door, log)
+            return try read(directory, bytes, store, door, log)
         }
     }
 
     private static func read(
         _ directory: String,
         _ bytes: Int,
+        _ store: Store,
         _ door: StateDoor,
         _ log: NodeLog
     ) throws(StorageError) -> (StateDisk, [StateRecord], [StateReach]) {
@@ -68,17 +71,19 @@ final class StateDisk: Sendable {
             }
         } catch { isStrange = true }
         guard !isStrange else { throw .corrupt("\(ExpiringFile.name) has other records") }
-        return (StateDisk(file, in: directory, door, log), records, reaches)
+        return (StateDisk(file, in: directory, store, door, log), records, reaches)
     }
 
     private init(
         _ file: ExpiringFile,
         in directory: String,
+        _ store: Store,
         _ door: StateDoor,
         _ log: NodeLog
     ) {
         self.file = file
         self.directory = directory
+        self.store = store
         self.door = door
         self.log = log
         let thread = Thread { [self] in
@@ -105,8 +110,14 @@ final class StateDisk: Sendable {
     private func work() {
         var position: [UInt8] = []
         var (isFull, isBroken) = (false, false)
+        var erased = ErasedCounts()
+        var due: DispatchTime = .now() + .seconds(1)
         while true {
-            bell.wait()
+            guard DispatchTime.now() < due, bell.wait(timeout: due) == .success else {
+                if !isBroken { sweep(&erased) }
+                due = .now() + .seconds(1)
+                continue
+            }
             guard case .write(let records, let reaches) = queue.withLock({ $0.removeFirst() })
             else { break }
             if !isBroken {
@@ -124,6 +135,13 @@ final class StateDisk: Sendable {
             _ = door.post(.event(.persisted(isKept: isBroken || !isFull)))
         }
         ended.signal()
+    }
+
+    private func sweep(_ erased: inout ErasedCounts) {
+        do throws(StorageError) {
+            let places = try erased.remove(from: file, by: store)
+            if !places.isEmpty { _ = door.post(.event(.erased(places))) }
+        } catch { return }  // the next write meets the same fault, and says so
     }
 
     /// After a failed flush nobody knows what is in the file.

@@ -20,6 +20,8 @@ enum StateWord: Sendable {
 /// What the thread begins with.
 struct StateStart: Sendable {
     let door: StateDoor
+    /// Says who is erased.
+    let store: Store
     let directory: String
     let memoryBytes: Int
     let own: NodeID
@@ -61,6 +63,7 @@ private struct StateWork {
             let (disk, records, reaches) = try StateDisk.open(
                 start.directory,
                 memoryBytes: start.memoryBytes,
+                start.store,
                 start.door,
                 start.log
             )

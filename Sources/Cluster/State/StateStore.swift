@@ -68,6 +68,8 @@ public enum StateEvent: Sendable {
     case ticked
     /// The last batch is on the disk, or was refused.
     case persisted(isKept: Bool)
+    /// The disk has deleted these: their people are erased.
+    case erased([StatePlace])
     /// The node ends: the disk gets what is left.
     case closing
 }
@@ -162,6 +164,7 @@ public struct StateStore: Sendable {
             isPersisting = false
             if !isKept { table.offerAgain(offered) }
             offered = []
+        case .erased(let places): for place in places { table.remove(place) }
         case .closing:
             let left = table.takeUnsaved()
             if !left.isEmpty { effects.append(.persist(left, table.reaches)) }

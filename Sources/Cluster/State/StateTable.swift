@@ -319,6 +319,11 @@ struct StateTable {
         }
     }
 
+    /// Ends a record before its time.
+    mutating func remove(_ place: StatePlace) {
+        if let at = find(place) { remove(at) }
+    }
+
     private mutating func remove(_ at: Int32) {
         let entry = entries[Int(at)]
         let place = bucket(Recipient(high: entry.keyHigh, low: entry.keyLow))

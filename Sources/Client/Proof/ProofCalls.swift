@@ -1,0 +1,145 @@
+// The calls about statements, seals, the trail, and the look of pages.
+
+internal import Wire
+
+/// Some of one node's history as facts.
+public struct FactsPage: Sendable {
+    /// The node's name.
+    public let node: String
+    /// Its id.
+    public let nodeID: UInt64
+    /// The facts, in hexadecimal digits.
+    public let facts: String
+    /// Where to go on; nil at the end.
+    public let next: String?
+    /// The node's clock, in milliseconds since 1970.
+    public let millis: UInt64
+    /// The newest seal that it was told.
+    public let head: SealHead?
+    /// Every node that keeps marks.
+    public let nodes: [String]
+}
+
+/// One thing that an admin did.
+public struct ActRow: Sendable {
+    /// When, RFC 3339; nil where this node did not see it happen.
+    public let at: String?
+    /// The same for one act on every node.
+    public let id: String
+    /// For people.
+    public let line: String
+    /// As the node wrote it.
+    public let json: String
+
+    init?(_ json: JSONValue) {
+        guard let setting = json["setting"]?.string, let generation = json["generation"]?.string
+        else { return nil }
+        let at = json["at"]?.string
+        let said: [String] = [
+            json["by"]?.string ?? "-", json["ended"]?.bool == true ? "ended" : "set", setting,
+            json["what"]?.string ?? "",
+        ]
+        self.at = at
+        id = (said + [generation]).joined(separator: "\t")
+        line = ([at ?? "at an unknown time"] + said).joined(separator: "\t")
+        self.json = json.text
+    }
+}
+
+extension QuellClient {
+    /// The cluster's public key, and a statement of its newest seal.
+    public func proof() throws(ClientError) -> (key: String, statement: String) {
+        let json = try ask(Request(.get, "/v1/proof"))
+        guard let key = json["key"]?.string, let statement = json["statement"]?.string else {
+            throw unexpected("key and statement")
+        }
+        return (key, statement)
+    }
+
+    /// All that this node keeps of a person, signed.
+    public func report(address: String) throws(ClientError) -> String {
+        let json = try ask(Request(.get, "/v1/report", query: [("address", address)]))
+        guard let statement = json["statement"]?.string else { throw unexpected("statement") }
+        return statement
+    }
+
+    /// The facts behind a place; the first place is empty.
+    public func facts(after place: String) throws(ClientError) -> FactsPage {
+        let json = try ask(Request(.get, "/v1/ledger", query: [("after", place)]))
+        guard let node = json["node"]?.string, let facts = json["facts"]?.string,
+            let id = json["node_id"]?.string.flatMap({ UInt64($0, radix: 16) }),
+            let millis = json["at"]?.string.flatMap({ Timestamp.parse($0) })
+        else { throw unexpected("facts") }
+        return FactsPage(
+            node: node,
+            nodeID: id,
+            facts: facts,
+            next: json["next"]?.string,
+            millis: millis,
+            head: json["ledger"].flatMap(SealHead.init),
+            nodes: json["nodes"]?.array?.compactMap(\.string) ?? []
+        )
+    }
+
+    /// Tells every node the newest seal; returns once a majority of the voters has it.
+    public func tellHead(number: Int, head: String) throws(ClientError) {
+        _ = try ask(
+            Request(post: "/v1/ledger") { json in
+                json.field("number", number)
+                json.field("head", head)
+            }
+        )
+    }
+
+    /// What admins did, as far as this node saw it.
+    public func trail() throws(ClientError) -> [ActRow] {
+        var rows: [ActRow] = []
+        var next: String? = ""
+        while let place = next {
+            let json = try ask(Request(.get, "/v1/trail", query: [("after", place)]))
+            rows += try listing(json, "acts", ActRow.init).rows
+            next = json["next"]?.string
+            guard next.map({ $0 > place }) ?? true else { throw unexpected("later page") }
+        }
+        return rows
+    }
+
+    /// How a tenant's pages look, as one line of JSON.
+    public func pages(tenant: String) throws(ClientError) -> String {
+        let json = try ask(Request(.get, "/v1/pages", query: [("tenant", tenant)]))
+        guard let pages = json["pages"] else { throw unexpected("pages") }
+        return pages.text
+    }
+
+    /// Changes some of that, and leaves the rest.
+    ///
+    /// - Parameters:
+    ///   - tenant: whose.
+    ///   - texts: settings by name; an empty text ends one.
+    ///   - words: a JSON object of languages, in the place of those before.
+    /// - Returns: what holds now.
+    /// - Throws: `.invalidAddress` for words that are no JSON.
+    public func setPages(
+        tenant: String,
+        texts: [(name: String, text: String)],
+        words: [UInt8]?
+    ) throws(ClientError) -> Changed {
+        var changes = texts.map { JSONMember(name: $0.name, value: .string($0.text)) }
+        if let words {
+            do {
+                changes.append(JSONMember(name: "words", value: try JSONValue(parsing: words)))
+            } catch { throw .invalidAddress("the words are not JSON: \(error)") }
+        }
+        let before = try ask(Request(.get, "/v1/pages", query: [("tenant", tenant)]))
+        let names = Set(changes.map(\.name))
+        let kept: [JSONMember] = before["pages"]?.members?.filter { !names.contains($0.name) } ?? []
+        let members = kept + changes.filter { $0.value != .string("") }
+        return try change(
+            Request(post: "/v1/pages") { json in
+                json.field("tenant", tenant)
+                json.key("pages")
+                json.value(.object(members))
+            }
+        )
+    }
+}

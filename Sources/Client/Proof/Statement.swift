@@ -1,0 +1,152 @@
+// What a node has stated, once its signature was found good, in words for people.
+
+internal import Wire
+
+/// The content of one signed statement.
+public struct Statement: Sendable {
+    let json: JSONValue
+    /// `receipt`, `check`, `report` or `head`.
+    public let kind: String
+    /// Who stated it.
+    public let node: String
+    /// When, RFC 3339.
+    public let at: String
+
+    /// Reads what a signature covers; nil for what no node writes.
+    public init?(_ bytes: [UInt8]) {
+        var limits = JSONLimits()
+        limits.bytes = bytes.count
+        // Evidence is as deep as a request may be, and lies three levels down.
+        limits.depth += 8
+        limits.values = 1_000_000
+        let json: JSONValue
+        do { json = try JSONValue(parsing: bytes, limits: limits) } catch { return nil }
+        guard let kind = json["kind"]?.string, let node = json["node"]?.string,
+            let at = json["at"]?.string
+        else { return nil }
+        self.json = json
+        self.kind = kind
+        self.node = node
+        self.at = at
+    }
+
+    /// All of it as one line of JSON.
+    public var text: String { json.text }
+
+    /// The newest seal that its node knew; nil before the first.
+    public var head: SealHead? { json["ledger"].flatMap(SealHead.init) }
+
+    /// Whom it is about: equal for statements about one person of one tenant.
+    public var subject: String { "\(word("person")) of \(word("tenant"))" }
+
+    /// What a receipt, a check or a head says; `PersonReport` reads reports.
+    public var lines: [String] {
+        switch kind {
+        case "receipt":
+            let whom = json["address"]?.string ?? "the link with SHA-256 \(word("link_sha256"))"
+            let nodes = names("durable_on").joined(separator: ", ")
+            let place = nodes.isEmpty ? "nodes that a cache node cannot name" : nodes
+            return ["receipt for \(whom), person \(subject)"] + marks.map(Statement.line)
+                + ["acknowledged \(at) by \(node), durable (\(word("durability"))) on \(place)"]
+        case "check":
+            let results: [JSONValue] = json["results"]?.array ?? []
+            let list = "\(word("stream")):\(word("topic"))"
+            return ["check of \(list) of \(word("tenant")), answered \(at) by \(node)"]
+                + results.map(\.text)
+        case "head":
+            guard let head else { return ["nothing was sealed by \(at), says \(node)"] }
+            return ["seal \(head.number) of \(head.sealed) has the head \(head.hash), says \(node)"]
+        default: return [text]
+        }
+    }
+
+    var marks: [JSONValue] { json["marks"]?.array ?? [] }
+
+    func word(_ name: String) -> String { json[name]?.string ?? "?" }
+
+    func names(_ name: String) -> [String] { json[name]?.array?.compactMap(\.string) ?? [] }
+
+    /// One mark.
+    static func line(_ mark: JSONValue) -> String {
+        let place = "\(mark["stream"]?.string ?? "?"):\(mark["topic"]?.string ?? "?")"
+        var parts: [String] = [place, mark["reason"]?.string ?? "?"]
+        if mark["suppressed"]?.bool == false { parts.append("stands no more") }
+        for name in ["since", "until", "ref"] {
+            if let value = mark[name]?.string { parts.append("\(name) \(value)") }
+        }
+        return parts.joined(separator: "\t")
+    }
+}
+
+/// A seal of the history, as nodes name it.
+public struct SealHead: Equatable, Sendable {
+    /// The first is 1.
+    public let number: Int
+    /// The SHA-256 of its file, in hexadecimal digits.
+    public let hash: String
+    /// When nodes were told, RFC 3339.
+    public let sealed: String
+
+    init?(_ json: JSONValue) {
+        guard let number = json["number"]?.integer, let hash = json["head"]?.string,
+            let sealed = json["sealed"]?.string
+        else { return nil }
+        self.number = Int(number)
+        self.hash = hash
+        self.sealed = sealed
+    }
+}
+
+/// What several nodes have stated about one person, together.
+public struct PersonReport: Sendable {
+    private let statements: [Statement]
+    /// What happened.
+    public let history: PersonHistory
+
+    /// Joins reports about one person.
+    public init(_ statements: [Statement]) {
+        self.statements = statements
+        var history = PersonHistory()
+        for one in statements {
+            let lines: [HistoryLine] =
+                one.json["history"]?.array?.compactMap(HistoryLine.init) ?? []
+            history.join(PersonHistory(lines: lines, wholeSince: one.json["whole_since"]?.string))
+        }
+        self.history = history
+    }
+
+    /// Whom it is about, who has stated it, and when.
+    public var heading: String {
+        guard let first = statements.first else { return "" }
+        let nodes = Set(statements.map(\.node)).sorted().joined(separator: ", ")
+        let last = statements.map(\.at).max() ?? first.at
+        return "report on \(first.word("address")), person \(first.subject), by \(nodes) at \(last)"
+    }
+
+    /// The marks that some node keeps, a line each.
+    public var marks: [String] { Set(statements.flatMap(\.marks).map(Statement.line)).sorted() }
+
+    /// Nodes that keep marks, and have stated nothing here or could not prove to be up to date.
+    public var missing: [String] {
+        let fresh = statements.filter { $0.json["fresh"]?.bool == true }.map(\.node)
+        return everybody.subtracting(fresh).sorted()
+    }
+
+    /// Nodes that keep nothing of the person but marks.
+    public var erased: [String] {
+        Set(statements.filter { $0.json["erased"]?.bool == true }.map(\.node)).sorted()
+    }
+
+    /// Nodes that have not stated that.
+    public var unerased: [String] { everybody.subtracting(erased).sorted() }
+
+    /// Whether every node that has answered has erased.
+    public var isErasedWhereAsked: Bool { statements.allSatisfy { erased.contains($0.node) } }
+
+    /// Whether evidence was left out, for want of the scope.
+    public var hidesEvidence: Bool {
+        statements.contains { $0.json["evidence_shown"]?.bool == false }
+    }
+
+    private var everybody: Set<String> { Set(statements.flatMap { $0.names("nodes") + [$0.node] }) }
+}

@@ -1,0 +1,61 @@
+// `quell pages`: how the pages look that a tenant's recipients see.
+
+import ArgumentParser
+import Client
+import Foundation
+
+struct PagesVerb: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "pages",
+        abstract: "Set name, logo, colour, contact and words of a tenant's pages, or show them.",
+        discussion: """
+            What is not named stays; '' ends a setting.
+
+            EXAMPLE
+              quell pages --name 'Acme Books' --color '#7a1f5c' --contact help@acme.example
+              quell pages --logo logo.png --words words.json
+            """
+    )
+
+    /// More than a node takes, which says how much that is.
+    private static let fileBytes: Int = 32_768
+
+    @Option(name: .long, help: "What people call the sender.") var name: String?
+    @Option(name: .long, help: "A PNG or JPEG file of about 10 KiB at most.") var logo: String?
+    @Option(name: .long, help: "Of the first button and of links, as #rrggbb.") var color: String?
+    @Option(name: .long, help: "Who helps: an address, or an https:// URL.") var contact: String?
+    @Option(name: .long, help: "A JSON file: for each language, English words and your own.")
+    var words: String?
+    @OptionGroup var options: TenantOptions
+
+    func run() throws {
+        let tenant = try options.name()
+        var texts: [(name: String, text: String)] = []
+        if let name { texts.append(("name", name)) }
+        if let color { texts.append(("color", color)) }
+        if let contact { texts.append(("contact", contact)) }
+        if let logo { texts.append(("logo", logo.isEmpty ? "" : try PagesVerb.url(of: logo))) }
+        var phrases: [UInt8]?
+        if words == "" {
+            texts.append(("words", ""))
+        } else if let words {
+            phrases = try Files.read(words, limitBytes: PagesVerb.fileBytes)
+        }
+        guard !texts.isEmpty || phrases != nil else {
+            let pages = try options.register.call { client throws(ClientError) in
+                try client.pages(tenant: tenant)
+            }
+            return print(pages)
+        }
+        let done = try options.register.call { client throws(ClientError) in
+            try client.setPages(tenant: tenant, texts: texts, words: phrases)
+        }
+        options.register.say(done, "the pages of \(tenant) are set")
+    }
+
+    private static func url(of path: String) throws(Failure) -> String {
+        let bytes = try Files.read(path, limitBytes: fileBytes)
+        let type: String = bytes.first == 0xFF ? "jpeg" : "png"
+        return "data:image/\(type);base64,\(Data(bytes).base64EncodedString())"
+    }
+}

@@ -1,0 +1,29 @@
+// `quell trail`: what admins did, joined from every node that answers.
+
+import ArgumentParser
+import Client
+
+struct TrailVerb: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "trail",
+        abstract: "List what admins did: keys, voters, deploys, undos and all other settings.",
+        discussion: "Exit code 2: a node was not reached.\n\nEXAMPLE\n  quell trail"
+    )
+
+    @OptionGroup var options: RegisterOptions
+
+    func run() throws {
+        let nodes = try EveryNode(try options.target.adminDoors())
+        var acts: [String: ActRow] = [:]
+        try nodes.each { client throws(ClientError) in
+            for act in try client.trail() where acts[act.id]?.at == nil { acts[act.id] = act }
+        }
+        for act in acts.values.sorted(by: { ($0.at ?? "", $0.id) < ($1.at ?? "", $1.id) }) {
+            print(options.json ? act.json : act.line)
+        }
+        guard nodes.unreached.isEmpty else {
+            note("not reached: \(nodes.unreached.joined(separator: ", ")); ask again later")
+            finish(.unknown)
+        }
+    }
+}

@@ -1,0 +1,108 @@
+// `quell verify` and `quell proof`: statements are checked with a public key, and nothing else.
+
+import ArgumentParser
+import Client
+import Foundation
+import Token
+
+struct Verify: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Check signed statements without a node: receipts, checks, reports, heads.",
+        discussion: """
+            Exit code 0: every statement is signed by this key; 1: one is not, or the ledger lacks \
+            its seal; 2: all are, and a report lacks the statement of some node.
+
+            EXAMPLE
+              quell verify receipt.txt --key 3b6a27bc...
+              quell verify head.txt --key 3b6a27bc... --ledger /var/lib/quell-ledger
+            """
+    )
+
+    /// A signed check of 10,000 long addresses is 5 MB.
+    private static let fileBytes: Int = 64 << 20
+
+    @Argument(help: "Statements, one a line; - reads standard input.") var file: String
+    @Option(name: .long, help: "The cluster's public key, as `quell proof` prints it.")
+    var key: String
+    @Option(name: .long, help: "A directory of `quell seal` that must have the seals they name.")
+    var ledger: String?
+    @Flag(name: .long, help: "Print what each one says as JSON.") var json: Bool = false
+
+    func run() throws {
+        guard let key = NotaryKey(hex: key) else {
+            throw Failure(
+                .usage,
+                "--key: write the 64 hexadecimal digits that `quell proof` prints"
+            )
+        }
+        let bytes: [UInt8] =
+            file == "-"
+            ? Array(FileHandle.standardInput.readDataToEndOfFile())
+            : try Files.read(file, limitBytes: Verify.fileBytes)
+        let texts = bytes.split { $0 <= 0x20 }
+        guard !texts.isEmpty else { throw Failure(.no, "\(file) holds no statement") }
+        var statements: [Statement] = []
+        for (number, text) in texts.enumerated() {
+            statements.append(try key.statement(Array(text), named: "statement \(number + 1)"))
+        }
+        if let ledger { try hold(statements.compactMap(\.head), against: ledger) }
+        let reports = Dictionary(grouping: statements.filter { $0.kind == "report" }, by: \.subject)
+            .sorted { $0.key < $1.key }.map { PersonReport($0.value) }
+        if json {
+            for one in statements { print(one.text) }
+        } else {
+            for one in statements where one.kind != "report" {
+                for line in one.lines { print(line) }
+            }
+            for report in reports { report.write() }
+            print("signed by this key: \(statements.count) of \(statements.count)")
+        }
+        if reports.contains(where: { !$0.missing.isEmpty }) { finish(.unknown) }
+    }
+
+    private func hold(_ heads: [SealHead], against directory: String) throws(Failure) {
+        guard !heads.isEmpty else {
+            throw Failure(.no, "no statement names a seal, so none vouches for the ledger")
+        }
+        let known: [String] = try LedgerFolder(path: directory).read().heads.map { hexText($0) }
+        for head in heads where !known.has(head) {
+            throw Failure(.no, "\(directory) does not have seal \(head.number) as it was stated")
+        }
+        note("\(directory) is as it was stated up to seal \(heads.map(\.number).max() ?? 0)")
+    }
+}
+
+struct ProofVerb: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "proof",
+        abstract: "Print the public key that checks this cluster's statements.",
+        discussion: "EXAMPLE\n  quell proof\n  quell proof --head > head.txt"
+    )
+
+    @Flag(name: .long, help: "Print a signed statement of the newest seal instead, to keep.")
+    var head: Bool = false
+    @OptionGroup var target: Target
+
+    func run() throws {
+        let proof = try target.publicDoors().call { client throws(ClientError) in
+            try client.proof()
+        }
+        print(head ? proof.statement : proof.key)
+    }
+}
+
+extension NotaryKey {
+    /// What a text states, if this key has signed it.
+    func statement(_ text: [UInt8], named name: String) throws(Failure) -> Statement {
+        let json: [UInt8]
+        do throws(TokenError) { json = try open(text) } catch .forged {
+            throw Failure(.no, "\(name) was changed, or is not signed by this key")
+        } catch {
+            throw Failure(.no, "\(name) is none, or was cut or changed")
+        }
+        guard let statement = Statement(json) else {
+            throw Failure(.no, "\(name) is signed, and this release cannot read it")
+        }
+        return statement
+    }
+}

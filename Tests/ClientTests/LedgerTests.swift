@@ -1,0 +1,60 @@
+// A ledger reads what a sealing wrote, and no other bytes end at the same head.
+
+import Suppression
+import Testing
+
+@testable import Client
+
+struct LedgerTests {
+    /// A fact as a node tells it: a suppression, or a consent where it has a time.
+    private func fact(_ person: UInt8, saying: UInt8 = 1, millis: UInt64 = 0) -> [UInt8] {
+        var bytes: [UInt8] = [millis > 0 ? 3 : 1] + [UInt8](repeating: 0, count: 8)
+        bytes += [UInt8](repeating: person, count: 32) + [1] + [UInt8](repeating: 1, count: 24)
+        bytes.append(bigEndian: millis)
+        return bytes + [UInt8](repeating: saying, count: 16)
+    }
+
+    private func round(_ ledger: Ledger, _ page: [UInt8], isWhole: Bool = true) throws -> Sealing {
+        var sealing = Sealing(after: ledger)
+        try sealing.take(page, of: "n1")
+        sealing.finish(read: [1: "n1"], isWhole: isWhole)
+        return sealing
+    }
+
+    @Test("what no node has is missing, but not while a node is unread")
+    func missing() throws {
+        var ledger = Ledger()
+        try ledger.take(try round(ledger, fact(1) + fact(2)).seal(atMillis: 1, isWhole: true))
+        #expect(try round(ledger, fact(1)).findings.map(\.kind) == [.missing])
+        #expect(try round(ledger, fact(1), isWhole: false).findings.isEmpty)
+        #expect(try round(ledger, fact(1) + fact(2, saying: 2)).findings.map(\.kind) == [.changed])
+    }
+
+    @Test("a consent is backdated by the last seal that read every node, less ten minutes")
+    func backdated() throws {
+        var ledger = Ledger()
+        try ledger.take(try round(ledger, []).seal(atMillis: 1_000_000, isWhole: true))
+        try ledger.take(try round(ledger, []).seal(atMillis: 9_000_000, isWhole: false))
+        #expect(try round(ledger, fact(1, millis: 400_000)).findings.isEmpty)
+        #expect(try round(ledger, fact(1, millis: 399_999)).findings.map(\.kind) == [.backdated])
+    }
+
+    @Test("a seal with a seeded change or cut is refused, or has another head")
+    func changes() throws {
+        let seal = try round(Ledger(), fact(1) + fact(2, millis: 5)).seal(
+            atMillis: 1,
+            isWhole: true
+        )
+        for seed in 0..<2_000 as Range<UInt64> {
+            let mixed = SplitMix.mixed(seed)
+            let at = Int(mixed % UInt64(seal.count))
+            var other = seal
+            other[at] ^= UInt8(truncatingIfNeeded: mixed >> 32) | 1
+            if seed % 2 == 0 { other.removeLast(seal.count - at) }
+            var ledger = Ledger()
+            do { try ledger.take(other) } catch { continue }
+            #expect(ledger.heads != [Ledger.head(of: seal)])
+            #expect(throws: Never.self) { try round(ledger, fact(1)) }
+        }
+    }
+}

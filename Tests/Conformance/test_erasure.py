@@ -1,0 +1,136 @@
+"""Erasure: nothing stays of a person but the keyed digest and its marks (Docs/people.md).
+
+No file ever has an address, a reference or evidence in the clear. So the search is for the sealed
+bytes, as the tables had them before.
+"""
+
+import shutil
+
+import lmdb
+
+from api import Api, one_click
+from cluster import address, eventually, quell
+from planted import repair
+from statements import public_key, said, verify
+from test_backup import backed_up, restored
+
+PLAIN = ("customer-4711", "case 0815")
+
+
+def rows(directory, digest):
+    """The values that `evidence` and `history` have of a person, without time and checksum."""
+    with lmdb.open(str(directory / "state.mdb"), subdir=False, max_dbs=64, readonly=True) as state:
+        tables = [state.open_db(name, create=False) for name in (b"evidence", b"history")]
+        with state.begin() as reading:
+            return [bytes(value) for table in tables
+                    for key, value in reading.cursor(table) if key[8:24] == digest]
+
+
+def files_with(needles, *folders):
+    """Names of the files that have one of these anywhere."""
+    found = []
+    for file in (file for folder in folders for file in folder.rglob("*") if file.is_file()):
+        content = file.read_bytes()
+        if any(needle in content for needle in needles):
+            found.append(f"{file.parent.name}/{file.name}")
+    return found
+
+
+def known(cluster, reader):
+    """Gives somebody a reference, a lifted opt-out and evidence, on every node; their digest."""
+    api = Api(cluster.node)
+    place = {"address": reader, "stream": "marketing", "topic": "news", "reason": "unsubscribe"}
+    api.ok("POST", "/v1/suppressions", {**place, "ref": PLAIN[0]})
+    api.ok("POST", "/v1/consents", {
+        **place, "observed": api.ids(reader), "evidence": {"method": "phone", "record": PLAIN[1]}})
+    for node in cluster.nodes:
+        eventually(lambda node=node: len(report(node, reader)["history"]) == 2, node.name)
+    return bytes.fromhex(report(cluster.node, reader)["person"])
+
+
+def report(node, reader):
+    """What one node states."""
+    return said(Api(node).ok("GET", f"/v1/report?address={reader}")["statement"])
+
+
+def test_nothing_is_left(fresh, tmp_path):
+    """On no node, not one that was off; in no file after a scrub; and no list brings it back."""
+    three = fresh(nodes=3).finalize()
+    api, away = Api(three.node), three.nodes[2]
+    reader, other = address(), address()
+    digest, others = known(three, reader), known(three, other)
+    access = quell("report", reader, "--cluster", three.file).stdout
+    assert all(word in access for word in PLAIN), access
+    link = api.ok("POST", "/v1/links", {
+        "stream": "marketing", "topic": "offers", "addresses": [reader], "refs": [PLAIN[0]]})
+    away.stop()
+    before = rows(away.data, digest)
+    assert len(before) == 3, "a reference, a consent, and the opt-out that it lifted"
+    # Two parts of each, since a sector of the log may end inside one.
+    needles = [part for value in before if len(value) > 50
+               for part in (value[13:25], value[-24:-8])]
+    assert {"state.mdb", "log"} <= {
+        name.split("/")[1].lstrip("0123456789.") for name in files_with(needles, away.data)}
+
+    done = quell("erase", reader, "--cluster", three.file)
+    assert done.returncode == 2 and "not yet certified by n3" in done.stderr, done
+    assert "erased on n1, n2:" in done.stdout
+    since = api.check(reader)["since"]
+    assert one_click(three.node, link["links"][0]["token"]).status == 200, "a link has the ref"
+    away.run()
+    done = quell("erase", reader, "--out", tmp_path / "certificate", "--cluster", three.file)
+    assert done.returncode == 0 and api.check(reader)["since"] == since, done
+    checked = verify((tmp_path / "certificate").read_text(), public_key(three))
+    assert checked.returncode == 0 and "erased on n1, n2, n3:" in checked.stdout, checked
+    assert not any(word in checked.stdout for word in PLAIN)
+    three.settle()
+    assert repair(three)[0] == 0
+    (tmp_path / "certificate").unlink()
+
+    refused = quell("scrub", "--data", three.node.data)
+    assert refused.returncode == 78 and str(three.node.pid) in refused.stderr, refused
+    for node in three.nodes:
+        node.stop()
+        assert rows(node.data, digest) == [] and len(rows(node.data, others)) == 3
+        assert files_with(needles, node.data), "or there were no need to scrub"
+        assert quell("scrub", "--data", node.data).returncode == 0
+        assert files_with(needles, node.data) == []
+        node.run()
+        assert node.role() == "voter", "its files count as its own"
+    backed_up(three, tmp_path / "backups")
+    plain = [text.encode() for text in (reader, *PLAIN)]
+    assert files_with(needles + plain, tmp_path) == []
+
+    done = quell("import", "-", "--stream", "marketing", "--topic", "news", "--ref-column", "id",
+                 "--cluster", three.file, stdin=f"address,id\n{reader},{PLAIN[0]}\n")
+    assert done.returncode == 0, done
+    for node in three.nodes:
+        assert Api(node).check(reader, "transactional", "receipts")["reason"] == "erasure"
+        assert report(node, reader)["erased"] and not report(node, other)["erased"]
+        assert Api(node).marks(other)[0]["ref"] == PLAIN[0]
+
+
+def test_an_older_source_brings_nothing_back(fresh, tmp_path):
+    """A backup from before has what it had; restored with one from after, the person is erased."""
+    one = fresh()
+    reader, other = address(), address()
+    digest, others = known(one, reader), known(one, other)
+    older = backed_up(one, tmp_path / "older")
+    assert quell("erase", reader, "--cluster", one.file).returncode == 0
+    newer = backed_up(one, tmp_path / "newer")
+    one.node.stop()
+    for name, sources, count in (("a", [newer], 0), ("b", [older], 3), ("c", [older, newer], 0)):
+        shutil.rmtree(one.node.data)
+        restored(one, one.node, sources[0], tmp_path / name, *sources[1:])
+        assert len(rows(one.node.data, digest)) == count, name
+        assert len(rows(one.node.data, others)) == 3
+
+
+def test_who_comes_back_is_kept_again(api, node, cluster):
+    """A consent ends an erasure, and its evidence stays."""
+    reader = address()
+    assert quell("erase", reader, "--cluster", cluster.file).returncode == 0
+    ids = api.ids(reader, "*", "erasure")
+    assert api.consent(reader, ids, "*", "*", "erasure", "sign-up").status == 200
+    told = report(node, reader)
+    assert not told["erased"] and told["history"][-1]["evidence"] == {"method": "sign-up"}
