@@ -178,11 +178,12 @@ struct Checkpoint {
             }
             if let register = entry.change.register {
                 try merge(register, transaction, &damage)
+                try keepAct(entry.change, transaction)
             }
             if case .consent(let key, _, let evidence) = entry.change.body {
                 let millis = entry.change.time.wallMillis
                 let proof = Proof(key: key, dot: entry.change.dot, millis: millis, evidence)
-                try keep(proof, transaction)
+                if try !transaction.isErased(key.person, tables) { try keep(proof, transaction) }
             }
             if let request = entry.change.request {
                 try remember(request, of: entry.change, at: now, transaction)
@@ -268,6 +269,7 @@ struct Checkpoint {
             if let asks = passage.asks {
                 toggles.prints.append(Fingerprint.print(key, at: key.scope, asks: asks))
             }
+            if key.reason == .erasure { try transaction.erase(key.person, passage, tables) }
             // The first opt-out of a person is its own history.
             let isAlone = at - first == 1 && !changes[Int(order[first].at)].change.isNote
             if isAlone, passage.before.isEmpty { continue }
