@@ -14,7 +14,7 @@ enum Bounce {
         let reports = letter.parts.filter { $0.type == "message/delivery-status" }
             .flatMap { LetterField.blocks($0.text) }
             .filter { block in block.contains { BounceReport.names.contains($0.name) } }
-        let said = lines.refusal ?? lines.transcript(among: letter.quotedTexts)
+        let said = lines.refusal
         let refusals = reports.isEmpty ? [said] : reports.map { BounceReport($0).refusal(said) }
         return refusals.allSatisfy { $0 == .dead } && !lines.isOfMessage
     }
@@ -119,21 +119,6 @@ private struct BounceText {
         let said = replies.compactMap { Refusal.read(reply: $0, isPassing: $0.first == 0x34) }
         guard !said.isEmpty else { return Refusal.read(all) }
         return said.contains(.other) ? .other : .dead
-    }
-
-    /// Trend Micro's gateway names the recipient, and attaches the transcript of its refusal.
-    func transcript(among attached: [[UInt8]]) -> Refusal? {
-        guard all.say(["message from interscan"]), let text = attached.first else { return nil }
-        let inner = BounceText(text.prefix(Limits.bounceBytes))
-        let command = ">>> rcpt to:".utf8
-        let asked = inner.lines.first { line in
-            String(decoding: line, as: UTF8.self).lowercased().utf8.starts(with: command)
-        }
-        guard let recipient = asked?.dropFirst(command.count).trimmed, recipient.contains(0x40),
-            lines.contains(where: { Array($0).place(of: Array(recipient)) != nil }),
-            !inner.replies.isEmpty, !inner.isOfMessage
-        else { return nil }
-        return inner.refusal
     }
 
     /// Replies of servers: from a code to the end of what belongs to it, four lines at most.

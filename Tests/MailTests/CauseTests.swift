@@ -84,17 +84,12 @@ private let deadWords = [
         #expect(kind(text, [:]) == .bounce)
     }
 
-    @Test("an attached transcript counts at Trend Micro's gateway, for the recipient that it names")
-    func transcript() {
-        func read(_ gateway: String, _ recipient: String) -> MailKind {
-            var letter = Letter(text: Array("Message from \(gateway)\nnot to <a@b.example>".utf8))
-            letter.author = Array("postmaster@b.example".utf8)
-            let said = ">>> RCPT To:<\(recipient)>\n<<< 550 5.1.1 Invalid recipient\n"
-            letter.quotedTexts = [Array(said.utf8)]
-            return MailReading(letter, isFromNobody: true).kind
-        }
-        #expect(read("InterScan", "a@b.example") == .deadAddress)
-        #expect(read("InterScan", "c@b.example") == .bounce)
-        #expect(read("another", "a@b.example") == .bounce)
+    @Test("what the returned message itself says is no word of a server")
+    func returned() {
+        var letter = Letter(text: Array("The mail to <a@b.example> was not delivered.".utf8))
+        letter.author = Array("postmaster@b.example".utf8)
+        let said = ">>> RCPT To:<a@b.example>\n<<< 550 5.1.1 Invalid recipient\n"
+        letter.quotedTexts = [Array(said.utf8)]
+        #expect(MailReading(letter, isFromNobody: true).kind == .bounce)
     }
 }
