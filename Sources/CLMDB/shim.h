@@ -6,6 +6,7 @@
 #include <lmdb.h>
 #include <malloc.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
 #include <sys/syscall.h>
@@ -17,6 +18,19 @@ static const int quell_o_direct = __O_DIRECT;
 
 /* Asks for a cache line, and goes on. */
 static inline void quell_prefetch(const void *line) { __builtin_prefetch(line); }
+
+static inline int quell_note_snapshot(const char *line, void *found) {
+    size_t length = strlen(line);
+    if (length > 1 && line[length - 2] >= '0' && line[length - 2] <= '9') *(int *)found = 1;
+    return 0;
+}
+
+/* Whether a reader is in a snapshot. mdb_reader_list is the only way to the table of readers: a
+   line for each, which ends in the id of its transaction, or in a dash while it is reset. */
+static inline int quell_has_snapshots(MDB_env *environment) {
+    int found = 0;
+    return mdb_reader_list(environment, quell_note_snapshot, &found) < 0 || found;
+}
 
 /* Which file this is: its inode and, where the file system knows it, when that was made; 0 or -1.
    See statx(2). By number, because glibc declares it only under _GNU_SOURCE, with which types would

@@ -1,75 +1,54 @@
-// One LMDB environment: a file, its lock file, and a map of it in memory.
+// One LMDB file for as long as a process has it, through every time that it must be opened again.
 //
-// Opened once per process and shared by all threads, which LMDB allows and Swift cannot see: a C
-// pointer is not Sendable. It crosses threads as its address, a number, and becomes a pointer again
-// in this file and nowhere else. Every transaction holds a reference, so the environment closes
-// after the last.
+//     a meta page finds no room ──► LMDB refuses every transaction, for ever (MDB_PANIC)
+//     whoever meets that ──► maps the file again, with another lock file ──► readers move over
+//     writers wait until no snapshot of the mapping before is read any more
 //
-// Flags: NOSUBDIR (a file, not a directory), NOTLS (a read transaction belongs to its object, not
-// to a thread). Never NOSYNC, NOMETASYNC, MAPASYNC or WRITEMAP: the first three lose acknowledged
-// writes, the last lets a wild pointer write the file. Never NOMEMINIT: heap bytes would reach the
-// disk. See mdb_env_open, lmdb.h.
+// btrfs and ZFS need room even to write over a page, so a full disk gets there. What was committed
+// is whole, and the commit that failed never was. The lock file must be another one, since LMDB
+// would clear its table of readers under those that still use it; and so the next writer cannot see
+// them, and could take their pages. Until all of that has worked, the disk counts as full.
 
 internal import CLMDB
 internal import Glibc
 internal import Suppression
+internal import Synchronization
 
 /// An open environment.
 final class Environment: Sendable {
-    private let address: UInt
-    private let owner: OwnerLock?
+    private struct State {
+        var current: Mapping
+        /// Given up, and perhaps still read.
+        var former: [Mapping] = []
+        /// The named databases, in the order in which they got their handles.
+        var tables: [(name: String, dbi: UInt32)] = []
+        /// The last write transaction that began: after a panic, the one that failed.
+        var writeID = 0
+        /// When opening it again last failed, and why.
+        var failure: (nanos: UInt64, error: StorageError)?
+    }
 
-    /// Opens or creates the file and its named databases.
+    private let path: String
+    private let mapBytes: Int
+    private let owner: OwnerLock?
+    private let state: Mutex<State>
+
+    /// Opens or creates the file.
     ///
     /// - Parameters:
+    ///   - path: of the file.
     ///   - mapBytes: address space, the hard bound of the file's size.
     ///   - owner: kept locked until the environment has closed; nil where another one keeps it.
-    init(
-        path: String,
-        mapBytes: Int,
-        owner: OwnerLock?
-    ) throws(StorageError) {
-        var env: OpaquePointer?
-        try check(unsafe mdb_env_create(&env), "mdb_env_create")
-        guard let raw = unsafe env else { throw .other(call: "mdb_env_create", code: 0) }
-        do throws(StorageError) {
-            try check(unsafe mdb_env_set_mapsize(raw, mapBytes), "mdb_env_set_mapsize")
-            try check(unsafe mdb_env_set_maxdbs(raw, 16), "mdb_env_set_maxdbs")
-            try check(
-                unsafe mdb_env_set_maxreaders(raw, Limits.readersCount),
-                "mdb_env_set_maxreaders"
-            )
-            let flags = UInt32(MDB_NOSUBDIR | MDB_NOTLS)
-            let code = unsafe mdb_env_open(raw, path, flags, 0o600)
-            switch code {
-            case EACCES, EROFS, EPERM: throw StorageError.readOnly(path: path)
-            case MDB_INVALID, MDB_CORRUPTED:
-                throw StorageError.corrupt("\(path) is no LMDB file, or a damaged one")
-            case MDB_VERSION_MISMATCH:
-                throw StorageError.unsupported(
-                    "\(path) was written by another version of LMDB: use the one that wrote it"
-                )
-            default: try check(code, "mdb_env_open")
-            }
-            var dead: Int32 = 0
-            try check(unsafe mdb_reader_check(raw, &dead), "mdb_reader_check")
-        } catch {
-            unsafe mdb_env_close(raw)
-            throw error
-        }
-        address = UInt(bitPattern: raw)
+    init(path: String, mapBytes: Int, owner: OwnerLock?) throws(StorageError) {
+        let mapping = try Mapping(path: path, mapBytes: mapBytes, owner: owner)
+        self.path = path
+        self.mapBytes = mapBytes
         self.owner = owner
+        state = Mutex(State(current: mapping))
     }
 
-    deinit { unsafe mdb_env_close(raw) }
-
-    /// The environment for a call of LMDB.
-    var raw: OpaquePointer {
-        guard let raw = unsafe OpaquePointer(bitPattern: address) else {
-            preconditionFailure("an open environment has an address")
-        }
-        return unsafe raw
-    }
+    /// The mapping in which transactions begin now.
+    var mapping: Mapping { state.withLock { $0.current } }
 
     /// Opens the named databases, creating those that are missing, in one transaction.
     func tables(_ names: [String]) throws(StorageError) -> [Table] {
@@ -77,6 +56,76 @@ final class Environment: Sendable {
         var tables: [Table] = []
         for name in names { tables.append(try transaction.table(name)) }
         try transaction.commit()
+        let opened = zip(names, tables).map { (name: $0, dbi: $1.dbi) }
+        state.withLock { $0.tables += opened }
         return tables
+    }
+
+    /// Begins a transaction, which must not outlive the mapping that comes with it.
+    func begin(writes: Bool) throws(StorageError) -> Begun {
+        let first = mapping
+        var found = try first.begin(writes: writes)
+        if found == nil { found = try reopen(first).begin(writes: writes) }
+        guard let begun = found else { throw .full }
+        guard writes else { return begun }
+        let id = unsafe mdb_txn_id(begun.raw)
+        let isAlone = state.withLock { state in
+            state.writeID = id
+            state.former.removeAll { !$0.isRead }
+            return state.former.isEmpty
+        }
+        guard isAlone else {
+            unsafe mdb_txn_abort(begun.raw)
+            throw .full
+        }
+        return begun
+    }
+
+    /// The mapping that follows one which LMDB has given up.
+    private func reopen(_ dead: Mapping) throws(StorageError) -> Mapping {
+        let outcome = state.withLock { state -> Result<Mapping, StorageError> in
+            guard state.current === dead else { return .success(state.current) }
+            let now = monotonicNanoseconds()
+            if let failure = state.failure, now < failure.nanos + Limits.reopenNanos {
+                return .failure(failure.error)
+            }
+            do throws(StorageError) {
+                state.current = try mapAgain(state.tables, failedID: state.writeID)
+                state.former.append(dead)
+                return .success(state.current)
+            } catch {
+                state.failure = (now, error)
+                return .failure(error)
+            }
+        }
+        return try outcome.get()
+    }
+
+    private func mapAgain(
+        _ tables: [(name: String, dbi: UInt32)],
+        failedID: Int
+    ) throws(StorageError) -> Mapping {
+        try replaceLockFile()
+        let mapping = try Mapping(path: path, mapBytes: mapBytes, owner: owner)
+        // The page cache has kept a meta page that the disk has not: only a start can go on there.
+        guard try mapping.adopt(tables) < failedID else {
+            throw .other(call: "mdb_txn_commit", code: ENOSPC)
+        }
+        return mapping
+    }
+
+    /// Written in full: LMDB fills it through a map, where no room would be a signal.
+    private func replaceLockFile() throws(StorageError) {
+        let lock = path + "-lock"
+        guard unsafe unlink(lock) == 0 || errno == ENOENT else {
+            throw systemError("unlink", path: lock)
+        }
+        let descriptor = unsafe open(lock, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw systemError("open", path: lock) }
+        defer { close(descriptor) }
+        let zeros = [UInt8](repeating: 0, count: Limits.lockFileBytes)
+        let count = unsafe write(descriptor, zeros, zeros.count)
+        guard count >= 0 else { throw systemError("write", path: lock) }
+        guard count == zeros.count else { throw .full }
     }
 }

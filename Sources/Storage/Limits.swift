@@ -84,6 +84,10 @@ extension Limits {
     public static let stateMapBytes = 512 << 30
     /// Readers of one environment: loops and the checkpointer; a machine of 250 cores fits.
     public static let readersCount: UInt32 = 254
+    /// Bytes of LMDB's lock file: a line of 64 for each of those readers, and two before them.
+    static let lockFileBytes = 16_384
+    /// Nanoseconds between two tries to open a file again on a full disk: every check would try.
+    static let reopenNanos: UInt64 = 100_000_000
 
     /// Bytes of rows that a restore gathers for one transaction: their pages, about as many, are
     /// what LMDB keeps in memory until it commits, and a commit flushes twice.

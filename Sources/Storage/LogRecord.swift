@@ -118,16 +118,13 @@ struct LogPage {
 /// A short read transaction of its own, for the storage threads and the start.
 @safe struct Snapshot: ~Copyable {
     private let raw: OpaquePointer
-    private let environment: Environment
+    private let mapping: Mapping
 
     /// Begins at the last commit.
     init(_ environment: Environment) throws(StorageError) {
-        var begun: OpaquePointer?
-        let code = unsafe mdb_txn_begin(environment.raw, nil, UInt32(MDB_RDONLY), &begun)
-        try check(code, "mdb_txn_begin")
-        guard let raw = unsafe begun else { throw .other(call: "mdb_txn_begin", code: 0) }
-        unsafe self.raw = raw
-        self.environment = environment
+        let begun = try environment.begin(writes: false)
+        unsafe raw = begun.raw
+        mapping = begun.mapping
     }
 
     deinit { unsafe mdb_txn_abort(raw) }

@@ -24,6 +24,7 @@ public enum StoredMark: Equatable, Sendable {
     private let raw: OpaquePointer
     private let cursor: OpaquePointer
     private let environment: Environment
+    private let mapping: Mapping
     let tables: StateTables
     private var isLive = false
     /// Reused, so that a turn does not allocate.
@@ -35,15 +36,8 @@ public enum StoredMark: Equatable, Sendable {
 
     /// Begins, and sleeps until `renew`.
     init(_ state: StateFile) throws(StorageError) {
-        var begun: OpaquePointer?
-        let code = unsafe mdb_txn_begin(
-            state.environment.raw,
-            nil,
-            UInt32(MDB_RDONLY),
-            &begun
-        )
-        try check(code, "mdb_txn_begin")
-        guard let raw = unsafe begun else { throw .other(call: "mdb_txn_begin", code: 0) }
+        let begun = try state.environment.begin(writes: false)
+        let raw = unsafe begun.raw
         var opened: OpaquePointer?
         let opening = unsafe mdb_cursor_open(raw, state.tables.marks.dbi, &opened)
         guard opening == 0, let cursor = unsafe opened else {
@@ -55,6 +49,7 @@ public enum StoredMark: Equatable, Sendable {
         unsafe self.raw = raw
         unsafe self.cursor = cursor
         environment = state.environment
+        mapping = begun.mapping
         tables = state.tables
     }
 
@@ -66,7 +61,12 @@ public enum StoredMark: Equatable, Sendable {
     /// Moves to the last commit, giving up the snapshot before.
     public mutating func renew() throws(StorageError) {
         reset()
-        try check(unsafe mdb_txn_renew(raw), "mdb_txn_renew")
+        var code = unsafe mdb_txn_renew(raw)
+        if code == MDB_PANIC {
+            self = try ReadTransaction(StateFile(environment: environment, tables: tables))
+            code = unsafe mdb_txn_renew(raw)
+        }
+        try check(code, "mdb_txn_renew")
         isLive = true
         try check(unsafe mdb_cursor_renew(raw, cursor), "mdb_cursor_renew")
         let found = try unsafe lookUp(watermarkKey, in: tables.meta, of: raw, into: &buffer)

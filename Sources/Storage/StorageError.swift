@@ -80,8 +80,9 @@ private func reason(of code: Int32) -> String {
 func check(_ code: Int32, _ call: StaticString) throws(StorageError) {
     switch code {
     case 0: return
-    case ENOSPC, EDQUOT, MDB_MAP_FULL, MDB_TXN_FULL: throw .full
-    case EIO, MDB_PANIC: throw .io(call: call, code: code)
+    // A panic follows a commit that has failed, and has said why (Environment.swift).
+    case ENOSPC, EDQUOT, MDB_MAP_FULL, MDB_TXN_FULL, MDB_PANIC: throw .full
+    case EIO: throw .io(call: call, code: code)
     case MDB_CORRUPTED, MDB_PAGE_NOTFOUND, MDB_INVALID:
         throw .corrupt("\(call) found damage, \(reason(of: code))")
     default: throw .other(call: call, code: code)

@@ -6,17 +6,16 @@ internal import Suppression
 
 /// A write transaction; LMDB allows one at a time per environment and blocks the second.
 ///
-/// It holds no reference, or `discard` below would not compile: whoever begins one keeps the
-/// environment for as long, as the store's threads do.
+/// It counts its reference by hand, or `discard` below would not compile.
 @safe struct WriteTransaction: ~Copyable {
     private let raw: OpaquePointer
+    private let mapping: Unmanaged<Mapping>
 
     /// Begins; waits while another thread writes to the same environment.
     init(_ environment: Environment) throws(StorageError) {
-        var begun: OpaquePointer?
-        try check(unsafe mdb_txn_begin(environment.raw, nil, 0, &begun), "mdb_txn_begin")
-        guard let raw = unsafe begun else { throw .other(call: "mdb_txn_begin", code: 0) }
-        unsafe self.raw = raw
+        let begun = try environment.begin(writes: true)
+        unsafe raw = begun.raw
+        unsafe mapping = Unmanaged.passRetained(begun.mapping)
     }
 
     /// Makes everything durable: returns after both flushes of the device.
@@ -28,12 +27,16 @@ internal import Suppression
         errno = 0
         let code = unsafe mdb_txn_commit(raw)  // LMDB frees the handle either way
         let cause = errno
+        unsafe mapping.release()
         discard self
         if code == EIO, cause == 0 { throw .full }
         try check(code, "mdb_txn_commit")
     }
 
-    deinit { unsafe mdb_txn_abort(raw) }
+    deinit {
+        unsafe mdb_txn_abort(raw)
+        unsafe mapping.release()
+    }
 
     /// Opens a named database, creating it when missing.
     func table(_ name: String) throws(StorageError) -> Table {

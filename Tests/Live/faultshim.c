@@ -9,6 +9,7 @@
  *   FAULTSHIM_N        which matched call fails, from 1
  *   FAULTSHIM_ERRNO    EIO (default) or ENOSPC
  *   FAULTSHIM_STICKY   "1": that call and every later one fails
+ *   FAULTSHIM_META     "1": only writes through a descriptor with O_DSYNC count: meta pages
  *   FAULTSHIM_TRIGGER  calls count while this file exists (default: always)
  *   FAULTSHIM_LOG      one line is appended here for each call that was failed
  *
@@ -62,6 +63,11 @@ static int counts(int fd, char *path, size_t size) {
     return 0;
 }
 
+static int is_wanted(int fd) {
+    const char *meta = getenv("FAULTSHIM_META");
+    return !meta || *meta != '1' || (fd >= 0 && (fcntl(fd, F_GETFL) & O_DSYNC));
+}
+
 static int is_armed(void) {
     const char *trigger = getenv("FAULTSHIM_TRIGGER");
     return !trigger || !*trigger || syscall(SYS_access, trigger, F_OK) == 0;
@@ -74,7 +80,8 @@ static int fault(int fd, const char *call) {
     const char *name = getenv("FAULTSHIM_ERRNO");
     int saved = errno;
     long wanted = n ? atol(n) : 0, number;
-    if (wanted <= 0 || (fd >= 0 && !counts(fd, path, sizeof path)) || !is_armed()) {
+    if (wanted <= 0 || (fd >= 0 && !counts(fd, path, sizeof path)) || !is_wanted(fd) ||
+        !is_armed()) {
         errno = saved;
         return 0;
     }

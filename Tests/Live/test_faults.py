@@ -7,7 +7,7 @@ ends, because after a failed flush the kernel may call dirty pages clean (DESIGN
 import pytest
 
 from api import Api, one_click
-from cluster import eventually, is_running
+from cluster import address, eventually, is_running
 from faults import Fault, built
 from load import allowed, lost, readers_with_tokens
 
@@ -55,14 +55,8 @@ def one_fault(made, fault, error):
     if struck and error == "EIO":
         eventually(lambda: not is_running(node.pid), "the node ends after its first EIO")
         node.reap()
-    elif is_running(node.pid):
-        try:
-            # Deny while it keeps reading. A meta page that cannot be written makes LMDB give up on
-            # the environment: then unknown for a moment, and the node must end, as after EIO.
-            assert allowed(node, kept) == 0, "an acknowledged opt-out is allowed"
-        except OSError:
-            eventually(lambda: not is_running(node.pid), "the node ends when LMDB panics")
-            node.reap()
+    else:
+        assert allowed(node, kept) == 0, "an acknowledged opt-out is allowed"
     if is_running(node.pid):
         node.kill()
     node.run()
@@ -90,10 +84,7 @@ def test_nth_write_fails(logged, library, tmp_path, full, figure, error, path):
 
 @pytest.mark.parametrize("error", ["EIO", "ENOSPC"])
 def test_disk_stays_broken(logged, library, tmp_path, figure, error):
-    """A disk that is full, or broken, from one call on: nothing is acknowledged from then on.
-
-    Where LMDB cannot write its meta page it gives up, and the node ends, sometimes before the
-    tenth refusal. That a node with a full disk goes on is the next test's."""
+    """A disk that is full, or broken, from one call on: nothing is acknowledged from then on."""
     made = logged()
     fault = Fault(library, tmp_path, 5, error, logged.files, sticky=True)
     kept, refused, struck, missing = one_fault(made, fault, error)
@@ -121,3 +112,27 @@ def test_full_disk_recovers(logged, library, tmp_path):
     node.run()
     assert lost(node, kept + [readers[-1]]) == 0
     assert refused <= AFTER
+
+
+@pytest.mark.parametrize(("file", "release"), [("state.mdb", None), ("log.mdb", 2)])
+def test_no_room_for_a_meta_page(fresh, library, tmp_path, file, release):
+    """As on a full btrfs or ZFS. LMDB gives the file up each time; the node opens it again, goes
+    on answering, and writes once there is room, with marks that a start finds equal."""
+    node = fresh(release=release).node
+    readers, tokens = readers_with_tokens(Api(node), 40)
+    assert node.stop() in (0, None)
+    fault = Fault(library, tmp_path, 1, "ENOSPC", file, sticky=True)
+    node.run(env=fault.env | {"FAULTSHIM_META": "1"})
+    assert one_click(node, tokens[0]).status == 200
+    fault.arm()
+    kept = readers[:1] + send_until(node, readers[1:], tokens[1:], fault)[0]
+    eventually(lambda: len(fault.failed) >= 3, "it is tried again and again")
+    assert Api(node).ids(readers[0]), "the state is read"
+    eventually(lambda: Api(node).decision(address()) == "allow", "checks go on")
+    fault.end()
+    eventually(lambda: one_click(node, tokens[-1]).status == 200, "opt-outs are taken")
+    kept.append(readers[-1])
+    eventually(lambda: node.status()["marks"]["count"] == len(kept), "the state has them")
+    assert node.stop() == 0
+    node.run()
+    assert lost(node, kept) == 0

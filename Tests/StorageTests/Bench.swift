@@ -208,7 +208,7 @@ struct WriteFault {
     /// - Parameter path: `/dev/full` answers ENOSPC; a file opened for reading refuses, EBADF.
     init(_ environment: Environment, path: String, flags: Int32) throws {
         var descriptor: Int32 = -1
-        try check(unsafe mdb_env_get_fd(environment.raw, &descriptor), "mdb_env_get_fd")
+        try check(unsafe mdb_env_get_fd(environment.mapping.raw, &descriptor), "mdb_env_get_fd")
         self.init(descriptor, path: path, flags: flags)
     }
 
