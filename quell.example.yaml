@@ -49,7 +49,9 @@ after_dark: serve              # after 10 minutes off: serve, or hold until `que
 dark_after: 10m                # off for longer, others may have gone on; at least staleness_bound
 # backup: /mnt/backups         # the node backs the cluster up by itself, into this directory
 backup_every: 24h              # and so often; from 1m to a week
-backup_keep: 14                # the newest stay
+backup_increment_every: 1h     # what came since is added so often, and when a key is revoked
+backup_keep: 14                # the newest stay, with their increments
+# witness: /mnt/other/quell    # a file on another disk, which finds out disks that were put back
 mass_bounces: 1000             # hard bounces of one domain in ten minutes that put it on probation; 0: never
 staleness_bound: 60s           # S: the oldest proof of freshness that still allows; 5s to 10m
 policy: available              # past the acknowledgment deadline of 2 s: available | strict

@@ -23,7 +23,7 @@ public enum Clock {
     }
 
     /// CLOCK_BOOTTIME as it is.
-    static func kernelNanoseconds() -> UInt64 {
+    public static func kernelNanoseconds() -> UInt64 {
         var time = timespec()
         let code = unsafe clock_gettime(CLOCK_BOOTTIME, &time)
         precondition(code == 0, "clock_gettime(CLOCK_BOOTTIME) failed: kernel older than 2.6.39")

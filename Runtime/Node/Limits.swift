@@ -44,6 +44,24 @@ enum Limits {
     static let checkRetryMillis: UInt64 = 60_000
     /// Seconds that a log-in of the console counts: a working day.
     static let sessionSeconds: UInt64 = 28_800
+    /// Keys of marks in an increment at most, 200 MB while it is made; more make a full backup.
+    static let incrementKeysCount = 1_000_000
+    /// Bytes that a mark of an increment takes in its proof, with index, evidence and history.
+    static let incrementMarkBytes: UInt64 = 1_024
+    /// Backups whose heads a start hears, the newest: a drill may have left some of its own.
+    static let witnessBackupsCount = 16
+    /// Intervals of a held set that the head of a backup takes, 36 bytes each at most: with the
+    /// largest testimony below the 64 KiB of a head.
+    ///
+    /// A longer one is no base for increments.
+    static let backupHeldIntervalsCount = 1_500
+    /// Nanoseconds between two looks at what is durable, and two words of the own clock.
+    static let testimonyNanos: UInt64 = 1_000_000_000
+    /// Nanoseconds for which a start waits for the witness file and the backups to be read: a file
+    /// server that hangs must not stop the mail.
+    static let witnessPatienceNanos: UInt64 = 5_000_000_000
+    /// Bytes behind a cursor that are looked at: a dot, and 60 bytes as hexadecimal digits.
+    static let cursorSealBytes = 121
     /// Backups that stay: hourly ones of six weeks at most.
     static let backupKeepCounts = 1...1_000
     /// Milliseconds by which the moment that a backup names is early: voters' clocks differ.

@@ -122,6 +122,8 @@ enum NodeMessage: Sendable {
     case function(FunctionResult)
     /// The thread that makes a backup has something.
     case backup(BackupRun, BackupNews)
+    /// A reader of the feed has come with a cursor that ends so.
+    case sealedCursor([UInt8])
     /// A serving loop of a cache node asks a holder.
     indirect case lookup(loop: Int, CacheLink, number: UInt64, [Person])
     /// A serving loop has read for a cache node.

@@ -81,8 +81,17 @@ public struct RecoveryState: Sendable {
 
 extension QuellClient {
     /// Lets the node begin a backup.
-    public func beginBackup() throws(ClientError) -> BegunBackup {
-        var request = Request(post: "/v1/backup") { _ in }
+    ///
+    /// `head` is that of the last one in hexadecimal digits; an increment adds to it where it can.
+    public func beginBackup(
+        after head: String? = nil,
+        isIncrement: Bool = false
+    ) throws(ClientError) -> BegunBackup {
+        var request = Request(post: "/v1/backup") { json in
+            guard let head else { return }
+            json.field("after", head)
+            json.field("increment", isIncrement)
+        }
         request.isRepeatable = false
         let json = try ask(request)
         guard let id = json["backup"]?.string, let isWhole = json["whole"]?.bool else {

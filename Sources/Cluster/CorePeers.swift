@@ -65,6 +65,7 @@ extension Core {
                 sayHeld(to: node, into: &effects)
             }
         case .held(let generation, let set):
+            compareLives(set, of: peer.origin, generation: generation, into: &effects)
             heardHeld(set, by: peer.origin)
             holds(set, peer, generation: generation, into: &effects)
             spoke(generation, now: now, into: &effects)
@@ -80,7 +81,7 @@ extension Core {
         case .doubted(let life):
             if life == own { becomeDoubted(into: &effects) }
             if life == peer.origin { heardDark(life) }
-        case .repair, .rollout: break  // beside the Core: see Repair.swift, Rollout.swift
+        case .repair, .rollout, .clock: break  // beside the Core: Repair, Rollout, PeerClocks
         }
     }
 

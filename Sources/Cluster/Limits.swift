@@ -44,6 +44,12 @@ public enum Limits {
     public static let darkPatienceNanos: UInt64 = 5_000_000_000
     /// Nanoseconds between two words of a voter that it is in the dark.
     public static let darkWordNanos: UInt64 = 1_000_000_000
+    /// Nodes whose latest writes a testimony names: 36 bytes each, and more than ever write.
+    public static let testimonyNodesCount = 256
+    /// Accusations that wait for a lease at once; one that is upheld is enough.
+    public static let accusationsCount = 64
+    /// Nanoseconds that a machine may lose without ending its life: more than a migration takes.
+    public static let lostClockNanos: UInt64 = 10_000_000_000
     /// Votes that wait for the log: every node may try, and a commit takes a millisecond.
     public static let owedVotesCount = 64
     /// Nanoseconds that an acknowledgment may take before the policy decides (DESIGN 5).

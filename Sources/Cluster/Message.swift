@@ -7,6 +7,7 @@
 //     ask       ───►   confirm ◄───      every 250 ms, to voters: the lease
 //     prepare   ───►   promised, accepted, declined ◄───      the next voters
 //     doubted   ───►                     to a life that held more once
+//     clock     ───►                     first on a link, then every second: who lost time
 //     relay     ───►                     above 32 peers: which links carry writes at once
 //
 // Any of them may be lost, repeated or late. What matters comes again: held sets and confirmations
@@ -91,6 +92,8 @@ public enum Message: Equatable, Sendable {
     case declined(generation: UInt64, Ballot, highest: Ballot, Decline)
     /// This life held more once: its disk was put back from a copy.
     case doubted(Origin)
+    /// The sender's boot clock, and the receiver's as it last heard it, 0 for never.
+    case clock(nanos: UInt64, heardNanos: UInt64)
     /// About the link between the two, where not everybody is linked.
     case relay(RelayMessage)
     /// Of a comparison of marks, which the repair machine holds and the Core does not.
@@ -105,6 +108,7 @@ extension Message {
     public var firstVersion: UInt16 {
         switch self {
         case .rollout, .relay: 2
+        case .clock: 3
         default: 1
         }
     }

@@ -10,8 +10,8 @@ public import Suppression
 
 extension Message {
     static let version: UInt8 = 1
-    /// The newest version of the protocol. Messages are the same in 2 and 3, which differ in their
-    /// hellos; who speaks either to a peer of version 1 says less.
+    /// The newest version of the protocol. Who speaks to a peer of an older one says less
+    /// (`firstVersion`).
     public static let newest: UInt16 = 3
 
     /// Appends the whole message.
@@ -53,6 +53,10 @@ extension Message {
             page.encode(into: &out, isBrief: version >= 2)
         case .prepare, .promised, .accept, .accepted, .declined, .doubted:
             encodeChoice(into: &out)
+        case .clock(let nanos, let heardNanos):
+            out.append(15)
+            out.append(bigEndian: nanos)
+            out.append(bigEndian: heardNanos)
         case .relay(let message): message.encode(into: &out)
         case .repair(let conversation, let message): message.encode(conversation, into: &out)
         case .rollout(let message): message.encode(into: &out)
@@ -96,6 +100,10 @@ extension Message {
             guard !wanted.isEmpty else { throw .malformed }
             self = .pull(number: number, wanted: wanted, after: after)
         case 8: self = .page(try Page(bytes, at: &cursor, isBrief: version >= 2))
+        case 15:
+            let nanos = try cursor.u64(bytes, below: Limits.clockNanosEnd)
+            let heardNanos = try cursor.u64(bytes, below: Limits.clockNanosEnd)
+            self = .clock(nanos: nanos, heardNanos: heardNanos)
         default: self = try Message.choice(kind, bytes, at: &cursor)
         }
         guard cursor.offset == bytes.count else { throw .malformed }

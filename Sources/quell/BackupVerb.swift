@@ -18,20 +18,26 @@ struct Backup: ParsableCommand {
             One node gives the copy while it serves, and restores it once to prove it. The file is \
             sealed for the recovery key of `quell init`: without that nobody reads it. Exit code \
             0: everything that was acknowledged before the command is in it. 2: it is whole only \
-            up to an earlier moment, since the node has no majority. 1: a checked file is damaged.
+            up to an earlier moment, since the node has no majority. 1: a checked file is \
+            damaged, or one that it adds to is missing.
 
             EXAMPLE
               quell backup --to /mnt/backups --keep 14
+              quell backup --to /mnt/backups --increment
               quell backup --to - | ssh vault 'cat > quell.qbk'
-              quell backup --check quell.qbk
+              quell backup --check /mnt/backups
             """
     )
 
     @Option(name: .long, help: "A file; a directory, for a file named by the time; - for output.")
     var to: String?
-    @Option(name: .long, help: "Of a directory's backups of this cluster, keep only the newest.")
+    @Flag(name: .long, help: "Write only what came since the last backup in that directory.")
+    var increment = false
+    @Option(name: .long, help: "Write only what came since this backup; its first 64 KiB will do.")
+    var after: String?
+    @Option(name: .long, help: "Keep so many full backups in that directory, and their increments.")
     var keep: Int?
-    @Option(name: .long, help: "Read a backup and compare its digest; needs no key and no node.")
+    @Option(name: .long, help: "Read a backup, or a directory of them; needs no key and no node.")
     var check: String?
     @OptionGroup var target: Target
 
@@ -42,15 +48,21 @@ struct Backup: ParsableCommand {
         guard keep.map({ $0 > 0 }) ?? true else {
             throw ValidationError("--keep takes a number from 1.")
         }
+        guard !increment || to.map(BackupFolder.isFolder) ?? false else {
+            throw ValidationError("--increment belongs to a directory that exists; or use --after.")
+        }
         guard keep == nil || to.map(BackupFolder.isFolder) ?? false else {
             throw ValidationError("--keep belongs to a directory that exists.")
         }
     }
 
     func run() throws {
-        if let check { return try say(check) }
+        if let check { return try BackupCheck(path: check).run() }
         guard let to else { return }
         let made = to == "-" ? try write(to: .standardOutput) : try write(toFileAt: to)
+        if increment || after != nil, made.head.parent == nil {
+            note("quell: this is a full backup: there is none to add to, or too much came since")
+        }
         guard made.isWhole else {
             note(
                 "quell: the node has no majority: opt-outs from \(made.head.wholeText) on may "
@@ -60,13 +72,15 @@ struct Backup: ParsableCommand {
         }
     }
 
-    private func say(_ path: String) throws {
-        do throws(BackupFault) {
-            let head = try BackupFile.check(path)
-            print("\(path)\twhole until \(head.wholeText)\t\(head.marksCount) marks")
-        } catch {
-            throw Failure(error == .unreadable ? .configuration : .no, "\(path) \(error)")
+    /// The head of the backup before this one; nil for none.
+    private func last() throws -> BackupHead? {
+        if let after {
+            do throws(BackupFault) { return try BackupFile(after).head } catch {
+                throw Failure(.configuration, "\(after) \(error)")
+            }
         }
+        guard let to, BackupFolder.isFolder(to) else { return nil }
+        return BackupChains(try BackupFolder.backups(in: to, of: nil).found).newestWhole?.head
     }
 
     private func write(toFileAt path: String) throws -> (head: BackupHead, isWhole: Bool) {
@@ -101,11 +115,11 @@ struct Backup: ParsableCommand {
             throw Failure(.configuration, "\(name): cannot be written; check the directory")
         }
         try Files.keepNames(of: name)
-        print("\(name)\twhole until \(head.wholeText)\t\(head.marksCount) marks")
+        print(head.line(name))
         if isFolder, let keep {
             let (found, strange) = try BackupFolder.backups(in: path, of: head.clusterID)
             for (path, fault) in strange { note("quell: \(path) \(fault); it stays") }
-            for old in found.dropFirst(keep).map({ $0.path }) {
+            for old in BackupChains(found).expired(keeping: keep) {
                 guard unsafe unlink(old) == 0 else {
                     throw Failure(.configuration, "\(old): cannot be removed; remove it by hand")
                 }
@@ -121,13 +135,14 @@ struct Backup: ParsableCommand {
         var limits = ClientLimits()
         limits.answerMillis = 600_000  // the last piece waits until the backup was restored once
         limits.answerBytes = 64 << 20
+        let (before, adds) = (try last()?.hex, increment || after != nil)
         var refusal: Failure?
         for address in doors.ordered {
             let client: QuellClient
             let backup: BegunBackup
             do throws(ClientError) {
                 client = try QuellClient(address: address, key: doors.key, limits: limits)
-                backup = try client.beginBackup()
+                backup = try client.beginBackup(after: before, isIncrement: adds)
             } catch {
                 refusal = Failure(error)
                 continue
@@ -143,7 +158,10 @@ struct Backup: ParsableCommand {
         to file: FileHandle
     ) throws -> BackupHead {
         var head: BackupHead?
-        var number = 0
+        var (number, count) = (0, 0)
+        // For a person alone: a timer's mail wants the one line at the end.
+        let isWatched = isatty(STDERR_FILENO) == 1
+        defer { if isWatched { FileHandle.standardError.write(Data("\r\u{1B}[K".utf8)) } }
         while true {
             let bytes: [UInt8]
             do throws(ClientError) { bytes = try client.piece(number, of: backup) } catch {
@@ -156,6 +174,10 @@ struct Backup: ParsableCommand {
                 throw Failure(.configuration, "the backup cannot be written: \(error)")
             }
             number += 1
+            count += bytes.count
+            guard isWatched, let head else { continue }
+            let line = "\r\(head.marksCount) marks: \(count >> 20) MiB written"
+            FileHandle.standardError.write(Data(line.utf8))
         }
         guard let head else { throw Failure(.internal, "the node gave an empty backup") }
         return head

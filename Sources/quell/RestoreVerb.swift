@@ -11,8 +11,9 @@ struct RestoreVerb: ParsableCommand {
         commandName: "restore",
         abstract: "Make a data directory from backups, and from disks that are left.",
         discussion: """
-            Each SOURCE is a file of `quell backup`, or the data directory of a node that does not \
-            run any more, such as the last of three voters; all are merged. Links, API keys and \
+            Each SOURCE is a file of `quell backup`; a directory of them, for its newest full one \
+            and the increments since; or the data directory of a node that does not \
+            run any more, such as the last of three voters. All are merged. Links, API keys and \
             functions go on working. The cluster gets a new cluster key and a \
             new admin key, so that nothing of the old one reaches it. Nobody is allowed before \
             `quell recover accept`: whoever opted out after the backup is unknown to it. Exit code \
@@ -24,7 +25,7 @@ struct RestoreVerb: ParsableCommand {
             """
     )
 
-    @Argument(help: "Backups and data directories.") var sources: [String]
+    @Argument(help: "Backups, directories of them, data directories.") var sources: [String]
     @Option(name: .customLong("data"), help: "Data directory; empty, or created.")
     var directory: String
     @Option(name: .long, help: "File with the recovery key; - for standard input.")
@@ -77,6 +78,7 @@ struct RestoreVerb: ParsableCommand {
         )
         do throws(RestoreFailure) {
             let done = try order.run()
+            for remark in done.remarks { note("quell: \(remark)") }
             print("restored \(done.marksCount) marks to \(directory)")
             print("opt-outs from \(done.wholeText) on may be missing: nobody is allowed yet")
             print(

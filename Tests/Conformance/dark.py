@@ -33,3 +33,16 @@ def why_unready(node):
 def decisions(node, readers):
     """What a node says of people."""
     return {result["decision"] for result in Api(node).check_many(readers)}
+
+
+def snapshot(node) -> dict:
+    """The files of a stopped node, as a snapshot of its disk keeps them."""
+    return {path: path.read_bytes() for path in node.data.rglob("*") if path.is_file()}
+
+
+def put_back(node, files: dict) -> None:
+    """The same files with their old bytes: nothing in the directory tells that they are old."""
+    for path in snapshot(node).keys() - files.keys():
+        path.unlink()
+    for path, content in files.items():
+        path.write_bytes(content)

@@ -117,6 +117,34 @@ def test_resp_waits_longer_than_the_bound(fresh, tmp_path, figure, clocks):
     eventually(lambda: Api(node).decision(reader) == "deny", "the opt-out on the paused node")
 
 
+def test_a_machine_that_lost_time_ends_its_life(fresh, tmp_path, full):
+    """As one that was put back with its memory: its links are gone, and the first peer that it
+    meets has a clock that went on. A process that was only stopped for as long goes on."""
+    if not full:
+        pytest.skip("stands still for 15 s: QUELL_LIVE=full")
+    cluster = fresh(*FLAGS, nodes=5)
+    stopped, node = cluster.nodes[3:]
+    pauses = Pauses(tmp_path)
+    node.stop()
+    node.run(env=pauses.env)
+    time.sleep(3)  # clocks are told every second, and must have gone there and back
+    for one in (stopped, node):
+        one.pause()
+    paused = time.monotonic()
+    try:
+        Api(cluster.node).suppress(reader := address())
+        time.sleep(15)
+        pauses.lose(time.monotonic() - paused)
+    finally:
+        for one in (stopped, node):
+            one.signal(signal.SIGCONT)
+    assert node.reap() == 70 and "put back with its memory" in node.log_end()
+    node.run()
+    for one in cluster.nodes:
+        one.wait_ready()
+        assert Api(one).decision(reader) == "deny"
+
+
 def test_one_loop_stalled(fresh, figure):
     """One serving loop stalled while the node loop runs: what waits in it for longer than S is
     answered with what became durable meanwhile, never allowed; the other loop goes on."""

@@ -1,5 +1,6 @@
 // A backup of which nobody takes the next piece: it ends by itself, and the node goes on.
 
+import Cluster
 import EventLoop
 import Foundation
 import Glibc
@@ -41,8 +42,9 @@ import Token
         let order = BackupOrder(
             store: store,
             directory: directory,
-            node: NodeID(raw: 7),
-            logNumber: 0,
+            testimony: Testimony(era: Era(number: 0), millis: 0, durable: HeldSet()),
+            seal: WitnessSeal(key: [UInt8](repeating: 1, count: 16), clusterID: 1),
+            parent: nil,
             secret: .random(),
             clusterID: 1,
             sketchKey: key,

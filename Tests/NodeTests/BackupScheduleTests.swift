@@ -20,4 +20,16 @@ private let start: UInt64 = 1_700_000_000_000
         #expect(schedule.isDue(nowMillis: start + 23 * hour))
         #expect(schedule.madeMillis == start - hour)
     }
+
+    @Test("a revocation makes one due at once, also while one is made that lacks it")
+    func revoked() {
+        var schedule = BackupSchedule(everyNanos: hour * 1_000_000, nowMillis: start)
+        let isFirstUrgent = schedule.begin()
+        schedule.hurry()
+        schedule.made(atMillis: start)
+        #expect(!isFirstUrgent && schedule.isDue(nowMillis: start))
+        let isSecondUrgent = schedule.begin()
+        schedule.made(atMillis: start)
+        #expect(isSecondUrgent && !schedule.isDue(nowMillis: start))
+    }
 }

@@ -341,7 +341,8 @@ extension World {
             return Shown(marks: marks)
         case .marks(let answer) where answer.stalenessNanos != nil:
             return Shown(registers: shell.registers)
-        case .marks, .news, .registers, .lookup, .write, .written, .keep, .kept, .rollout:
+        case .marks, .news, .registers, .lookup, .write, .written, .keep, .kept, .rollout,
+            .testimony:
             return nil
         }
     }

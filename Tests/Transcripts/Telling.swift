@@ -124,6 +124,7 @@ struct Telling {
             return "ballot \(ballot.word) declined for generation \(generation): \(why), "
                 + "highest \(highest.word)"
         case .relay(.announce(let set)): return "here came \(set.word)"
+        case .clock: return "my clock"
         case .relay(.prune): return "your copies come late: announce"
         case .relay(.graft): return "send at once again"
         case .repair(let session, _): return "repair, session \(session)"

@@ -48,6 +48,9 @@ extension NodeLoop: HTTPService {
         do {
             guard case (_, _?) = try admitted(head, bytes) else { return .unread }
         } catch { return .unread }
+        if bytes.extracting(head.path.range).equals("/v1/backup") {
+            return .whole(limit: Limits.batchBodyBytes)
+        }
         // An artifact is the largest thing that an admin sends.
         return bytes.extracting(head.path.range).equals("/v1/functions")
             ? .whole(limit: Int(Cluster.Limits.artifactBytes))
@@ -167,7 +170,7 @@ extension NodeLoop: HTTPService {
         case .recovery: recovery(into: &answer)
         case .changeRecovery: return try changeRecovery(call, by: admin, exchange)
         case .backupPiece: return try backups.give(call, by: admin, exchange, into: &answer)
-        case .backup: return try backups.begin(exchange)
+        case .backup: return try backups.begin(call, exchange)
         }
         return .answered
     }

@@ -23,7 +23,7 @@ public let evictedWords = "this node was evicted from the cluster; stop it"
 enum Unready: Int {
     case starting, stopping, failed, stands, full, shedding, cloned, noCatalog, doubted, dark,
         damaged, learner
-    case joining, closed, held
+    case joining, closed, held, accused
     case noLease, stale, functions, evicted
     case noHolder, unlinked
 
@@ -46,6 +46,7 @@ enum Unready: Int {
         case .joining: "joining: marks of the others are still coming; see `quell status`"
         case .closed: "restored: opt-outs may be missing; see `quell recover`"
         case .held: "off for long, and `after_dark` is hold; see `quell recover`"
+        case .accused: "no lease: the voters have lost writes, by snapshots? See `quell recover`"
         case .noLease: "no lease: a majority of voters has not confirmed what is shown here"
         case .stale: "the lease is older than the staleness bound"
         case .noHolder: "none of the nodes in --join answers and has a lease; see the log"
@@ -62,6 +63,7 @@ extension NodeLoop {
         if peers.isCloned { return .cloned }
         if core.isJoining { return .joining }
         if isClosed { return life.isHeld ? .held : .closed }
+        if witnesses.hearing.upheld != nil { return .accused }
         let now = Clock.bootNanoseconds()
         let mayAllow =
             holders?.mayAllow(now: now)

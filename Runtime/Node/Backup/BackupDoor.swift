@@ -44,12 +44,16 @@ final class BackupDoor {
     /// Nil where the configuration names no directory.
     private(set) var schedule: BackupSchedule?
     private var isOwn = false
+    /// What the one that is asked for adds to.
+    private var parent: BackupHead?
+    /// The node's own must be made, however young the last one is.
+    private var isUrgent = false
 
     init(on node: NodeLoop) {
         self.node = node
         guard !node.config.backupFolder.isEmpty, !node.config.isCache else { return }
         schedule = BackupSchedule(
-            everyNanos: node.config.backupEveryNanos,
+            everyNanos: min(node.config.backupEveryNanos, node.config.backupIncrementNanos),
             nowMillis: Clock.wallMilliseconds()
         )
     }
@@ -57,13 +61,36 @@ final class BackupDoor {
     // MARK: beginning
 
     /// Begins a backup; the answer names it once its snapshot can be taken.
-    func begin(_ exchange: Exchange) throws(Refused) -> Disposition {
+    ///
+    /// The head of the last one may come with it: as a witness, and as what an increment adds to.
+    func begin(_ call: Call, _ exchange: Exchange) throws -> Disposition {
+        var (last, isIncrement): (BackupHead?, Bool) = (nil, false)
+        if !call.body.isEmpty {
+            let body = try call.json()
+            last = try body.optional("after").map(BackupDoor.head)
+            isIncrement = body["increment"]?.bool ?? false
+        }
+        if let last, let kept = node.witnessSeal.open(last.witness) {
+            node.hear(kept.testimony, from: .backup)
+        }
         if let why = obstacle { throw Refused(.conflict, why) }
+        parent = isIncrement ? last : nil
         let now = Clock.bootNanoseconds()
         heardNanos = now
         phase = .asked(exchange, nanos: now)
         return .later
     }
+
+    private static func head(_ hex: String) throws -> BackupHead {
+        do throws(BackupFault) {
+            return try BackupHead(whole: [UInt8](hexadecimal: Array(hex.utf8)[...]) ?? [])
+        } catch {
+            throw Refused(.unprocessable, "`after` is no head of a backup in hexadecimal digits.")
+        }
+    }
+
+    /// A setting has ended for ever, as a key does that is revoked.
+    func revoked() { schedule?.hurry() }
 
     /// What is against a backup from here.
     private var obstacle: String? {
@@ -81,7 +108,9 @@ final class BackupDoor {
                 "This cluster was restored and may lack opt-outs: run `quell recover accept` first."
         }
         let isApart = node.peers.isEvicted || node.peers.isCloned
-        if node.core.isJoining || node.core.isDoubted || node.desk.isDamaged || isApart {
+        if node.core.isJoining || node.core.isDoubted || node.desk.isDamaged || isApart
+            || node.witnesses.hearing.upheld != nil
+        {
             return "This node is not sure to have all marks; ask another one."
         }
         return nil
@@ -135,6 +164,8 @@ final class BackupDoor {
     private func beginOwn(now: UInt64) {
         guard let schedule, schedule.isDue(nowMillis: Clock.wallMilliseconds()) else { return }
         if let why = obstacle { return ownFailed(why) }
+        isUrgent = self.schedule?.begin() ?? false
+        parent = nil
         heardNanos = now
         phase = .asked(nil, nanos: now)
     }
@@ -163,6 +194,10 @@ final class BackupDoor {
         isOwn = exchange == nil
         let id = hexText(UInt64.random(in: .min ... .max))
         do {
+            // The lease that was waited for may have upheld an accusation.
+            if let why = obstacle { throw Refused(.conflict, why) }
+            var place = node.config.backupPlace
+            place.isUrgent = isUrgent
             guard let lock = node.catalog.recoveryLocks.first, let key = node.catalog.sketchKey
             else {
                 throw Refused(.unavailable, "The recovery key has gone; try again.")
@@ -170,14 +205,15 @@ final class BackupDoor {
             let order = BackupOrder(
                 store: node.store,
                 directory: node.config.dataDirectory,
-                node: node.identity.nodeID,
-                logNumber: node.lastPersisted,
+                testimony: node.testimony,
+                seal: node.witnessSeal,
+                parent: parent,
                 secret: try node.clusterSecret(),
                 clusterID: node.catalog.clusterID,
                 sketchKey: key,
                 lock: lock,
                 wholeMillis: wholeMillis,
-                place: isOwn ? node.config.backupPlace : nil
+                place: isOwn ? place : nil
             )
             phase = .running(BackupRun(order, node.mailbox), id: id)
         } catch {

@@ -15,17 +15,17 @@ public enum BackupFolder {
             && isFolder.boolValue
     }
 
-    /// `quell-2026-12-22T03-30-00Z.qbk`: names sort as times do.
+    /// `quell-2026-12-22T03-30-00Z.qbk`, `quell-2026-12-22T04-30-00.123Z-increment.qbk`.
     public static func name(of head: BackupHead) -> String {
-        let seconds = head.madeText.prefix(19).replacingOccurrences(of: ":", with: "-")
-        return "quell-\(seconds)Z.qbk"
+        let time = head.madeText.replacingOccurrences(of: ":", with: "-")
+        return head.parent == nil ? "quell-\(time.prefix(19))Z.qbk" : "quell-\(time)-increment.qbk"
     }
 
-    /// Backups of a cluster, the newest first; and what looks like one and is none.
+    /// Backups of a cluster or of all, the newest first; and what looks like one and is none.
     public static func backups(
         in folder: String,
-        of clusterID: UInt64
-    ) throws -> (found: [(path: String, head: BackupHead)], strange: [Strange]) {
+        of clusterID: UInt64?
+    ) throws -> (found: [BackupChains.Link], strange: [Strange]) {
         let names = try FileManager.default.contentsOfDirectory(atPath: folder)
         var found: [(path: String, head: BackupHead)] = []
         var strange: [Strange] = []
@@ -33,7 +33,7 @@ public enum BackupFolder {
             let path = "\(folder)/\(name)"
             do throws(BackupFault) {
                 let head = try BackupFile(path).head
-                if head.clusterID == clusterID { found.append((path, head)) }
+                if head.clusterID == clusterID ?? head.clusterID { found.append((path, head)) }
             } catch { strange.append((path, error)) }
         }
         return (found.sorted { $0.head.madeMillis > $1.head.madeMillis }, strange)

@@ -2,14 +2,16 @@
 // and nothing about anybody.
 //
 //     `QBK1` | version u8 | length u16 of the rest
-//     cluster id u64 | made u64 | whole until u64 | marks u64 | parent 32
-//     count u8 | each: node u64, number in its log u64
+//     cluster id u64 | made u64 | whole until u64 | marks u64
+//     parent: SHA-256 of its head, made u64; zeros for none
+//     length u16, which writes were durable, and which it covers (WitnessSeal.swift)
 //     length u16, file key, sealed for the recovery key | rest: ignored
 //
 // Docs/formats.md, Backup. Every chunk behind it is sealed under a key that the head is a part of,
 // so a head that was changed opens nothing.
 
 import Suppression
+import Token
 import Wire
 
 /// The head of a backup.
@@ -18,29 +20,28 @@ public struct BackupHead: Equatable, Sendable {
     static let version: UInt8 = 1
     /// Bytes before the part whose length they tell.
     static let openingBytes = 7
-    /// Of a backup that stands by itself.
-    static let noParent = [UInt8](repeating: 0, count: 32)
 
-    /// How far a node's log was.
-    public struct LogNumber: Equatable, Sendable {
-        /// The node's id.
-        public let node: UInt64
-        /// The last number in its log.
-        public let number: UInt64
+    /// The backup that an increment adds to.
+    public struct Parent: Equatable, Sendable {
+        /// SHA-256 of its head, which has a random key in it.
+        let identity: [UInt8]
+        /// When it was made: the name of one that is missing.
+        let madeMillis: UInt64
     }
 
     /// The cluster, as its links name it.
     public let clusterID: UInt64
     /// When it was made, in milliseconds since 1970.
     public let madeMillis: UInt64
-    /// Everything that was acknowledged before this moment is in it; 0: not known.
+    /// Everything acknowledged before this moment is in it, or in those that it adds to; 0: not
+    /// known.
     public let wholeMillis: UInt64
     /// Marks in it.
     public let marksCount: UInt64
-    /// SHA-256 of the backup that it goes on from; zeros: none.
-    public let parent: [UInt8]
-    /// Who knows a higher number than a node that was put back can tell that it was.
-    public let logNumbers: [LogNumber]
+    /// Nil for a full backup.
+    public let parent: Parent?
+    /// Sealed testimony, for nodes alone.
+    let witness: [UInt8]
     /// The key of the chunks, as only the recovery key opens it.
     public let sealedKey: [UInt8]
 
@@ -49,15 +50,16 @@ public struct BackupHead: Equatable, Sendable {
         madeMillis: UInt64,
         wholeMillis: UInt64,
         marksCount: UInt64,
-        logNumbers: [LogNumber],
+        parent: Parent?,
+        witness: [UInt8],
         sealedKey: [UInt8]
     ) {
         self.clusterID = clusterID
         self.madeMillis = madeMillis
         self.wholeMillis = wholeMillis
         self.marksCount = marksCount
-        parent = BackupHead.noParent
-        self.logNumbers = logNumbers
+        self.parent = parent
+        self.witness = witness
         self.sealedKey = sealedKey
     }
 
@@ -68,17 +70,24 @@ public struct BackupHead: Equatable, Sendable {
         rest.append(bigEndian: madeMillis)
         rest.append(bigEndian: wholeMillis)
         rest.append(bigEndian: marksCount)
-        rest.append(contentsOf: parent)
-        rest.append(UInt8(logNumbers.count))
-        for one in logNumbers {
-            rest.append(bigEndian: one.node)
-            rest.append(bigEndian: one.number)
-        }
+        rest.append(contentsOf: parent?.identity ?? [UInt8](repeating: 0, count: 32))
+        rest.append(bigEndian: parent?.madeMillis ?? 0)
+        rest.append(field: witness)
         rest.append(field: sealedKey)
         var out = BackupHead.magic + [BackupHead.version]
         out.append(field: rest)
         return out
     }
+
+    /// Names it among all backups.
+    var identity: [UInt8] {
+        var digest = FileDigest()
+        digest.update(encoded)
+        return digest.bytes
+    }
+
+    /// All of it, as a node is told what to add to.
+    public var hex: String { hexText(encoded) }
 
     /// How long the rest is, by the first `openingBytes`.
     static func restBytes(_ opening: [UInt8]) throws(BackupFault) -> Int {
@@ -100,8 +109,10 @@ public struct BackupHead: Equatable, Sendable {
     public var madeText: String { Timestamp.text(millis: madeMillis) }
 
     /// From when on something may be missing, for people.
-    public var wholeText: String {
-        wholeMillis > 0 ? Timestamp.text(millis: wholeMillis) : "an unknown moment"
+    public var wholeText: String { BackupHead.text(ofWhole: wholeMillis) }
+
+    static func text(ofWhole millis: UInt64) -> String {
+        millis > 0 ? Timestamp.text(millis: millis) : "an unknown moment"
     }
 
     /// Reads the rest.
@@ -113,13 +124,10 @@ public struct BackupHead: Equatable, Sendable {
             madeMillis = try cursor.u64(bytes)
             wholeMillis = try cursor.u64(bytes)
             marksCount = try cursor.u64(bytes)
-            parent = try cursor.take(32, of: bytes)
-            var numbers: [LogNumber] = []
-            for _ in 0..<(try cursor.u8(bytes)) {
-                let node = try cursor.u64(bytes)
-                numbers.append(LogNumber(node: node, number: try cursor.u64(bytes)))
-            }
-            logNumbers = numbers
+            let identity = try cursor.take(32, of: bytes)
+            let before = Parent(identity: identity, madeMillis: try cursor.u64(bytes))
+            parent = identity.contains { $0 != 0 } ? before : nil
+            witness = try cursor.field(bytes, limit: Int(UInt16.max))
             sealedKey = try cursor.field(bytes, limit: 512)
         } catch { throw .damaged }
     }

@@ -8,7 +8,11 @@
 // restored once already, bytes and all, before anybody could take it for a backup. All of it comes
 // from one snapshot, for which the state keeps its pages: its file grows by what is written
 // meanwhile, and uses that room again later. Whoever takes the pieces sets the pace.
+//
+// An increment has the rows of the writes that its parent does not cover (Storage/Addition.swift),
+// and is proved in the same way. Where none can be made, the backup is a full one.
 
+import Cluster
 import EventLoop
 import Foundation
 import Storage
@@ -21,9 +25,11 @@ struct BackupOrder: Sendable {
     let store: Store
     /// The node's data directory.
     let directory: String
-    let node: NodeID
-    /// The last number in its log.
-    let logNumber: UInt64
+    /// What is durable.
+    let testimony: Testimony
+    let seal: WitnessSeal
+    /// What to add to; nil for a full one, and where the place says it.
+    let parent: BackupHead?
     let secret: ClusterSecret
     let clusterID: UInt64
     let sketchKey: SketchKey
@@ -87,15 +93,17 @@ final class BackupRun: Sendable {
         let news: BackupNews
         do {
             let now = Clock.wallMilliseconds()
-            if let young = try order.place?.youngMillis(of: order.clusterID, nowMillis: now) {
-                return tell(.young(millis: young))
+            var parent = order.parent
+            switch try order.place?.due(of: order.clusterID, nowMillis: now) {
+            case .young(let millis)?: return tell(.young(millis: millis))
+            case .increment(let head)?: parent = head
+            case .full?, nil: break
             }
             try BackupRun.remove(proof)
-            try leaveRoom()
             if let place = order.place {
-                try place.write { hand in try make(provingIn: proof, hand) }
+                try place.write { hand in try make(after: parent, provingIn: proof, hand) }
             } else {
-                try make(provingIn: proof, handOver)
+                try make(after: parent, provingIn: proof, handOver)
             }
             news = .ended
         } catch is Abandoned {
@@ -123,14 +131,15 @@ final class BackupRun: Sendable {
     }
 
     /// Refuses to begin where the proof would take the room that opt-outs need.
-    private func leaveRoom() throws {
+    private func leaveRoom(for addition: Addition?) throws {
         let files = FileManager.default
         let state = try files.attributesOfItem(atPath: order.directory + "/state.mdb")
         let disk = try files.attributesOfFileSystem(forPath: order.directory)
         guard let needed = (state[.size] as? NSNumber)?.uint64Value,
             let free = (disk[.systemFreeSize] as? NSNumber)?.uint64Value
         else { return }
-        guard free > needed + Limits.backupReserveBytes else { throw StorageError.full }
+        let part = addition.map { UInt64($0.marksCount) * Limits.incrementMarkBytes } ?? .max
+        guard free > min(needed, part) + Limits.backupReserveBytes else { throw StorageError.full }
     }
 
     /// Forgets a directory; one that is not there is as good.
@@ -139,15 +148,42 @@ final class BackupRun: Sendable {
         try FileManager.default.removeItem(atPath: directory)
     }
 
-    private func make(provingIn path: String, _ hand: ([UInt8]) throws -> Void) throws {
+    /// The writes that a backup of this era covers; nil for any other.
+    private func covered(by parent: BackupHead?) -> HeldSet? {
+        guard let parent, let kept = order.seal.open(parent.witness),
+            kept.testimony.era == order.testimony.era
+        else { return nil }
+        return kept.held
+    }
+
+    private func make(
+        after parent: BackupHead?,
+        provingIn path: String,
+        _ hand: ([UInt8]) throws -> Void
+    ) throws {
         var reader = try order.store.reader()
         try reader.renew()
         guard let digest = try reader.writtenDigest() else {
             throw StorageError.unsupported("the marks have no digest yet: try again in a moment")
         }
-        let marksCount = UInt64(try reader.marksCount())
+        var held = try reader.heldSet()
+        var addition: Addition?
+        if let known = covered(by: parent) {
+            let most = Limits.incrementKeysCount
+            addition = try reader.addition(beyond: known, mostCount: most, order.sketchKey)
+            if addition != nil { held.formUnion(known) }
+        }
+        try leaveRoom(for: addition)
+        let allCount = try reader.marksCount()
+        let marksCount = UInt64(addition?.marksCount ?? allCount)
         let proof = try Refilling(directory: path, collectsRegisters: false)
-        var writer = try BackupWriter(order, marksCount: marksCount, proof)
+        var writer = try BackupWriter(
+            order,
+            marksCount: marksCount,
+            after: addition == nil ? nil : parent,
+            covering: held,
+            proof
+        )
         try hand(writer.headBytes)
         var chunk = BackupChunk()
         let (none, secret) = ([UInt8](), order.secret.bytes)
@@ -157,7 +193,13 @@ final class BackupRun: Sendable {
             chunk.add(BackupKind.file, key.span, bytes.span)
             if chunk.isFull { try hand(writer.seal(chunk.take())) }
         }
-        for table in CopiedTable.allCases {
+        if let addition {
+            try reader.forEachRow(of: addition) { table, key, value in
+                chunk.add(table.rawValue, key.span, value.span)
+                if chunk.isFull { try hand(writer.seal(chunk.take())) }
+            }
+        }
+        for table in CopiedTable.allCases where addition == nil {
             var last: [UInt8] = []
             var isEnd = false
             while !isEnd {
@@ -175,7 +217,7 @@ final class BackupRun: Sendable {
         let end = BackupEnd(
             wholeMillis: order.wholeMillis,
             marksCount: marksCount,
-            digest: digest
+            digest: addition?.digest ?? digest
         )
         try hand(writer.finish(end, order.sketchKey))
     }
@@ -196,16 +238,22 @@ private struct BackupWriter {
     private var nextNumber: UInt64 = 0
     private var proof: Refilling
 
-    init(_ order: BackupOrder, marksCount: UInt64, _ proof: Refilling) throws {
+    init(
+        _ order: BackupOrder,
+        marksCount: UInt64,
+        after parent: BackupHead?,
+        covering held: HeldSet,
+        _ proof: Refilling
+    ) throws {
+        let fits = held.intervalCount <= Limits.backupHeldIntervalsCount
         let key = FileCipher.randomKey()
         let head = BackupHead(
             clusterID: order.clusterID,
             madeMillis: Clock.wallMilliseconds(),
             wholeMillis: order.wholeMillis,
             marksCount: marksCount,
-            logNumbers: [
-                BackupHead.LogNumber(node: order.node.raw, number: order.logNumber)
-            ],
+            parent: parent.map { .init(identity: $0.identity, madeMillis: $0.madeMillis) },
+            witness: order.seal.seal(order.testimony, held: fits ? held : nil),
             sealedKey: try order.lock.seal(key)
         )
         headBytes = head.encoded

@@ -4,7 +4,6 @@
 // there. That writes into the directory; nothing of it is lost, and it can be a source again.
 
 import Cluster
-import Foundation
 import Storage
 import Suppression
 import Token
@@ -15,20 +14,10 @@ struct OldDirectory {
     /// Opens the cluster's secret in it.
     let clusterKey: ClusterKey
 
-    /// Whether a path is a directory at all.
-    static func isFolder(_ path: String) -> Bool {
-        var isFolder: ObjCBool = false
-        return unsafe FileManager.default.fileExists(atPath: path, isDirectory: &isFolder)
-            && isFolder.boolValue
-    }
-
     /// Merges everything in it.
     ///
     /// - Returns: the moment before which all that was acknowledged is in it; 0 for not known.
     func copy(into filling: inout Refilling) throws -> UInt64 {
-        guard FileManager.default.fileExists(atPath: path + "/state.mdb") else {
-            throw StorageError.unsupported("\(path) holds no data: name a node's data directory")
-        }
         let opened = try Store.open(directory: path) { _ in }
         defer { _ = opened.store.close(deadlineMillis: 0) }
         guard !opened.damage.isOfState else {

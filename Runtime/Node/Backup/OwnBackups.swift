@@ -1,8 +1,10 @@
 // Backups that a node makes by itself, into a directory of its configuration.
 //
-//     due ──► younger one there? ──yes──► wait until that is old enough
-//              └─no──► pieces ──► DIR/quell-NODE.part ──► synced, read back, digest compared ──►
-//                      renamed; beyond the newest N the older ones go
+//     due ──► the newest full one is old ──► a full one
+//             the newest of all is, or a key was revoked ──► an increment
+//             neither ──► wait
+//     pieces ──► DIR/quell-NODE.part ──► synced, read back, digest compared ──► renamed; beyond the
+//     newest N full ones the older ones go, with their increments
 //
 // The directory says when the last one was made, so restarts make none too many, and nodes that
 // share one take turns. A node that has no majority makes none: it would push out better ones.
@@ -17,6 +19,8 @@ struct BackupSchedule {
     private var dueMillis: UInt64
     /// When the last one was made that is known here.
     private(set) var madeMillis: UInt64?
+    /// Revocations that were shown, that the running backup has, and that some backup has.
+    private var revoked = (shown: 0, begun: 0, kept: 0)
 
     /// The first look at the directory comes soon after the start, a minute at most.
     init(everyNanos: UInt64, nowMillis: UInt64) {
@@ -27,10 +31,23 @@ struct BackupSchedule {
     /// Whether to begin now.
     func isDue(nowMillis: UInt64) -> Bool { nowMillis >= dueMillis }
 
+    /// A key was revoked: a restore without that would wake it again.
+    mutating func hurry() {
+        if revoked.shown == revoked.kept { dueMillis = 0 }
+        revoked.shown += 1
+    }
+
+    /// One begins; true when it must be made however young the last one is.
+    mutating func begin() -> Bool {
+        revoked.begun = revoked.shown
+        return revoked.begun > revoked.kept
+    }
+
     /// There is one of this moment.
     mutating func made(atMillis made: UInt64) {
         madeMillis = max(madeMillis ?? 0, made)
-        dueMillis = made + everyMillis
+        revoked.kept = revoked.begun
+        dueMillis = revoked.shown > revoked.kept ? 0 : made + everyMillis
     }
 
     /// It did not work.
@@ -41,16 +58,37 @@ struct BackupSchedule {
 
 /// Where a node's own backups go, and how many stay.
 struct BackupPlace: Sendable {
+    /// What the directory asks for.
+    enum Due: Equatable {
+        case full
+        case increment(BackupHead)
+        /// Nothing, since there is one of this moment.
+        case young(millis: UInt64)
+    }
+
     let folder: String
     let keepCount: Int
     let everyMillis: UInt64
+    let incrementMillis: UInt64
     let nodeName: String
+    /// A key was revoked since the last one.
+    var isUrgent = false
 
-    /// When the newest was made, if it is young enough to wait.
-    func youngMillis(of clusterID: UInt64, nowMillis: UInt64) throws -> UInt64? {
+    /// Looks at the directory.
+    func due(of clusterID: UInt64, nowMillis: UInt64) throws -> Due {
         guard BackupFolder.isFolder(folder) else { throw unwritable }
-        let newest = try BackupFolder.backups(in: folder, of: clusterID).found.first?.head
-        return newest.flatMap { $0.madeMillis + everyMillis > nowMillis ? $0.madeMillis : nil }
+        let found = try BackupFolder.backups(in: folder, of: clusterID).found
+        return due(after: BackupChains(found), nowMillis: nowMillis)
+    }
+
+    /// What follows these.
+    func due(after chains: BackupChains, nowMillis: UInt64) -> Due {
+        guard let full = chains.newestFull?.head, full.madeMillis + everyMillis > nowMillis,
+            let last = chains.newestWhole?.head
+        else { return .full }
+        let isOld = last.madeMillis + incrementMillis <= nowMillis
+        if isOld || isUrgent { return .increment(last) }
+        return .young(millis: last.madeMillis)
     }
 
     private var unwritable: StorageError {
@@ -77,8 +115,8 @@ struct BackupPlace: Sendable {
             let name = "\(folder)/\(BackupFolder.name(of: head))"
             guard unsafe rename(beside, name) == 0 else { throw unwritable }
             let all = try BackupFolder.backups(in: folder, of: head.clusterID).found
-            for old in all.dropFirst(keepCount) {
-                try FileManager.default.removeItem(atPath: old.path)
+            for old in BackupChains(all).expired(keeping: keepCount) {
+                try FileManager.default.removeItem(atPath: old)
             }
         } catch {
             _ = unsafe unlink(beside)

@@ -77,9 +77,10 @@ struct Refilling {
         self.secret = secret
     }
 
-    /// Takes a file of functions; the first source that has one counts.
+    /// Takes a file of functions; the last source that has one counts.
     mutating func take(_ name: String, _ bytes: [UInt8]) {
-        guard collectsRegisters, !files.contains(where: { $0.name == name }) else { return }
+        guard collectsRegisters else { return }
+        files.removeAll { $0.name == name }
         files.append((name, bytes))
     }
 }

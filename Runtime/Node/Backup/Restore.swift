@@ -22,7 +22,7 @@ import Wire
 
 /// What is restored, and as what.
 public struct RestoreOrder: Sendable {
-    /// Files of backups, and data directories of nodes that do not run; all are merged.
+    /// Backups, directories of them, and data directories of nodes that do not run; all are merged.
     public let sources: [String]
     /// An empty directory, or none yet.
     public let directory: String
@@ -79,6 +79,8 @@ public struct Restored: Sendable {
     public let marksCount: Int
     /// Opt-outs from this moment on may be missing, for people.
     public let wholeText: String
+    /// What was missing among the backups, and which files were passed over.
+    public internal(set) var remarks: [String] = []
 }
 
 extension RestoreOrder {
@@ -86,35 +88,34 @@ extension RestoreOrder {
     ///
     /// - Throws: after removing what was written.
     public func run() throws(RestoreFailure) -> Restored {
-        // Before anything is written: files are read twice, and a damaged one is named.
-        for path in sources where !OldDirectory.isFolder(path) {
-            do throws(BackupFault) {
-                let head = try BackupFile.check(path)
-                guard opened(head.sealedKey) != nil else { throw .otherKey }
-            } catch { throw RestoreFailure(error, path) }
-        }
+        let found = try RestoreSources(sources) { opened($0.sealedKey) != nil }
         var at = ""
         var isBegun = false
         do {
             var filling = try Refilling(directory: directory, collectsRegisters: true)
             isBegun = true
-            var wholeMillis: UInt64 = 0
-            for path in sources {
-                at = path
-                let moment =
-                    OldDirectory.isFolder(path)
-                    ? try copy(path, into: &filling) : try read(path, into: &filling)
-                wholeMillis = max(wholeMillis, moment)
+            var wholeMillis = found.backups.wholeMillis
+            for link in found.backups.links {
+                at = link.path
+                try read(link.path, into: &filling)
             }
-            return try found(&filling, wholeMillis: wholeMillis)
+            for path in found.directories {
+                at = path
+                wholeMillis = max(wholeMillis, try copy(path, into: &filling))
+            }
+            // Of one backup the digest is known; what several add up to, nobody has seen before.
+            if found.backups.links.count + found.directories.count > 1 { filling.goOn() }
+            var restored = try self.found(&filling, wholeMillis: wholeMillis)
+            restored.remarks = found.remarks
+            return restored
         } catch {
             if isBegun { forget() }
             throw RestoreFailure(error, at)
         }
     }
 
-    /// Merges a backup; returns the moment up to which it is whole.
-    private func read(_ path: String, into filling: inout Refilling) throws -> UInt64 {
+    /// Merges a backup.
+    private func read(_ path: String, into filling: inout Refilling) throws {
         var file = try BackupFile(path)
         guard let key = opened(file.head.sealedKey) else { throw BackupFault.otherKey }
         let cipher = FileCipher(fileKey: key, head: file.headBytes)
@@ -122,8 +123,7 @@ extension RestoreOrder {
         while let chunk = try file.next() {
             try filling.take(cipher.open(chunk.bytes, number: chunk.number, isLast: chunk.isLast))
         }
-        guard let end = filling.end else { throw BackupFault.damaged }
-        return end.wholeMillis
+        guard filling.end != nil else { throw BackupFault.damaged }
     }
 
     private func copy(_ path: String, into filling: inout Refilling) throws -> UInt64 {
@@ -155,8 +155,7 @@ extension RestoreOrder {
         }
         try filling.refill.hold(through: UInt64(registers.count))
         try FunctionShelf(folder: directory + "/functions").fill(filling.files)
-        // Of one backup the digest is known; what several add up to, nobody has seen before.
-        let digest = sources.count == 1 ? filling.end?.digest : nil
+        let digest = filling.end?.digest
         let count = try filling.refill.finish(key, expecting: digest)
         return Restored(
             marksCount: count,
@@ -225,7 +224,7 @@ extension RestoreOrder {
 }
 
 extension RestoreFailure {
-    fileprivate init(_ error: some Error, _ path: String) {
+    init(_ error: some Error, _ path: String) {
         switch error {
         case let fault as BackupFault:
             self.init(isOfBackup: true, description: "\(path): \(fault)")

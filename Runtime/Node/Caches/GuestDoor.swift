@@ -45,6 +45,7 @@ final class GuestDoor {
         let registers = Array(node.catalog.registers.values)
         step(.linked(CacheLink(raw: link.raw), registers))
         step(.did(.vouch(node.lease)))
+        if let said = node.witnesses.said { _ = say(.testimony(said), over: link) }
         node.deploys.step(.linked(peer.node))
     }
 
@@ -70,6 +71,7 @@ final class GuestDoor {
             case .rollout(.want(let digest, let offset)):
                 node.deploys.step(.received(peer.node, .want(digest, offset: offset)))
             case .rollout: break
+            case .testimony(let testimony): node.hear(testimony, from: .cache)
             case let message: step(.received(CacheLink(raw: link.raw), message))
             }
         } catch {
@@ -151,6 +153,11 @@ final class GuestDoor {
         }
         waiting.removeFirst(count)
         return !waiting.isEmpty || !fed.isEmpty
+    }
+
+    /// Tells every cache node what is durable; what finds no room is in the next word.
+    func tell(_ testimony: Testimony) {
+        for link in linked.keys { _ = say(.testimony(testimony), over: link) }
     }
 
     /// Says something of function versions to a cache node.

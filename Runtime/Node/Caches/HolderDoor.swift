@@ -57,6 +57,8 @@ final class HolderDoor: PeerService {
     /// Yes leaves once all loops know of it.
     private var agreed: [Agreed] = []
     private var registers: [Register] = []
+    /// What holders have called durable.
+    private var testimony: Testimony?
     private var buffer: [UInt8] = []
     /// Messages that found no room.
     private(set) var dropped = 0
@@ -293,6 +295,8 @@ final class HolderDoor: PeerService {
         let distance: HolderDistance =
             !peer.region.elementsEqual(node.config.region.utf8)
             ? .far : peer.zone.elementsEqual(node.config.zone.utf8) ? .zone : .region
+        // Before any question: a holder that lacks it vouches for none of its answers.
+        if let testimony { send(.testimony(testimony), over: CacheLink(raw: link.raw)) }
         let event = CacheEvent.linked(CacheLink(raw: link.raw), peer.node, distance)
         step(event)
         tellLoops(.cache(event))
@@ -334,6 +338,7 @@ final class HolderDoor: PeerService {
         case .rollout(let message):
             guard let peer = linked[PeerLinkID(link)] else { return }
             node.deploys.step(.received(peer.node, message))
+        case .testimony(let said): testimony = testimony?.joined(said) ?? said
         case .written, .kept, .lookup, .write, .keep: step(.received(link, message))
         }
     }

@@ -66,6 +66,10 @@ public struct Config: Sendable {
     public var backupEveryNanos: UInt64
     /// How many stay.
     public var backupKeepCount: Int
+    /// Between two increments.
+    public var backupIncrementNanos: UInt64
+    /// Where the node notes what was durable; empty for nowhere.
+    public var witnessFile: String
     /// People of one domain who bounce within ten minutes before it is on probation; 0 for never.
     public var massBouncesCount: Int
     /// Whether somebody has said where links lead.
@@ -184,6 +188,13 @@ public struct Config: Sendable {
             default: "24h",
             in: Limits.backupEveryNanos
         )
+        backupIncrementNanos = try reader.duration(
+            .backupIncrementEvery,
+            default: "1h",
+            in: Limits.backupEveryNanos
+        )
+        let witness = reader.text(.witness, default: "")
+        witnessFile = witness.isEmpty ? "" : absolute(witness)
         hasPublicURL = reader.isSet(.publicURL)
         massBouncesCount = try reader.number(
             .massBounces,
@@ -248,6 +259,7 @@ public struct Config: Sendable {
             folder: backupFolder,
             keepCount: backupKeepCount,
             everyMillis: backupEveryNanos / 1_000_000,
+            incrementMillis: backupIncrementNanos / 1_000_000,
             nodeName: name
         )
     }

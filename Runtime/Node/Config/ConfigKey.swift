@@ -66,7 +66,11 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case backup = "backup"
     /// How often.
     case backupEvery = "backup_every"
-    /// How many of them stay.
+    /// How often an increment is added to the last one.
+    case backupIncrementEvery = "backup_increment_every"
+    /// A file on another disk that remembers what was durable.
+    case witness = "witness"
+    /// How many backups stay.
     case backupKeep = "backup_keep"
     /// People of one domain who bounce within ten minutes before it is on probation.
     case massBounces = "mass_bounces"

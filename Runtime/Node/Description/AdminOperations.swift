@@ -200,13 +200,14 @@ extension AdminRoute: DescribedRoutes {
         switch self {
         case .backup:
             Operation(
-                "Begin a backup.",
+                "Begin a backup, or an increment to the one whose head is given.",
+                json: .object([:], optional: ["after": .text, "increment": .flag]),
                 answer: .object([
                     "backup": .id, "whole": .flag, "whole_until": Shape.time.orNull,
                     "marks": .count,
                 ]),
                 .conflict
-            )
+            ).with { $0.needsBody = false }
         case .backupPiece:
             Operation(
                 "The next piece of a backup; an empty one behind the last.",

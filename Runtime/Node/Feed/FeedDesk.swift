@@ -42,6 +42,8 @@ struct FeedNews: Sendable {
     let newestCut: FeedCut?
     /// All that was durable before this moment is in the feed; nil: nobody knows.
     let asOfNanos: UInt64?
+    /// What follows the cursor at the end of an answer (Witnesses.swift).
+    var seal = ""
 }
 
 /// What the node loop knows of the feed.
@@ -76,6 +78,8 @@ struct FeedDesk {
     private var isKept = true
     /// The feed has what came after this.
     private var start: UInt64
+    /// As in the news.
+    var seal = "" { didSet { isNews = true } }
 
     /// Goes on behind `last`; what came up to `start` the feed does not have.
     init(own: Origin, cuts: FeedCuts, late consents: [LateConsent], start: UInt64, last: UInt64) {
@@ -301,7 +305,8 @@ struct FeedDesk {
             late: marks,
             cuts: cutter.cuts,
             newestCut: newestCut,
-            asOfNanos: asOfNanos
+            asOfNanos: asOfNanos,
+            seal: seal
         )
     }
 }

@@ -142,6 +142,10 @@ extension ServingLoop {
         guard let wait = seconds(call.parameter("wait") ?? []) else {
             throw Refused(.badRequest, "`wait` is 0s to \(Limits.feedWaitSeconds)s, such as `30s`.")
         }
+        let seal = place.drop { $0 != Witnesses.sealMark }
+        if !seal.isEmpty, !seal.elementsEqual(followers.feed.seal.utf8) {
+            _ = node.post(.sealedCursor(Array(seal.prefix(Limits.cursorSealBytes))))
+        }
         let now = Clock.bootNanoseconds()
         let follower = Follower(
             tenant: asker.tenant.id,
@@ -285,7 +289,7 @@ extension ServingLoop {
         }
         let seconds = now.wallMillis / 1_000
         for mark in told {
-            if one.isEvents { bytes.append(event: nil, id: mark.cursor) }
+            if one.isEvents { bytes.append(event: nil, id: mark.cursor.text) }
             bytes.append(ChangeRow(mark, tenant, atSeconds: seconds))
             if one.isEvents { bytes.append(0x0A) }
         }
@@ -301,9 +305,10 @@ extension ServingLoop {
         let isDue = one.isEvents && now.bootNanos >= one.freshNanos + Limits.feedFreshNanos
         if isOver || isDue, let cursor = one.reader.cursor {
             one.freshNanos = now.bootNanos
-            if one.isEvents { bytes.append(event: "fresh", id: cursor) }
+            let text = cursor.text + followers.feed.seal
+            if one.isEvents { bytes.append(event: "fresh", id: text) }
             let staleness = followers.feed.stalenessNanos(after: progress, now: now)
-            bytes.append(cursor, stalenessNanos: staleness)
+            bytes.append(cursor: text, stalenessNanos: staleness)
             if one.isEvents { bytes.append(0x0A) }
         }
         if !bytes.isEmpty, !sendHTTP(exchange, bytes.span) { one.isWaiting = true }
@@ -319,7 +324,7 @@ extension FeedStart {
             self = .state
         } else if text == Array("$".utf8) {
             self = .end
-        } else if let cursor = FeedCursor(text: text) {
+        } else if let cursor = FeedCursor(text: Array(text.prefix { $0 != Witnesses.sealMark })) {
             self = .behind(cursor)
         } else {
             return nil
@@ -329,9 +334,9 @@ extension FeedStart {
 
 extension [UInt8] {
     /// Appends the head of a server-sent event.
-    fileprivate mutating func append(event: String?, id: FeedCursor) {
+    fileprivate mutating func append(event: String?, id: String) {
         if let event { append(contentsOf: "event: \(event)\n".utf8) }
-        append(contentsOf: "id: \(id.text)\ndata: ".utf8)
+        append(contentsOf: "id: \(id)\ndata: ".utf8)
     }
 
     /// Appends a mark and its LF.
@@ -353,10 +358,10 @@ extension [UInt8] {
     }
 
     /// Appends where a reader is, how old what it knows is, and a LF.
-    fileprivate mutating func append(_ cursor: FeedCursor, stalenessNanos: UInt64?) {
+    fileprivate mutating func append(cursor: String, stalenessNanos: UInt64?) {
         appendJSON { json in
             json.beginObject()
-            json.field("cursor", cursor.text)
+            json.field("cursor", cursor)
             json.key("staleness_ms")
             if let stalenessNanos { json.integer(stalenessNanos / 1_000_000) } else { json.null() }
             json.endObject()

@@ -23,6 +23,8 @@ struct LoopFeed {
     private(set) var through: UInt64?
     /// This node in this life.
     private(set) var own: Origin?
+    /// What follows the cursor at the end of an answer.
+    private(set) var seal = ""
     private var after: UInt64 = 0
     private var tail: [FeedChange] = []
     private var marksCount = 0
@@ -51,6 +53,7 @@ struct LoopFeed {
         newestCut = news.newestCut
         asOfNanos = news.asOfNanos
         own = news.own
+        seal = news.seal
         if marksCount > 2 * Limits.feedTailCount { dropAll() }
     }
 

@@ -105,18 +105,25 @@ extension NodeLoop {
 
     /// No majority vouches, and some of those that are there may not before an operator has looked.
     var isStuck: Bool {
+        if witnesses.hearing.upheld != nil { return true }
         guard !config.isCache, !hasProof else { return false }
         let now = Clock.bootNanoseconds()
         return core.isDoubted || life.isHeld
             || core.votersInForce.slots.contains { absences.isWaiting($0.node, now: now) }
     }
 
+    /// What leases have proved in this life, unless they may have come from disks that went back.
+    var trustedMillis: UInt64? {
+        core.isDoubted || witnesses.hearing.upheld != nil ? nil : provenMillis
+    }
+
     /// Everything acknowledged before this moment is shown here, for people; 0: never proved.
     ///
     /// Where this node was off, its disk may have been put back from before.
     var wholeMillis: UInt64 {
-        let proven = max(provenMillis ?? 0, life.last?.wholeMillis ?? 0)
-        let millis = life.dark?.wholeMillis ?? proven
+        let millis = life.dark?.wholeMillis ?? max(trustedMillis ?? 0, life.last?.wholeMillis ?? 0)
+        // Then the disks went back before an earlier start, and nobody knows how far.
+        if let said = witnesses.hearing.upheld?.testimony.millis, said < millis { return 0 }
         return millis - min(millis, Limits.wholeMarginMillis)
     }
 }

@@ -148,10 +148,10 @@ extension NodeLoop {
         }
         guard !config.isCache else { return }
         absencesTick(now: Clock.bootNanoseconds())
-        guard !core.isDark else { return }
+        guard !core.isDark, !clocks.hasLostTime else { return }
         let note = life.note(
             now: now(),
-            provenMillis: provenMillis,
+            provenMillis: trustedMillis,
             persisted: lastPersisted,
             checkpointed: checkpointed
         )

@@ -106,6 +106,10 @@ final class NodeLoop: Turn {
     var life: LifeWatch
     /// Who is missing, and who waits for an operator.
     var absences = Absences(beganNanos: Clock.bootNanoseconds())
+    /// Who knows more than the disks, and what this node tells them.
+    var witnesses = Witnesses()
+    /// How far the clocks of peers are from this machine's.
+    var clocks = ClockWatch()
     var upgrade: Upgrade
     private var drained: Set<Int> = []
     private var drainDeadlineNanos: UInt64?
@@ -196,6 +200,7 @@ final class NodeLoop: Turn {
         }
         joiningBegins()
         lifeBegins()
+        witnessesBegin()
         deploys.open(peers) { [unowned self] in deployed($0) }
         loop.run()
         loop.close()
@@ -211,6 +216,7 @@ final class NodeLoop: Turn {
         holders?.serveReady()
         if hasGuests, guests.turn() { loop.again() }
         if peers.isEvicted, lease.asOfNanos != nil { show(.void) }
+        accuseIfUpheld()
         desk.turn()
         let proofNanos = peers.isEvicted ? nil : proof.asOfNanos
         deploys.turn(core.votersInForce, asOfNanos: holders?.asOfNanos ?? proofNanos)
@@ -250,6 +256,7 @@ final class NodeLoop: Turn {
         case .probed(let number, let digest, let isWell): deploys.probed(number, digest, isWell)
         case .function(let result): deploys.took(result)
         case .backup(let run, let news): backups.heard(run, news)
+        case .sealedCursor(let text): heardCursor(text)
         case .lookup(let loop, let link, let number, let people):
             holders?.ask(link, number: number, people, for: loop)
         case .found(let number, let readings): guests.found(number, readings)
@@ -300,6 +307,7 @@ final class NodeLoop: Turn {
 
     /// What came over a link: the Core decides upon it, the doors take what is theirs.
     private func heard(_ event: Event) {
+        guard isOnTime(event) else { return }
         // What is held here may lack opt-outs: it must not give others a lease either.
         if life.isHeld, case .received(_, .ask) = event { return }
         let event = judged(event)
@@ -377,6 +385,13 @@ final class NodeLoop: Turn {
         return through
     }
 
+    /// Lets the Core doubt every voter.
+    func accuseVoters() {
+        effects.removeAll(keepingCapacity: true)
+        core.accuseVoters(into: &effects)
+        for effect in effects { execute(effect) }
+    }
+
     /// Has a consent's mark told to readers of the feed; nil when there is no room now.
     func repeatMark(of consent: LateConsent) -> UInt64? {
         effects.removeAll(keepingCapacity: true)
@@ -400,12 +415,13 @@ final class NodeLoop: Turn {
     /// The Core vouches; what nobody has accepted yet stands between that and the checks.
     private func proved(_ lease: Lease) {
         proof = lease
-        if let asOf = lease.asOfNanos {
+        let isWithheld = judgeAccusations() || clocks.hasLostTime
+        if let asOf = lease.asOfNanos, !isWithheld, !core.isDoubted {
             let now = now()
             let age = (now.bootNanos - min(now.bootNanos, asOf)) / 1_000_000
             provenMillis = now.wallMillis - min(now.wallMillis, age)
         }
-        show(peers.isEvicted || isClosed ? .void : lease)
+        show(peers.isEvicted || isClosed || isWithheld ? .void : lease)
     }
 
     /// Gives a lease to every check of this node.
@@ -433,6 +449,7 @@ final class NodeLoop: Turn {
         view.show(sequence, change)
         shown.append(.show(sequence: sequence, change))
         if let register = change.register { adopt(register) }
+        if change.register?.final == true { backups.revoked() }
     }
 
     func flushBatch() {
@@ -487,6 +504,8 @@ final class NodeLoop: Turn {
         holders?.tick()
         joiningTick()
         lifeTick()
+        witnessesTick(now: now)
+        clocksTick()
         upgradeTick()
         desk.tick()
         backups.tick(now: now)
@@ -536,6 +555,7 @@ final class NodeLoop: Turn {
         loop.turn = nil
         keepFeed()
         backups.close()
+        witnesses.thread?.close()
         deploys.close()
         state.close()
         admin?.close()

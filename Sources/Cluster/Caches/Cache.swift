@@ -510,7 +510,7 @@ public struct Cache: Sendable {
             written(id, outcome, marks, at, now, &effects)
         case .kept(let id): copied(id, now, &effects)
         // For another machine of the node.
-        case .rollout: break
+        case .rollout, .testimony: break
         case .lookup, .write, .keep: effects.append(.end(link))
         }
     }

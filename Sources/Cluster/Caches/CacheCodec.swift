@@ -1,6 +1,6 @@
 // A message between a cache node and a holder as bytes (Docs/formats.md, Cache links).
 //
-//     version u8 = 1 | kind u8, 64 to 72 | body
+//     version u8 = 1 | kind u8, 64 to 73 | body
 //
 // The kinds are those of no other message, so a frame on the wrong link is malformed and not
 // another word; function versions alone travel as between members. Counts are checked before
@@ -21,6 +21,7 @@ extension CacheMessage {
         case .written: 70
         case .keep: 71
         case .kept: 72
+        case .testimony: 73
         case .rollout: nil
         }
     }
@@ -57,6 +58,7 @@ extension CacheMessage {
             out.append(marks: marks)
         case .keep(let write): write.encode(into: &out)
         case .kept(let id): out.append(recipient: id)
+        case .testimony(let testimony): testimony.encode(into: &out)
         case .rollout(let message): message.encode(into: &out)
         }
     }
@@ -110,6 +112,7 @@ extension CacheMessage {
             guard write.mayBeKept else { throw .malformed }
             self = .keep(write)
         case 72: self = .kept(try cursor.recipient(bytes))
+        case 73: self = .testimony(try Testimony(bytes, at: &cursor))
         case let kind where RolloutMessage.kinds.contains(kind):
             self = .rollout(try RolloutMessage(kind: kind, bytes, at: &cursor))
         default: throw .malformed

@@ -9,6 +9,7 @@
 //        write       ──► written    an opt-out taken there; the holder mints its dot
 //        keep        ──► kept       a copy of one that no majority has taken yet
 //                    ◄── rollout    function versions, as members tell them
+//        testimony   ◄─►            what was durable, against disks that go back
 //
 // A link keeps order. It may end at any moment, and a message that finds no room is left out:
 // everything here but `registers` bears that.
@@ -199,6 +200,8 @@ public enum CacheMessage: Equatable, Sendable {
     case kept(Recipient)
     /// Of function versions, which the rollout machines of both ends hold.
     case rollout(RolloutMessage)
+    /// What was durable: from a holder as it grows, and back to each holder first on a link.
+    case testimony(Testimony)
 }
 
 extension CacheMessage {

@@ -240,6 +240,7 @@ public struct Holder: Sendable {
         case .keep(let write): keep(write, link, now, &effects)
         // For another machine of the node.
         case .rollout: break
+        case .testimony: break  // for the node's Hearing
         case .marks, .news, .registers, .beat, .written, .kept: effects.append(.end(link))
         }
     }

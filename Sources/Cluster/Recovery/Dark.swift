@@ -66,9 +66,11 @@ extension Core {
     /// Whether this voter waits for all the others, or for an operator.
     public var isDark: Bool { dark != nil }
 
-    /// A life says of itself that it is in doubt.
+    /// A life says of itself that it is in doubt: no lease stands on what it has confirmed.
     mutating func heardDark(_ life: Origin) {
-        if voters.slot(of: life) != nil { dark?.met(life) }
+        guard voters.slot(of: life) != nil else { return }
+        dark?.met(life)
+        freshness.forget(life.node)
     }
 
     /// A voter has said what it holds.

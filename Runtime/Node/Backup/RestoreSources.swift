@@ -1,0 +1,66 @@
+// What `quell restore` was given, sorted and checked before anything is written.
+//
+//     a file                      a backup, or an increment
+//     a directory with state.mdb  the data of a node
+//     any other directory         its newest full backup, and the increments since
+
+import Foundation
+
+/// The sources of one restore.
+struct RestoreSources {
+    /// Each was read to its end once.
+    let backups: BackupChains
+    /// Data directories.
+    let directories: [String]
+    /// What the operator must know of them.
+    let remarks: [String]
+
+    /// Reads all backups; `opens` says whether the recovery key is that of a head.
+    init(_ paths: [String], opens: (BackupHead) -> Bool) throws(RestoreFailure) {
+        var (files, directories, remarks) = ([String](), [String](), [String]())
+        for path in paths {
+            if !BackupFolder.isFolder(path) {
+                files.append(path)
+            } else if FileManager.default.fileExists(atPath: path + "/state.mdb") {
+                directories.append(path)
+            } else {
+                files += try RestoreSources.latest(in: path, &remarks)
+            }
+        }
+        var links: [BackupChains.Link] = []
+        for path in files {
+            do throws(BackupFault) {
+                let head = try BackupFile.check(path)
+                guard opens(head) else { throw .otherKey }
+                links.append((path, head))
+            } catch { throw RestoreFailure(error, path) }
+        }
+        let chains = BackupChains(links)
+        guard chains.newestFull != nil || !directories.isEmpty else {
+            let why = chains.holes.first ?? "there is no backup"
+            throw RestoreFailure(isOfBackup: true, description: "\(why); name a full one as well")
+        }
+        backups = chains
+        self.directories = directories
+        self.remarks = remarks + chains.holes
+    }
+
+    private static func latest(
+        in folder: String,
+        _ remarks: inout [String]
+    ) throws(RestoreFailure) -> [String] {
+        let all: (found: [BackupChains.Link], strange: [BackupFolder.Strange])
+        do { all = try BackupFolder.backups(in: folder, of: nil) } catch {
+            throw RestoreFailure(error, folder)
+        }
+        guard Set(all.found.map(\.head.clusterID)).count == 1 else {
+            let why =
+                all.found.isEmpty
+                ? "holds no data and no backups: name a node's data directory, or backups"
+                : "has backups of several clusters: name the files"
+            throw RestoreFailure(isOfBackup: false, description: "\(folder) \(why)")
+        }
+        remarks += all.strange.map { "\($0.path) \($0.fault)" }
+        return BackupChains(all.found).latest.links.map(\.path)
+    }
+}

@@ -1,0 +1,93 @@
+// The witness file and the newest backup, on a thread of their own: they lie on other disks, which
+// may hang.
+//
+//     start ──► both are read, once ──► the file is written whenever more has become durable
+
+import Cluster
+import EventLoop
+import Foundation
+import Synchronization
+
+/// The thread's two ends.
+final class WitnessThread: Sendable {
+    /// Sealed testimony, and where it lay.
+    typealias Found = [(bytes: [UInt8], source: Hearing.Source)]
+
+    private struct Desk {
+        var found: Found?
+        var next: [UInt8]?
+        var isClosed = false
+    }
+
+    private let desk = Mutex(Desk())
+    private let work = DispatchSemaphore(value: 0)
+    private let file: String
+    private let log: NodeLog
+
+    /// Starts the thread; either path may be empty.
+    init(file: String, backups: String, clusterID: UInt64, log: NodeLog) {
+        self.file = file
+        self.log = log
+        let thread = Thread { [self] in
+            nameThread("witness")
+            let found = read(backups, clusterID)
+            desk.withLock { $0.found = found }
+            write()
+        }
+        thread.start()
+    }
+
+    /// What was read, once; nil before.
+    func takeFound() -> Found? { desk.withLock { $0.found.take() } }
+
+    /// Writes this into the file, in the place of what still waits.
+    func keep(_ bytes: [UInt8]) {
+        guard !file.isEmpty else { return }
+        let isIdle = desk.withLock { desk in
+            defer { desk.next = bytes }
+            return desk.next == nil
+        }
+        if isIdle { work.signal() }
+    }
+
+    /// The node ends.
+    func close() {
+        desk.withLock { $0.isClosed = true }
+        work.signal()
+    }
+
+    private func read(_ backups: String, _ clusterID: UInt64) -> Found {
+        var found: Found = []
+        if !file.isEmpty, let handle = FileHandle(forReadingAtPath: file) {
+            do {
+                let bytes = try handle.read(upToCount: Int(UInt16.max)) ?? Data()
+                found.append((Array(bytes), .file))
+            } catch { log.warning("the witness file cannot be read; check `witness`", error) }
+        }
+        guard BackupFolder.isFolder(backups) else { return found }
+        do {
+            let heads = try BackupFolder.backups(in: backups, of: clusterID).found.map(\.head)
+            for head in heads.prefix(Limits.witnessBackupsCount) {
+                found.append((head.witness, .backup))
+            }
+        } catch { log.warning("the backups cannot be read; check `backup`", error) }
+        return found
+    }
+
+    private func write() {
+        var hasFailed = false
+        while !desk.withLock({ $0.isClosed }) {
+            work.wait()
+            guard let bytes = desk.withLock({ $0.next.take() }) else { continue }
+            do {
+                try Data(bytes).write(to: URL(filePath: file), options: .atomic)
+                hasFailed = false
+            } catch {
+                if !hasFailed {
+                    log.warning("the witness file cannot be written; check `witness`", error)
+                }
+                hasFailed = true
+            }
+        }
+    }
+}

@@ -1,0 +1,55 @@
+// `quell backup --check`: whether backups can be restored, as far as that shows without a key.
+//
+//     a file       it is read to its end; of an increment also those beside it that it adds to
+//     a directory  all backups in it, and whether any adds to one that is not there
+
+import Foundation
+import Node
+
+struct BackupCheck {
+    let path: String
+
+    func run() throws {
+        var (links, faults) = try named()
+        links.removeAll { link in
+            do throws(BackupFault) {
+                print(try BackupFile.check(link.path).line(link.path))
+                return false
+            } catch {
+                faults.append("\(link.path) \(error)")
+                return true
+            }
+        }
+        let chains = BackupChains(links)
+        faults += chains.holes
+        guard let last = faults.popLast() else { return }
+        for fault in faults { note("quell: \(fault)") }
+        let rest = links.isEmpty ? "" : "; the others are whole until \(chains.wholeText)"
+        throw Failure(.no, last + rest)
+    }
+
+    /// The files to read, the oldest first, and what is wrong already.
+    private func named() throws -> ([BackupChains.Link], [String]) {
+        if BackupFolder.isFolder(path) {
+            let (found, strange) = try BackupFolder.backups(in: path, of: nil)
+            let faults = strange.map { "\($0.path) \($0.fault)" }
+            let isEmpty = found.isEmpty && strange.isEmpty
+            return (BackupChains(found).links, isEmpty ? ["\(path) holds no backup"] : faults)
+        }
+        let head: BackupHead
+        do throws(BackupFault) { head = try BackupFile(path).head } catch {
+            throw Failure(error == .unreadable ? .configuration : .no, "\(path) \(error)")
+        }
+        guard head.parent != nil else { return ([(path, head)], []) }
+        let folder = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
+        let beside = try BackupFolder.backups(in: folder.isEmpty ? "/" : folder, of: nil).found
+        return (BackupChains(beside).chain(to: (path, head)).links, [])
+    }
+}
+
+extension BackupHead {
+    /// What is printed of its file.
+    func line(_ path: String) -> String {
+        "\(path)\twhole until \(wholeText)\t\(marksCount) marks" + (parent == nil ? "" : " changed")
+    }
+}
