@@ -25,7 +25,7 @@ extension World {
         dice = Dice(seed: seed, .fault, number)
         timeline.at(now + dice.within(1...(2 * swarm.faultMillis)) * millisecond, .fault)
         let fault = dice.one(of: swarm.faults)
-        guard let shell = someNode(), trim.hasFault(number, fault) else { return }
+        guard let shell = someNode(), !isCalm, trim.hasFault(number, fault) else { return }
         outcome.faults[fault, default: 0] += 1
         outcome.faultNumbers.append(number)
         trace.add(UInt64(shell.index))

@@ -72,6 +72,8 @@ struct Disk {
     /// Log and state together.
     var truth = Tables()
     var isRestored = false
+    /// Its node was off for long, and has not woken since.
+    var isDark = false
     /// Nobody has found it whole since it was empty.
     var isJoining = false
     /// Copies of what cache nodes owe.

@@ -335,7 +335,7 @@ extension Dot: CustomStringConvertible {
     /// `n2.4:17`: the seventeenth write of the second node's fourth life.
     public var description: String {
         let node = origin.node.raw
-        let name = node < 200 ? "n\(node - 99)" : "replaced \(node % 1_000)"
+        let name = (100..<200).contains(node) ? "n\(node - 99)" : "replaced \(node % 1_000)"
         return "\(name).\(origin.epoch.raw >> 32):\(sequence)"
     }
 }

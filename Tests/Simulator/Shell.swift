@@ -138,6 +138,10 @@ final class Shell {
     var livesCount: UInt32 = 0
     /// The disk was wiped and has the id of the one before: only a seeded bug does that.
     var isEmptied = false
+    /// Nobody can start it.
+    var isGone = false
+    /// What the world's witness has told this life.
+    var hearing = Hearing()
     var wasDoubted = false
     var wasSeatPending = false
     var knownSeat: UInt64?
@@ -198,6 +202,7 @@ final class Shell {
     func die() {
         core = nil
         desk = nil
+        hearing = Hearing()
         holder = nil
         handed = [:]
         life += 1

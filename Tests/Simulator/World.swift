@@ -24,6 +24,10 @@ final class World {
     var outcome = Outcome()
     var now: UInt64 = 0
     var isHealing = false
+    /// An operator is at work, and no fault begins.
+    var isCalm = false
+    /// All that any node has called durable.
+    var witness: Testimony?
     var nextTicket: UInt64 = 1
     var nextStamp: UInt64 = 1
     var registerGeneration: UInt64 = 0
@@ -146,6 +150,7 @@ final class World {
         switch action {
         case .tick(let index, let life):
             step(shells[index], .ticked)
+            testify(at: shells[index])
             tickRepair(shells[index])
             hold(shells[index], .ticked)
             timeline.at(now + 100 * millisecond, .tick(index, life: life))
@@ -192,7 +197,7 @@ final class World {
     // MARK: lives
 
     private func start(_ shell: Shell, _ life: Int) {
-        guard !shell.isUp, shell.life == life else { return }
+        guard !shell.isUp, !shell.isGone, shell.life == life else { return }
         shell.disk.checkpoint()
         if !shell.disk.scan() {
             ledger.fail("sketch: that of \(shell.name) is not what a scan gives")
@@ -210,6 +215,7 @@ final class World {
         boot.bounds = swarm.bounds
         boot.notes = Array(shell.disk.state.notes.values)
         boot.isJoining = shell.disk.isJoining
+        boot.isDark = shell.disk.isDark
         boot.bugs = SeededBugs(swarm.bugs)
         shell.core = Core(boot)
         shell.life += 1
