@@ -22,7 +22,7 @@ stop() {
 swift_tests() {
     # Whoever waits for an answer goes first.
     renice -n 5 $BASHPID >/dev/null
-    swift build --build-tests >"$results/build.log" 2>&1 || {
+    swift build --build-tests -debug-info-format none >"$results/build.log" 2>&1 || {
         cat "$results/build.log"
         return 1
     }

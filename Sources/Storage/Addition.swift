@@ -85,8 +85,10 @@ extension ReadTransaction {
             if try isThere(dot.key, in: .index, &buffer) { try body(.index, dot.key, buffer.value) }
         }
         for table in [CopiedTable.evidence, .history] {
-            for key in addition.keys {
-                for row in try rows(of: table, under: key.bytes) {
+            // The trail lies ahead of everybody's history, and is as short as the registers.
+            let trail = table == .history ? [Act.prefix] : []
+            for prefix in trail + addition.keys.map(\.bytes) {
+                for row in try rows(of: table, under: prefix) {
                     try body(table, row.key, row.value)
                 }
             }
@@ -116,20 +118,13 @@ extension ReadTransaction {
             found.append((prefix, buffer.value))
         }
         _ = try forEachRow(of: table, after: prefix) { key, value in
-            let bytes = copied(key)
+            let bytes = key.copied
             guard bytes.starts(with: prefix) else { return false }
-            found.append((bytes, copied(value)))
+            found.append((bytes, value.copied))
             return true
         }
         return found
     }
-}
-
-private func copied(_ span: Span<UInt8>) -> [UInt8] {
-    var bytes: [UInt8] = []
-    bytes.reserveCapacity(span.count)
-    for at in span.indices { bytes.append(span[at]) }
-    return bytes
 }
 
 extension MarkKey {

@@ -269,7 +269,9 @@ struct Checkpoint {
             if let asks = passage.asks {
                 toggles.prints.append(Fingerprint.print(key, at: key.scope, asks: asks))
             }
-            if key.reason == .erasure { try transaction.erase(key.person, passage, tables) }
+            if key.reason == .erasure {
+                try transaction.erase(key.person, (passage.before, passage.after), tables)
+            }
             // The first opt-out of a person is its own history.
             let isAlone = at - first == 1 && !changes[Int(order[first].at)].change.isNote
             if isAlone, passage.before.isEmpty { continue }

@@ -61,7 +61,8 @@ extension Environment {
         guard descriptor >= 0 else { throw systemError("open", path: beside) }
         defer { close(descriptor) }
         do throws(StorageError) {
-            let code = unsafe mdb_env_copyfd2(raw, descriptor, UInt32(MDB_CP_COMPACT))
+            let mapping = self.mapping
+            let code = unsafe mdb_env_copyfd2(mapping.raw, descriptor, UInt32(MDB_CP_COMPACT))
             try check(code, "mdb_env_copyfd2")
             // Root may scrub for a node that runs as somebody else.
             guard fchown(descriptor, about.st_uid, about.st_gid) == 0 else {

@@ -91,3 +91,18 @@ def test_a_revocation_starts_an_increment(fresh, tmp_path):
                "it is over")
     newer = backed_up(one, "--to", folder, "--keep", "1")[0]
     assert list(folder.iterdir()) == [newer]
+
+
+def test_a_new_recovery_key_begins_a_chain(fresh, tmp_path):
+    """What was sealed for the old one is destroyed, so nothing may add to it."""
+    one, folder = fresh(), tmp_path / "backups"
+    folder.mkdir()
+    Api(one.node).suppress(address())
+    backed_up(one, "--to", folder)
+    old = one.dir / "keys" / "recovery.key"
+    leaked = quell("recovery-key", "list", "--cluster", one.file).stdout.split()[0]
+    for words in (("add", tmp_path / "next", "--recovery-key", old),
+                  ("rm", leaked, "--recovery-key", tmp_path / "next" / "recovery.key")):
+        done = quell("recovery-key", *words, "--cluster", one.file)
+        assert done.returncode == 0, done
+    assert backed_up(one, "--to", folder, "--increment")[2] == "1 marks"

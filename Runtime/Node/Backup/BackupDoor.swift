@@ -84,7 +84,7 @@ final class BackupDoor {
 
     private static func head(_ hex: String) throws -> BackupHead {
         do throws(BackupFault) {
-            return try BackupHead(whole: [UInt8](hexadecimal: Array(hex.utf8)[...]) ?? [])
+            return try BackupHead(whole: bytesOfHex(hex.utf8) ?? [])
         } catch {
             throw Refused(.unprocessable, "`after` is no head of a backup in hexadecimal digits.")
         }

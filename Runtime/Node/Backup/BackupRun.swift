@@ -148,10 +148,10 @@ final class BackupRun: Sendable {
         try FileManager.default.removeItem(atPath: directory)
     }
 
-    /// The writes that a backup of this era covers; nil for any other.
+    /// The writes that a backup of this era and this recovery key covers; nil for any other.
     private func covered(by parent: BackupHead?) -> HeldSet? {
         guard let parent, let kept = order.seal.open(parent.witness),
-            kept.testimony.era == order.testimony.era
+            kept.testimony.era == order.testimony.era, kept.lock == order.lock.publicKey
         else { return nil }
         return kept.held
     }
@@ -253,7 +253,11 @@ private struct BackupWriter {
             wholeMillis: order.wholeMillis,
             marksCount: marksCount,
             parent: parent.map { .init(identity: $0.identity, madeMillis: $0.madeMillis) },
-            witness: order.seal.seal(order.testimony, held: fits ? held : nil),
+            witness: order.seal.seal(
+                order.testimony,
+                held: fits ? held : nil,
+                lock: order.lock.publicKey
+            ),
             sealedKey: try order.lock.seal(key)
         )
         headBytes = head.encoded

@@ -35,7 +35,8 @@ extension NodeLoop {
 
     /// Seals what leaves the cluster.
     var witnessSeal: WitnessSeal {
-        WitnessSeal(key: clusterKey.derivedKey("witness-1"), clusterID: catalog.clusterID)
+        let keys = catalog.clusterKeys.accepted.map { $0.derivedKey("witness-1") }
+        return WitnessSeal(key: keys[0], others: Array(keys[1...]), clusterID: catalog.clusterID)
     }
 
     /// What is durable now, and was before in this era.
@@ -66,7 +67,7 @@ extension NodeLoop {
 
     /// A reader has come with this behind its cursor; what no node has sealed is passed over.
     func heardCursor(_ text: [UInt8]) {
-        guard let bytes = [UInt8](hexadecimal: text.dropFirst()),
+        guard let bytes = bytesOfHex(text.dropFirst()),
             let kept = witnessSeal.open(bytes)
         else { return }
         hear(kept.testimony, from: .cursor)
