@@ -71,14 +71,14 @@ private struct RepairWish {
 }
 
 extension JSONValue {
-    fileprivate func refuseOthers(than names: [String]) throws(Refused) {
+    func refuseOthers(than names: [String]) throws(Refused) {
         guard let other = members?.first(where: { !names.contains($0.name) }) else { return }
         let known = names.map { "`\($0)`" }.joined(separator: ", ")
         throw Refused(.badRequest, "`\(other.name)` is unknown here; there are \(known).")
     }
 
     /// A member that may be missing, but must be true or false if it is there.
-    fileprivate func flag(_ name: String) throws -> Bool {
+    func flag(_ name: String) throws -> Bool {
         guard let member = self[name], !member.isNull else { return false }
         guard let flag = member.bool else {
             throw Refused(.badRequest, "`\(name)` is neither true nor false.")

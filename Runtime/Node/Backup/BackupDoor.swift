@@ -67,8 +67,12 @@ final class BackupDoor {
         var (last, isIncrement): (BackupHead?, Bool) = (nil, false)
         if !call.body.isEmpty {
             let body = try call.json()
+            guard body.members != nil else {
+                throw Refused(.badRequest, "The body is no object; leave it out for a full backup.")
+            }
+            try body.refuseOthers(than: ["after", "increment"])
             last = try body.optional("after").map(BackupDoor.head)
-            isIncrement = body["increment"]?.bool ?? false
+            isIncrement = try body.flag("increment")
         }
         if let last, let kept = node.witnessSeal.open(last.witness) {
             node.hear(kept.testimony, from: .backup)

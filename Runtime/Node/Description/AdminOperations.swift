@@ -201,12 +201,17 @@ extension AdminRoute: DescribedRoutes {
         case .backup:
             Operation(
                 "Begin a backup, or an increment to the one whose head is given.",
-                json: .object([:], optional: ["after": .text, "increment": .flag]),
+                json: .object(
+                    [:],
+                    optional: ["after": Shape.text.orNull, "increment": Shape.flag.orNull],
+                    isClosed: true
+                ),
                 answer: .object([
                     "backup": .id, "whole": .flag, "whole_until": Shape.time.orNull,
                     "marks": .count,
                 ]),
-                .conflict
+                .conflict,
+                .unprocessable
             ).with { $0.needsBody = false }
         case .backupPiece:
             Operation(
