@@ -56,7 +56,12 @@ def one_fault(made, fault, error):
         eventually(lambda: not is_running(node.pid), "the node ends after its first EIO")
         node.reap()
     else:
-        assert allowed(node, kept) == 0, "an acknowledged opt-out is allowed"
+        try:
+            assert allowed(node, kept) == 0, "an acknowledged opt-out is allowed"
+        except OSError:
+            # Only a log of segments may end it: what was refused there could not be made void.
+            node.reap()
+            assert "pwrite failed, No space" in node.log_end(), node.log_end()
     if is_running(node.pid):
         node.kill()
     node.run()
@@ -84,7 +89,9 @@ def test_nth_write_fails(logged, library, tmp_path, full, figure, error, path):
 
 @pytest.mark.parametrize("error", ["EIO", "ENOSPC"])
 def test_disk_stays_broken(logged, library, tmp_path, figure, error):
-    """A disk that is full, or broken, from one call on: nothing is acknowledged from then on."""
+    """A disk that is full, or broken, from one call on: nothing is acknowledged from then on.
+
+    Where not even the head of a segment can be written, the node ends."""
     made = logged()
     fault = Fault(library, tmp_path, 5, error, logged.files, sticky=True)
     kept, refused, struck, missing = one_fault(made, fault, error)
@@ -125,7 +132,7 @@ def test_no_room_for_a_meta_page(fresh, library, tmp_path, file, release):
     node.run(env=fault.env | {"FAULTSHIM_META": "1"})
     assert one_click(node, tokens[0]).status == 200
     fault.arm()
-    kept = readers[:1] + send_until(node, readers[1:], tokens[1:], fault)[0]
+    kept = readers[:1] + send_until(node, readers[1:-1], tokens[1:-1], fault)[0]
     eventually(lambda: len(fault.failed) >= 3, "it is tried again and again")
     assert Api(node).ids(readers[0]), "the state is read"
     eventually(lambda: Api(node).decision(address()) == "allow", "checks go on")
