@@ -68,6 +68,19 @@ public struct PersonHistory: Sendable {
     /// From here on some node has seen every change; nil where none can say.
     public private(set) var wholeSince: String?
 
+    /// The last erasure: what happened before its end may be gone.
+    public var erasure: HistoryLine? {
+        let all: [HistoryLine] = lines.filter { !$0.isConsent && $0.reason == "erasure" }
+        return all.last { $0.stands } ?? all.last
+    }
+
+    /// Whether an erasure may have taken what stood at a moment.
+    func isErased(atMillis millis: UInt64) -> Bool {
+        guard let erasure else { return false }
+        guard let end = erasure.lifted.flatMap({ Timestamp.parse($0) }) else { return true }
+        return millis < end
+    }
+
     /// Nothing yet.
     public init() {}
 

@@ -154,12 +154,12 @@ public struct SentAudit {
     /// Judges messages by what happened to their person.
     ///
     /// - Returns: how many of them cannot be judged, because nobody knows when something was
-    ///   lifted.
+    ///   lifted, or an erasure has taken what stood then.
     public mutating func judge(_ nths: [Int], by history: PersonHistory) -> Int {
         var unknownCount = 0
         for nth in nths {
             let message = messages[nth]
-            var isUnknown = false
+            var isUnknown = history.isErased(atMillis: message.millis)
             for line in history.lines where !line.isConsent {
                 guard concerns(line.stream, line.topic, line.reason, message),
                     line.millis + rules.graceMillis < message.millis

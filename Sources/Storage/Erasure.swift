@@ -17,11 +17,15 @@ extension Person {
 extension WriteTransaction {
     /// Whether an erasure stands; a damaged mark says no, as nothing erased comes back.
     func isErased(_ person: Person, _ tables: StateTables) throws(StorageError) -> Bool {
+        try erasure(of: person, tables)?.suppressions.isEmpty == false
+    }
+
+    private func erasure(of person: Person, _ tables: StateTables) throws(StorageError) -> Mark? {
         var key: [UInt8] = []
         person.erasure.encode(into: &key)
         var buffer = Unsealed()
-        guard case .intact = try read(key, in: tables.marks, into: &buffer) else { return false }
-        return decodedMark(buffer)?.suppressions.isEmpty == false
+        guard case .intact = try read(key, in: tables.marks, into: &buffer) else { return nil }
+        return decodedMark(buffer)
     }
 
     /// Erases where a person's erasure mark has changed from one state to the other.
@@ -39,7 +43,10 @@ extension WriteTransaction {
     }
 
     /// Erases everybody against whom an erasure stands: sources of a restore may differ in age.
-    func eraseAll(_ tables: StateTables) throws(StorageError) {
+    ///
+    /// Where several were merged, an erasure that has ended takes what is dated before its end.
+    func eraseAll(_ tables: StateTables, isMerged: Bool) throws(StorageError) {
+        var buffer = Unsealed()
         for table in [tables.evidence, tables.history] {
             var start: [UInt8] = [0]
             while let key = try firstKey(from: start, in: table) {
@@ -48,9 +55,43 @@ extension WriteTransaction {
                 var place = ByteCursor()
                 let person: Person
                 do { person = try MarkKey(key.span, at: &place).person } catch { continue }
-                if try isErased(person, tables) { try deleteRows(of: person, in: table) }
+                guard let mark = try erasure(of: person, tables) else { continue }
+                if !mark.suppressions.isEmpty {
+                    try deleteRows(of: person, in: table)
+                } else if isMerged, case .intact = try read(key, in: table, into: &buffer) {
+                    let millis = writtenMillis(buffer, isPast: table.dbi == tables.history.dbi)
+                    if try millis < endOfErasure(of: person, tables) { try delete(key, in: table) }
+                }
             }
         }
+    }
+
+    /// When a row of `history` or `evidence` was written, at the earliest.
+    private func writtenMillis(_ row: Unsealed, isPast: Bool) -> UInt64 {
+        if isPast {
+            guard let past = PastSuppression(row) else { return 0 }
+            return max(past.suppression.time.wallMillis, past.liftedMillis)
+        }
+        if row.keyCount == MarkKey.encodedBytes { return KeptRef(row)?.time.wallMillis ?? 0 }
+        return Proof(row)?.millis ?? 0
+    }
+
+    /// When a consent ended the last erasure; the end of time where no source saw that.
+    private func endOfErasure(
+        of person: Person,
+        _ tables: StateTables
+    ) throws(StorageError) -> UInt64 {
+        var prefix: [UInt8] = []
+        person.erasure.encode(into: &prefix)
+        var start = prefix
+        var end: UInt64 = 0
+        var buffer = Unsealed()
+        while let key = try firstKey(from: start, in: tables.history), key.starts(with: prefix) {
+            start = key + [0]
+            guard case .intact = try read(key, in: tables.history, into: &buffer) else { continue }
+            end = max(end, PastSuppression(buffer)?.liftedMillis ?? 0)
+        }
+        return end > 1 ? end : .max
     }
 
     private func deleteRows(of person: Person, in table: Table) throws(StorageError) {

@@ -3,6 +3,7 @@
 //     marks, history     a suppression: the same bytes in both, and on every node
 //     evidence, trail    a consent or an act whose time is known: the same on every node
 //     rows of both       each once more as it lies there, which holds for this node alone
+//     marks as they are  never sealed: they tell whether what left a mark was replaced or lifted
 //
 // Marks are read first: a suppression only ever moves from there to `history`, so pages of several
 // snapshots miss none (Docs/decisions/0032-a-ledger-of-facts.md).
@@ -27,6 +28,10 @@ public struct Fact: Equatable, Sendable {
         case datedRow = 6
         /// What cannot be read.
         case damaged = 7
+        /// Not to be sealed: this node's mark has that suppression now.
+        case standing = 8
+        /// Not to be sealed: this node's mark has lifted all up to that dot.
+        case covered = 9
 
         /// Whether other nodes may have it otherwise.
         public var isOwn: Bool { rawValue >= Kind.pastRow.rawValue }
@@ -65,6 +70,19 @@ extension Fact {
             millis: 0,
             content: []
         )
+    }
+
+    /// How a mark is now.
+    fileprivate static func state(of mark: Mark, under key: MarkKey) -> [Fact] {
+        var bytes: [UInt8] = []
+        key.encode(into: &bytes)
+        let standing: [Fact] = mark.suppressions.map {
+            Fact(kind: .standing, place: bytes + $0.dot.key, millis: 0, content: [])
+        }
+        let covered: [Fact] = mark.covered.map {
+            Fact(kind: .covered, place: bytes + $0.key, millis: 0, content: [])
+        }
+        return standing + covered
     }
 
     /// What a row of one of the three tables says; nil where no version could have written it.
@@ -118,6 +136,25 @@ extension ReadTransaction {
             if count >= limit { next = [number] + bytes }
             return count < limit
         }
-        return (facts, next)
+        return (try states(beside: facts) + facts, next)
+    }
+
+    /// The marks that have past rows among these facts, and all marks of who was ever erased.
+    private func states(beside facts: [Fact]) throws(StorageError) -> [Fact] {
+        var states: [Fact] = []
+        var last: MarkKey?
+        for fact in facts {
+            var cursor = ByteCursor()
+            let key: MarkKey
+            do { key = try MarkKey(fact.place.span, at: &cursor) } catch { continue }
+            let isPast = fact.kind == .pastRow || fact.kind == .importedRow
+            guard key != last, isPast || key.reason == .erasure else { continue }
+            last = key
+            try forEachMark(of: key.person) { other, mark in
+                guard let mark, other == key || key.reason == .erasure else { return }
+                states += Fact.state(of: mark, under: other)
+            }
+        }
+        return states
     }
 }

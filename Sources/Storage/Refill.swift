@@ -74,6 +74,17 @@ public struct Refill {
         try put(.index, dot.key.span, target.span)
     }
 
+    /// Enters the write of a register in the trail.
+    public mutating func putAct(
+        _ register: Register,
+        as dot: Dot,
+        atMillis millis: UInt64
+    ) throws(StorageError) {
+        let key: [UInt8] = Act.prefix + dot.key
+        let value: [UInt8] = Act.row(of: register, atMillis: millis)
+        try put(.history, key.span, value.span)
+    }
+
     /// Counts the first writes of the life that fills the directory as held.
     public mutating func hold(through last: UInt64) throws(StorageError) {
         var key: [UInt8] = []
@@ -137,7 +148,7 @@ public struct Refill {
         }
         let meta = opening.state.tables.meta
         let transaction = try WriteTransaction(opening.state.environment)
-        try transaction.eraseAll(opening.state.tables)
+        try transaction.eraseAll(opening.state.tables, isMerged: expected == nil)
         try transaction.set(.sketchKey0, to: key.k0, in: meta)
         try transaction.set(.sketchKey1, to: key.k1, in: meta)
         try transaction.set(scan.digest, in: meta)

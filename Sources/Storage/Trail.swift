@@ -19,8 +19,33 @@ public struct Act: Equatable, Sendable {
     /// Registers whose values are kept: a secret that was replaced must not stay for ever.
     fileprivate static let plain: [[UInt8]] = [
         "key/", "admin/", "deployer/", "voters", "function/", "ban/", "stream/", "topic/",
-        "format", "ledger", "undo",
+        "format", "ledger", "undo", "signers/", "recovery/", "era/",
     ].map { Array($0.utf8) }
+
+    /// The value of an act's row, the same on every node.
+    static func row(of register: Register, atMillis millis: UInt64) -> [UInt8] {
+        // With several admins a name lies below `by/KEY/`, from whenever a node learns of them.
+        let parts = register.name.split(
+            separator: 0x2F,
+            maxSplits: 2,
+            omittingEmptySubsequences: false
+        )
+        let name =
+            parts.count == 3 && parts[0].elementsEqual("by".utf8) ? parts[2] : register.name[...]
+        let isPlain = Act.plain.contains { name.starts(with: $0) }
+        let kept = Register(
+            name: Array(name),
+            generation: register.generation,
+            final: register.final,
+            value: isPlain ? register.value : [],
+            author: register.author,
+            signature: []
+        )
+        var row: [UInt8] = []
+        row.append(bigEndian: millis)
+        kept.encode(into: &row)
+        return row
+    }
 }
 
 extension Checkpoint {
@@ -32,28 +57,9 @@ extension Checkpoint {
         guard let register = change.register, register.generation > 0,
             let dot = change.indexedDots.last
         else { return }
-        // With several admins a name lies below `by/KEY/` (Docs/formats.md).
-        let parts = register.name.split(
-            separator: 0x2F,
-            maxSplits: 2,
-            omittingEmptySubsequences: false
-        )
-        let name =
-            parts.count == 3 && parts[0].elementsEqual("by".utf8) ? parts[2] : register.name[...]
-        let isPlain = Act.plain.contains { name.starts(with: $0) }
-        let kept = Register(
-            name: register.name,
-            generation: register.generation,
-            final: register.final,
-            value: isPlain ? register.value : [],
-            author: register.author,
-            signature: []
-        )
+        let row = Act.row(of: register, atMillis: change.time.wallMillis)
         record.begin { $0.append(contentsOf: Act.prefix + dot.key) }
-        record.seal {
-            $0.append(bigEndian: change.time.wallMillis)
-            kept.encode(into: &$0)
-        }
+        record.seal { $0.append(contentsOf: row) }
         try transaction.putIfAbsent(record, in: tables.history)
     }
 }

@@ -31,12 +31,21 @@ struct HistoryReport {
             if addresses.count > 1 { print("\(address.name):") }
             if history.lines.isEmpty { print("nothing is known of \(address.name)") }
             for line in history.lines { print(HistoryReport.text(of: line)) }
-            if let since = history.wholeSince { print("every change since \(since) is here") }
+            HistoryReport.writeExtent(of: history)
         }
         guard nodes.unreached.isEmpty else {
             note("not reached: \(nodes.unreached.joined(separator: ", ")); ask again later")
             finish(.unknown)
         }
+    }
+
+    /// Says how much of what happened is known.
+    static func writeExtent(of history: PersonHistory) {
+        if let erasure = history.erasure {
+            let time = erasure.at ?? "an unknown time"
+            print("opt-outs and consents from before the erasure of \(time) may be gone")
+        }
+        if let since = history.wholeSince { print("every change since \(since) is here") }
     }
 
     /// One change for people.

@@ -39,6 +39,58 @@ struct LedgerTests {
         #expect(try round(ledger, fact(1, millis: 399_999)).findings.map(\.kind) == [.backdated])
     }
 
+    /// A fact about one person's unsubscribe, or their erasure.
+    private func told(
+        _ kind: LedgerFact.Kind,
+        _ sequence: UInt64,
+        _ reason: Reason = .unsubscribe,
+        millis: UInt64 = 0
+    ) -> [UInt8] {
+        var bytes: [UInt8] = [kind.rawValue]
+        bytes.append(bigEndian: UInt64(kind.rawValue > 3 ? 1 : 0))
+        bytes += [UInt8](repeating: 1, count: 32)
+        bytes.append(reason.raw)
+        bytes += [UInt8](repeating: 1, count: 16)
+        bytes.append(bigEndian: sequence)
+        bytes.append(bigEndian: millis)
+        return bytes + [UInt8](repeating: 1, count: 16)
+    }
+
+    /// The findings of the last round; those before it are sealed, a day apart.
+    private func found(_ rounds: [[UInt8]]...) throws -> [LedgerFinding.Kind] {
+        var ledger = Ledger()
+        var kinds: [LedgerFinding.Kind] = []
+        for (day, facts) in rounds.enumerated() {
+            #expect(kinds.isEmpty)
+            let sealing = try round(ledger, Array(facts.joined()))
+            kinds = sealing.findings.map(\.kind)
+            try ledger.take(sealing.seal(atMillis: UInt64(day + 1) * 86_400_000, isWhole: true))
+        }
+        return kinds
+    }
+
+    @Test("an opt-out ends by a consent since the last seal, and an older one does not do")
+    func lifted() throws {
+        let before: [[UInt8]] = [told(.dated, 1, millis: 5), told(.suppression, 2)]
+        let ended: [[UInt8]] = before + [told(.covered, 2), told(.pastRow, 2)]
+        let agreed: [[UInt8]] = ended + [told(.dated, 3, millis: 86_400_001)]
+        let replaced: [[UInt8]] = before + [told(.standing, 3), told(.pastRow, 2)]
+        #expect(try found(before, ended) == [.lifted])
+        #expect(try found(before, agreed, agreed, agreed).isEmpty)
+        #expect(try found(before, replaced).isEmpty)
+    }
+
+    @Test("an erasure excuses no opt-out that stood, and nothing once its end is sealed")
+    func erased() throws {
+        let erasure: [[UInt8]] = [told(.suppression, 5, .erasure)]
+        let over: [[UInt8]] = erasure + [told(.pastRow, 5, .erasure)]
+        let consent: [[UInt8]] = [told(.dated, 7, millis: 86_400_001)]
+        #expect(try found([told(.suppression, 2)], erasure) == [.missing])
+        #expect(try found([told(.suppression, 2)], erasure + [told(.covered, 2)]).isEmpty)
+        #expect(try found(consent, over, over).isEmpty)
+        #expect(try found(over, over + consent, over) == [.missing])
+    }
+
     @Test("a seal with a seeded change or cut is refused, or has another head")
     func changes() throws {
         let seal = try round(Ledger(), fact(1) + fact(2, millis: 5)).seal(

@@ -10,7 +10,9 @@ import lmdb
 
 from api import Api, one_click
 from cluster import address, eventually, quell
-from planted import repair
+from dark import alive
+from planted import repair, sealed
+from rekeying import verb
 from statements import public_key, said, verify
 from test_backup import backed_up, restored
 
@@ -126,11 +128,67 @@ def test_an_older_source_brings_nothing_back(fresh, tmp_path):
         assert len(rows(one.node.data, others)) == 3
 
 
+def test_an_erasure_that_has_ended_holds_in_a_restore(fresh, tmp_path):
+    """What it took stays away, and what came after it stays; the trail has the restore."""
+    one, folder, reader = fresh(), tmp_path / "backups", address()
+    api, digest = Api(one.node), known(one, reader)
+    backed_up(one, folder)
+    assert quell("erase", reader, "--cluster", one.file).returncode == 0
+    ids = api.ids(reader, "*", "erasure")
+    assert api.consent(reader, ids, "*", "*", "erasure", "sign-up").status == 200
+    assert not report(one.node, reader)["erased"]
+    api.ok("POST", "/v1/suppressions", {
+        "address": reader, "stream": "marketing", "topic": "offers", "ref": "anew"})
+    assert len(report(one.node, reader)["history"]) == 3
+    assert quell("backup", "--to", folder, "--increment", "--cluster", one.file).returncode == 0
+    one.node.stop()
+    kept = rows(one.node.data, digest)
+    shutil.rmtree(one.node.data)
+    restored(one, one.node, folder, tmp_path / "keys")
+    assert rows(one.node.data, digest) == kept and len(kept) == 3
+    alive(one.node)
+    assert "restored from a copy that is whole until 20" in verb(one.node, "trail")
+
+
+def test_an_erasure_of_the_release_before(fresh):
+    """Its mark lies beside the evidence: a start deletes nothing, and `quell erase` does."""
+    one, reader = fresh(), address()
+    assert quell("erase", reader, "--cluster", one.file).returncode == 0
+    digest = bytes.fromhex(report(one.node, reader)["person"])
+    one.node.stop()
+    with lmdb.open(str(one.node.data / "state.mdb"), subdir=False, max_dbs=64,
+                   map_size=1 << 36) as state:
+        marks, evidence = (state.open_db(name, create=False) for name in (b"marks", b"evidence"))
+        with state.begin(write=True) as writing:
+            told = b'{"method":"phone","record":"case 0815"}'
+            key = next(iter(writing.cursor(marks)))[0] + (1).to_bytes(8, "big") * 3
+            writing.put(key, sealed(key, bytes(8) + told), db=evidence)
+    one.node.run()
+    text = quell("report", reader, "--cluster", one.file).stdout
+    assert PLAIN[1] in text and "not carried out on every node: run `quell erase`" in text
+    done = quell("erase", reader, "--cluster", one.file)
+    assert done.returncode == 0 and "erased on n1:" in done.stdout, done
+    one.node.stop()
+    assert rows(one.node.data, digest) == []
+
+
 def test_who_comes_back_is_kept_again(api, node, cluster):
-    """A consent ends an erasure, and its evidence stays."""
+    """A consent ends an erasure, and its evidence stays; of the time before, nothing is claimed."""
+    def audit(sent):
+        return quell("audit", "--sent", "-", "--stream", "marketing", "--cluster", cluster.file,
+                     stdin=f"address,sent\n{reader},{sent}\n")
+
     reader = address()
     assert quell("erase", reader, "--cluster", cluster.file).returncode == 0
+    assert report(node, reader)["whole_since"] is None
+    assert audit("2020-01-01T00:00:00Z").returncode == 2
     ids = api.ids(reader, "*", "erasure")
     assert api.consent(reader, ids, "*", "*", "erasure", "sign-up").status == 200
     told = report(node, reader)
     assert not told["erased"] and told["history"][-1]["evidence"] == {"method": "sign-up"}
+    assert told["whole_since"] == told["history"][-1]["at"]
+    done = audit("2020-01-01T00:00:00Z")
+    assert done.returncode == 2 and "1 could not be judged" in done.stdout, done
+    assert audit(told["whole_since"]).returncode == 0
+    text = quell("report", reader, "--cluster", cluster.file).stdout
+    assert "the first opt-out that is still known" in text and "may be gone" in text

@@ -74,6 +74,8 @@ def test_a_wrong_signature_and_a_retired_one(fresh):
     """Offered by a peer to each node: refused there, while the same by a good key is believed."""
     three = fresh(nodes=3, caches=1)
     old = replace_admin(three)
+    eventually(lambda: "signing: admin grace; retired: admin first" in verb(three.node, "trail"),
+               "the trail names who was retired")
     wrong = stream(three, "marketing", three.admin_key, final=True, is_wrong=True)
     retired = stream(three, "marketing", old, final=True)
     for node in three.nodes:

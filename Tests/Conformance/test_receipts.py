@@ -4,11 +4,12 @@ import base64
 import hashlib
 import html
 import json
+import time
 
 import pytest
 
 from api import FORM, ONE_CLICK, Api, Page, one_click, problem, submit, visit
-from cluster import Cluster, address, eventually, quell
+from cluster import Cluster, address, call, eventually, quell
 from statements import openssl_agrees, public_key, said, verify
 
 
@@ -74,6 +75,17 @@ def test_a_click_has_one_where_it_asks(three):
     text = visit(three.caches[0], "POST", token, ONE_CLICK, FORM).header("quell-receipt")
     assert said(text)["durable_on"] == [] and verify(text, key).returncode == 0
     eventually(lambda: Api(node).decision(reader) == "deny", "it counts")
+
+
+def test_strangers_get_one_signature_a_second(three):
+    """The loop that answers `GET /v1/proof` takes opt-outs as well."""
+    def head():
+        return call(three.node.http, "GET", "/v1/proof").json()["statement"]
+
+    began = time.monotonic()
+    heads = {head() for _ in range(30)}
+    assert len(heads) <= 2 + time.monotonic() - began
+    eventually(lambda: head() not in heads, "a newer one")
 
 
 def test_a_signed_check(three):

@@ -100,8 +100,47 @@ def test_what_may_go_is_no_finding(fresh, tmp_path):
         assert stated(one.node, often)["history"]
         text = seal(one, ledger)
     assert "4 erased; findings: 0" in text
+    assert api.consent(often, api.ids(often)).status == 200
     assert len(stated(one.node, often)["history"]) == 33
+    assert "0 erased; findings: 0" in seal(one, ledger)
     assert len(stated(one.node, listed)["history"]) == 2
+
+
+def test_no_opt_out_ends_unseen(fresh, tmp_path):
+    """Lifted without a consent; or deleted where a list came twice, or an erasure stands."""
+    one, ledger = fresh(), tmp_path / "ledger"
+    api, node = Api(one.node), one.node
+    readers = plain, listed, erased = address(), address(), address()
+    api.suppress(plain)
+    api.suppress(erased)
+    assert quell("erase", erased, "--cluster", one.file).returncode == 0
+    for day in (1, 2):
+        done = quell("import", "-", "--stream", "marketing", "--cluster", one.file,
+                     stdin=f"address,unsubscribed_at\n{listed},2020-01-0{day}T00:00:00Z\n")
+        assert done.returncode == 0, done
+    digests = [stated(node, reader)["person"] for reader in readers]
+    seal(one, ledger)
+    node.stop()
+    with lmdb.open(str(node.data / "state.mdb"), subdir=False, max_dbs=64,
+                   map_size=1 << 36) as state:
+        marks, history = (state.open_db(name, create=False) for name in (b"marks", b"history"))
+        with state.begin(write=True) as writing:
+            for key, value in list(writing.cursor(marks)):
+                dot, said_then = value[6:30], value[32:57]
+                if key[8:24].hex() == digests[0]:
+                    writing.put(key, sealed(key, b"\1\0\0\0\1" + dot), db=marks)
+                    writing.put(key + dot, sealed(key + dot, said_then + bytes(8)), db=history)
+                elif any(key[24:32]):  # not the erasure, which has no stream
+                    writing.delete(key, db=marks)
+    node.run(wait=False)
+    eventually(lambda: quell("trail", "--cluster", one.file).returncode == 0, "it answers")
+    text = seal(one, ledger, code=1)
+    found = {(line.split("\t")[0], line.split("\t")[2]) for line in text.splitlines()
+             if "\t" in line}
+    assert found == {(kind, f"person {digests[nth]}") for kind, nth in (
+        ("lifted", 0), ("lifted", 1), ("missing", 1), ("missing", 2))}, text
+    seal(one, ledger, "--accept")
+    assert "findings: 0" in seal(one, ledger, "--check")
 
 
 def test_the_head_is_told(fresh, tmp_path):
@@ -149,6 +188,14 @@ def test_the_trail(three):
     three.nodes[1].stop()
     verb("key", "add", "worker", "--scopes", "check")
     verb("key", "rm", "worker")
+    # As a peer may write it: nobody checks the signature of a kind that is not known.
+    key, forged = bytes(33) + b"\1" * 24, b"x\n2020\tadmin first"
+    with lmdb.open(str(three.nodes[1].data / "state.mdb"), subdir=False, max_dbs=64,
+                   map_size=1 << 36) as state:
+        with state.begin(db=state.open_db(b"history", create=False), write=True) as writing:
+            writing.put(key, sealed(key, bytes(8) + b"\0\4undo" + (1).to_bytes(8, "big") + b"\0"
+                                    + len(forged).to_bytes(4, "big") + forged
+                                    + b"\0\x20" + b"\7" * 32 + b"\0\0"))
     three.nodes[1].run()
     found = eventually(lambda: (ours := [act for act in acts() if "worker" in act["setting"]])
                        and len(ours) == 2 and all(act["at"] for act in ours) and ours, "both")
@@ -156,3 +203,5 @@ def test_the_trail(three):
         ("admin first", ended, "key worker of demo: check") for ended in (False, True)]
     text = verb("trail")
     assert "voters n1,n2,n3" in text and "\tcluster/secret\t\n" in text
+    assert "\t-\tset\tundo\tx\\u{a}2020\\u{9}admin first\n" in text
+    assert "\tlink key " in text

@@ -391,7 +391,9 @@ async function about(tenant, address, result) {
       time(one.at), one.event, scope(one), one.reason,
       one.source ?? (one.evidence ? JSON.stringify(one.evidence) : null),
     ])),
-    make("p", {}, "This node has seen every change since ", time(past.whole_since), "."),
+    past.whole_since
+      ? make("p", {}, "This node has seen every change since ", time(past.whole_since), ".")
+      : make("p", {}, "Changes may be missing here, as after an erasure."),
   );
   result.querySelector("h2").focus();
 }

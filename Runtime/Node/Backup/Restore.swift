@@ -152,6 +152,9 @@ extension RestoreOrder {
         for (at, register) in registers.enumerated() {
             let dot = Dot(origin: own, sequence: UInt64(at) + 1)
             try filling.refill.put(register, as: dot)
+            // The era stands for the restore in the trail; the others say what they said.
+            guard at == 0 else { continue }
+            try filling.refill.putAct(register, as: dot, atMillis: Clock.wallMilliseconds())
         }
         try filling.refill.hold(through: UInt64(registers.count))
         try FunctionShelf(folder: directory + "/functions").fill(filling.files)

@@ -13,7 +13,7 @@ import Token
 import Wire
 
 /// The newest seal of the history, as an admin has told it.
-struct LedgerHead: Sendable {
+struct LedgerHead: Equatable, Sendable {
     let number: UInt64
     let hash: [UInt8]
     let sealedMillis: UInt64
@@ -21,8 +21,8 @@ struct LedgerHead: Sendable {
 
 /// Signs in the name of one node.
 struct Witness: Sendable {
-    private let notary: Notary
-    private let head: LedgerHead?
+    fileprivate let notary: Notary
+    fileprivate let head: LedgerHead?
     private let node: String
 
     /// - Throws: before the cluster's secret is here.
@@ -50,14 +50,42 @@ struct Witness: Sendable {
         }
         return notary.signed(bytes)
     }
+}
 
-    /// The public key, and a statement of nothing but the head.
-    func introduce(into answer: inout HTTPAnswer) {
-        let statement = states("head") { _ in }
+/// A statement of nothing but the head, which a loop gives to all who ask within a second.
+struct Introduction {
+    fileprivate static let keptMillis: UInt64 = 1_000
+
+    fileprivate let key: String
+    fileprivate let statement: String
+    fileprivate let head: LedgerHead?
+    fileprivate let millis: UInt64
+}
+
+extension ServingLoop {
+    /// The public key and the head, for anybody, on a loop that takes opt-outs as well.
+    func introduce(into answer: inout HTTPAnswer) throws(Refused) {
+        let millis = Clock.wallMilliseconds()
+        let told: Introduction
+        // A clock that was set back wraps to a great age.
+        if let kept = introduction, kept.head == catalog.ledgerHead,
+            millis &- kept.millis < Introduction.keptMillis
+        {
+            told = kept
+        } else {
+            let witness = try Witness(catalog, node: config.name)
+            told = Introduction(
+                key: witness.notary.publicText,
+                statement: witness.states("head") { _ in },
+                head: witness.head,
+                millis: millis
+            )
+            introduction = told
+        }
         answer.json { json in
             json.beginObject()
-            json.field("key", notary.publicText)
-            json.field("statement", statement)
+            json.field("key", told.key)
+            json.field("statement", told.statement)
             json.endObject()
         }
     }

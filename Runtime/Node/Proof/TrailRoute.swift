@@ -19,7 +19,7 @@ extension NodeLoop {
             json.key("acts")
             json.beginArray()
             for act in page.acts {
-                let register = act.register.unfiled
+                let register = act.register
                 json.beginObject()
                 json.key("at")
                 if act.millis > 0 { json.time(millis: act.millis) } else { json.null() }
@@ -27,8 +27,9 @@ extension NodeLoop {
                 json.field("generation", String(register.generation))
                 json.field("ended", register.final)
                 let unnamed: String? = register.author.isEmpty ? nil : hexText(register.author)
-                json.field("by", authors[register.author] ?? unnamed)
-                json.field("what", words(of: register))
+                let author: String? = authors[register.author] ?? unnamed
+                json.field("by", register.isOfKnownKind ? author : nil)
+                json.field("what", words(of: register, authors))
                 json.endObject()
             }
             json.endArray()
@@ -51,8 +52,13 @@ extension NodeLoop {
         return names
     }
 
-    /// What a write said; nil where its value is not kept.
-    private func words(of register: Register) -> String? {
+    /// What a write said; of a secret, what its name says.
+    private func words(of register: Register, _ authors: [[UInt8]: String]) -> String? {
+        let parts = register.printableName.split(separator: "/").map { String($0) }
+        let secrets: [String: String] = [
+            "cluster-key": "cluster key", "link-secret": "link secret", "token-key": "link key",
+        ]
+        if let kind = secrets[parts.first ?? ""], let id = parts.last { return "\(kind) \(id)" }
         if register.name == Draft.undoName {
             return String(decoding: register.value, as: UTF8.self)
         }
@@ -72,8 +78,26 @@ extension NodeLoop {
         case .topic(_, _, _, let name)?: return "topic " + name
         case .format(let number)?: return "format \(number)"
         case .ledger(let number, let head, _)?: return "seal \(number): \(hexText(head))"
+        case .signers(let roster)?:
+            let lists: [String] = [roster.admins, roster.retired].map { keys in
+                let names: [String] = keys.map { authors[$0] ?? hexText($0) }
+                return names.isEmpty ? "nobody" : names.joined(separator: ", ")
+            }
+            return "signing: \(lists[0]); retired: \(lists[1])"
+        case .recovery(_, let key)?: return "recovery key " + hexText(key)
+        case .era(_, let millis)?:
+            let moment: String = millis > 0 ? Timestamp.text(millis: millis) : "an unknown moment"
+            return "restored from a copy that is whole until " + moment
         default: return nil
         }
+    }
+}
+
+extension Register {
+    /// Only of these is the signature checked: any other may name whom it likes as its author.
+    fileprivate var isOfKnownKind: Bool {
+        // What throws is of a known kind, with a value that the trail does not keep.
+        do { return try Setting(self) != nil } catch { return true }
     }
 }
 

@@ -90,6 +90,12 @@ extension ServingLoop {
             if mark == nil { fromMillis = nil }
             marks[key] = mark
         }
+        if let erasure = marks[person.erasure], let from = fromMillis {
+            // Nothing is kept from before an erasure, nor while it stands.
+            let end: UInt64 =
+                past.filter { $0.key == person.erasure }.map(\.liftedMillis).max() ?? 0
+            fromMillis = erasure.suppressions.isEmpty && end > 1 ? max(from, end) : nil
+        }
         var all: [Happening] = []
         for (key, mark) in marks {
             for one in mark.suppressions {

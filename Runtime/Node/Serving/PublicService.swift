@@ -161,7 +161,7 @@ extension ServingLoop: HTTPService {
             answer.start(.ok)
             answer.send("text/plain; charset=utf-8", "alive\n")
         case .ready: ready(call, into: &answer)
-        case .proof: try Witness(catalog, node: config.name).introduce(into: &answer)
+        case .proof: try introduce(into: &answer)
         case .openAPI:
             let text = OpenAPI.publicText
             answer.start(.ok)

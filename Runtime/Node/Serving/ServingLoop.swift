@@ -62,6 +62,8 @@ final class ServingLoop: Turn {
     var resp: RESPServer?
     var mail: [MailSpeech: MailServer] = [:]
     var lmtp: LMTPServer?
+    /// The last answer to `GET /v1/proof`.
+    var introduction: Introduction?
     private var sweeper: EventLoop.Timer?
     private var messages: [LoopMessage] = []
     /// Writes of this turn; they leave together at its end.

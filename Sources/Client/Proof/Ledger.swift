@@ -2,7 +2,7 @@
 //
 //     seal      QLG1 | SHA-256 of the seal before, zeros in the first | milliseconds u64
 //                    | u8 1 where every node was read | entries
-//     entry     u8 0 sealed, 1 accepted as it is, 2 accepted as gone | fact
+//     entry     u8 0 sealed, 1 accepted as it is, 2 accepted as gone, 3 lifted, 4 erased | fact
 //     fact      kind u8 | node u64 | mark key 33 B | dot 24 B | time u64 | fingerprint 16 B
 //
 // Nodes share no order of changes, so the ledger makes one: the order in which it first saw them.
@@ -24,7 +24,7 @@ struct LedgerFact: Hashable, Sendable {
     /// Numbers as in `Fact.Kind` of Storage.
     enum Kind: UInt8, Sendable {
         case suppression = 1
-        case imported, dated, pastRow, importedRow, datedRow, damaged
+        case imported, dated, pastRow, importedRow, datedRow, damaged, standing, covered
     }
 
     /// What it says.
@@ -79,7 +79,18 @@ public enum LedgerFault: Error, Equatable, Sendable {
 public struct Ledger: Sendable {
     /// What an entry does.
     enum Entry: UInt8 {
-        case sealed, accepted, gone
+        case sealed, accepted, gone, lifted, erased
+    }
+
+    /// A fact that was sealed.
+    struct Sealed: Sendable {
+        let content: LedgerFact.Content
+        /// A seal has noted that this suppression stands no more.
+        var isLifted: Bool = false
+        /// Of a `Sealing`: some node still has it.
+        var isSeen: Bool = false
+        /// Of a `Sealing`: no seal had it.
+        var isFresh: Bool = false
     }
 
     static let magic: [UInt8] = Array("QLG1".utf8)
@@ -88,8 +99,7 @@ public struct Ledger: Sendable {
     public private(set) var heads: [[UInt8]] = []
     /// Findings that an operator has accepted, in all seals.
     public private(set) var acceptedCount: Int = 0
-    /// What was sealed; the flag is a `Sealing`'s, for what some node still has.
-    var facts: [LedgerFact.Place: (content: LedgerFact.Content, isSeen: Bool)] = [:]
+    var facts: [LedgerFact.Place: Sealed] = [:]
     private(set) var accepted: Set<LedgerFact> = []
     /// When the last seal was begun that read every node.
     private(set) var wholeMillis: UInt64 = 0
@@ -119,11 +129,12 @@ public struct Ledger: Sendable {
             guard let entry = Entry(rawValue: try cursor.u8(bytes)) else { throw .malformed }
             let fact = try LedgerFact.read(bytes, at: &cursor).fact
             switch entry {
-            case .sealed: facts[fact.place] = (fact.content, false)
+            case .sealed: facts[fact.place] = Sealed(content: fact.content)
             case .accepted: accepted.insert(fact)
-            case .gone: facts[fact.place] = nil
+            case .gone, .erased: facts[fact.place] = nil
+            case .lifted: facts[fact.place]?.isLifted = true
             }
-            if entry != .sealed { acceptedCount += 1 }
+            if entry == .accepted || entry == .gone { acceptedCount += 1 }
         }
     }
 }

@@ -41,8 +41,21 @@ public struct ActRow: Sendable {
         ]
         self.at = at
         id = (said + [generation]).joined(separator: "\t")
-        line = ([at ?? "at an unknown time"] + said).joined(separator: "\t")
+        line = ([at ?? "at an unknown time"] + said).map(ActRow.escaped).joined(separator: "\t")
         self.json = json.text
+    }
+
+    /// Without what would begin a line or a column, or steer a terminal.
+    private static func escaped(_ text: String) -> String {
+        var out: String = ""
+        for scalar in text.unicodeScalars {
+            switch scalar.properties.generalCategory {
+            case .control, .format, .lineSeparator, .paragraphSeparator:
+                out += "\\u{\(String(scalar.value, radix: 16))}"
+            default: out.unicodeScalars.append(scalar)
+            }
+        }
+        return out
     }
 }
 

@@ -2,10 +2,12 @@
 //
 //     other than sealed             changed       cannot be read                      damaged
 //     sealed, and there no more     missing       new, and dated before the last seal backdated
+//     stood, and stands no more without a consent                                     lifted
 //
 // Two things may go without a finding: what an erasure takes, and repeats of an opt-out beyond
-// those that a mark keeps. Opt-outs are never backdated: lists bring old dates, and a node that was
-// cut off brings old clicks. Consents are, since none counts before a majority has it.
+// those that a mark keeps. Neither excuses the end of an opt-out, and an erasure excuses nothing
+// once a seal has noted its end. Opt-outs are never backdated: lists bring old dates, and a node
+// that was cut off brings old clicks. Consents are, since none counts before a majority has it.
 
 internal import Suppression
 
@@ -13,7 +15,7 @@ internal import Suppression
 public struct LedgerFinding: Sendable {
     /// What is wrong.
     public enum Kind: String, Sendable {
-        case changed, damaged, missing, backdated
+        case changed, damaged, missing, backdated, lifted
     }
 
     /// What is wrong.
@@ -57,7 +59,15 @@ public struct Sealing: Sendable {
 
     private var ledger: Ledger
     private var entries: [UInt8] = []
+    /// Whose erasure stands, or has ended since the last seal that read every node.
     private var erased: Set<Person> = []
+    /// Marks with a consent that is no older than that seal.
+    private var consented: Set<MarkKey> = []
+    /// What marks have now, by node; nodes tell it of those that may have dropped something.
+    private var standing: [MarkKey: [LedgerFact.Place]] = [:]
+    private var covered: [MarkKey: [LedgerFact.Place]] = [:]
+    /// Suppressions that have left a mark with no later one in their place, and on which node.
+    private var ended: [LedgerFact.Place: String] = [:]
     private var pastCounts: [Rows: Int] = [:]
     private var crowded: Set<MarkKey> = []
     private var reimported: Set<MarkKey> = []
@@ -80,7 +90,8 @@ public struct Sealing: Sendable {
         do throws(DecodeError) {
             while cursor.offset < page.count {
                 let (fact, millis) = try LedgerFact.read(page.span, at: &cursor)
-                note(fact)
+                note(fact, millis, of: node)
+                if fact.content.kind == .standing || fact.content.kind == .covered { continue }
                 if let kind = compare(fact, millis) {
                     findings.append(LedgerFinding(kind: kind, node: node, fact: fact))
                 }
@@ -88,17 +99,31 @@ public struct Sealing: Sendable {
         } catch { throw .malformed }
     }
 
-    /// Remembers what may explain a fact that is missing.
-    private mutating func note(_ fact: LedgerFact) {
-        let key = fact.place.key
+    /// A consent from before this was there when the last seal read every node.
+    private var oldestMillis: UInt64 {
+        ledger.wholeMillis - min(ledger.wholeMillis, Sealing.slackMillis)
+    }
+
+    /// Remembers what may explain a fact that is missing, or an opt-out that has ended.
+    private mutating func note(_ fact: LedgerFact, _ millis: UInt64, of node: String) {
+        let place = fact.place
+        let key = place.key
         switch fact.content.kind {
-        case .suppression, .imported: if key.reason == .erasure { erased.insert(key.person) }
+        case .suppression, .imported:
+            guard key.reason == .erasure, ledger.facts[place]?.isLifted != true else { return }
+            erased.insert(key.person)
+        case .standing: standing[key, default: []].append(place)
+        case .covered: covered[key, default: []].append(place)
+        case .dated: if millis >= oldestMillis { consented.insert(key) }
         case .pastRow, .importedRow:
+            if !place.isReached(by: standing[key]?.filter { $0.node == place.node }) {
+                ended[LedgerFact.Place(node: 0, key: key, dot: place.dot)] = node
+            }
             if fact.content.kind == .importedRow { reimported.insert(key) }
             let rows = Rows(node: fact.place.node, key: key)
             pastCounts[rows, default: 0] += 1
             if pastCounts[rows] == Sealing.pastCount { crowded.insert(key) }
-        case .dated, .datedRow, .damaged: break
+        case .datedRow, .damaged: break
         }
     }
 
@@ -108,32 +133,62 @@ public struct Sealing: Sendable {
         if sealed == fact.content || ledger.accepted.contains(fact) { return nil }
         if fact.content.kind == .damaged { return .damaged }
         if sealed != nil { return .changed }
-        ledger.facts[fact.place] = (fact.content, true)
-        entries.append(Ledger.Entry.sealed.rawValue)
-        fact.encode(into: &entries)
+        ledger.facts[fact.place] = Ledger.Sealed(content: fact.content, isSeen: true, isFresh: true)
+        enter(.sealed, fact)
         freshCount += 1
-        let oldest = ledger.wholeMillis - min(ledger.wholeMillis, Sealing.slackMillis)
-        return fact.content.kind == .dated && millis < oldest ? .backdated : nil
+        return fact.content.kind == .dated && millis < oldestMillis ? .backdated : nil
     }
 
-    /// Looks for what was sealed and is there no more.
+    private mutating func enter(_ entry: Ledger.Entry, _ fact: LedgerFact) {
+        entries.append(entry.rawValue)
+        fact.encode(into: &entries)
+    }
+
+    /// Looks for what was sealed and is there no more, or stands no more.
     ///
     /// - Parameters:
     ///   - read: names of the nodes that were read to their end, by id.
     ///   - isWhole: they are all. Else what they lack may be on another one.
     public mutating func finish(read: [UInt64: String], isWhole: Bool) {
-        for (place, sealed) in ledger.facts where !sealed.isSeen {
+        for (place, sealed) in ledger.facts {
             guard place.node == 0 ? isWhole : read[place.node] != nil else { continue }
-            if erased.contains(place.key.person) {
-                erasedCount += 1
-                continue
-            }
-            let kind = sealed.content.kind
-            if kind == .suppression || kind == .imported, crowded.contains(place.key) { continue }
-            if kind == .imported, reimported.contains(place.key) { continue }
             let fact = LedgerFact(place: place, content: sealed.content)
-            findings.append(LedgerFinding(kind: .missing, node: read[place.node], fact: fact))
+            if !sealed.isSeen {
+                if excuses(fact, isLifted: sealed.isLifted) { continue }
+                findings.append(LedgerFinding(kind: .missing, node: read[place.node], fact: fact))
+            } else if !sealed.isLifted, let node = ended[place] {
+                enter(.lifted, fact)
+                if sealed.isFresh || consented.contains(place.key) { continue }
+                if place.key.reason != .erasure, lostItsConsent(place) { continue }
+                findings.append(LedgerFinding(kind: .lifted, node: node, fact: fact))
+            }
         }
+    }
+
+    /// Whether a mark has lifted this, and an erasure may have taken the consent.
+    private func lostItsConsent(_ place: LedgerFact.Place) -> Bool {
+        erased.contains(place.key.person) && place.isReached(by: covered[place.key])
+    }
+
+    /// Whether a fact may be gone; the next seal keeps why.
+    private mutating func excuses(_ fact: LedgerFact, isLifted: Bool) -> Bool {
+        let (place, kind) = (fact.place, fact.content.kind)
+        let isSuppression = kind == .suppression || kind == .imported
+        let hasLeft = isLifted || place.isReached(by: standing[place.key])
+        if erased.contains(place.key.person), !isSuppression || hasLeft || lostItsConsent(place) {
+            enter(.erased, fact)
+            erasedCount += 1
+            return true
+        }
+        let isRepeat =
+            crowded.contains(place.key) || kind == .imported && reimported.contains(place.key)
+        guard isSuppression, isRepeat else { return false }
+        if hasLeft { return true }
+        guard consented.contains(place.key), place.isReached(by: covered[place.key]) else {
+            return false
+        }
+        enter(.lifted, fact)
+        return true
     }
 
     /// The next seal, which accepts the findings and names them for ever.
@@ -148,5 +203,12 @@ public struct Sealing: Sendable {
             finding.fact.encode(into: &out)
         }
         return out
+    }
+}
+
+extension LedgerFact.Place {
+    /// Whether one of these has this dot, or a later one of its origin.
+    fileprivate func isReached(by others: [LedgerFact.Place]?) -> Bool {
+        (others ?? []).contains { $0.dot.origin == dot.origin && $0.dot.sequence >= dot.sequence }
     }
 }

@@ -60,6 +60,8 @@ public struct Statement: Sendable {
         }
     }
 
+    var millis: UInt64 { Timestamp.parse(at) ?? 0 }
+
     var marks: [JSONValue] { json["marks"]?.array ?? [] }
 
     func word(_ name: String) -> String { json[name]?.string ?? "?" }
@@ -99,13 +101,26 @@ public struct SealHead: Equatable, Sendable {
 
 /// What several nodes have stated about one person, together.
 public struct PersonReport: Sendable {
+    /// Milliseconds that the statements of one report may lie apart.
+    private static let spanMillis: UInt64 = 600_000
+
     private let statements: [Statement]
+    /// The newest of nodes that have stated nothing as late as the others.
+    private let outdated: [Statement]
     /// What happened.
     public let history: PersonHistory
 
-    /// Joins reports about one person.
-    public init(_ statements: [Statement]) {
+    /// Joins reports about one person: each node's newest, unless another's is far newer.
+    public init(_ all: [Statement]) {
+        var byNode: [String: Statement] = [:]
+        for one in all where one.millis >= (byNode[one.node]?.millis ?? 0) {
+            byNode[one.node] = one
+        }
+        let newest: [Statement] = byNode.values.sorted { $0.node < $1.node }
+        let last: UInt64 = newest.map(\.millis).max() ?? 0
+        let statements: [Statement] = newest.filter { last - $0.millis <= PersonReport.spanMillis }
         self.statements = statements
+        outdated = newest.filter { last - $0.millis > PersonReport.spanMillis }
         var history = PersonHistory()
         for one in statements {
             let lines: [HistoryLine] =
@@ -115,12 +130,17 @@ public struct PersonReport: Sendable {
         self.history = history
     }
 
-    /// Whom it is about, who has stated it, and when.
+    /// Whom it is about, and who has stated it.
     public var heading: String {
         guard let first = statements.first else { return "" }
         let nodes = Set(statements.map(\.node)).sorted().joined(separator: ", ")
-        let last = statements.map(\.at).max() ?? first.at
-        return "report on \(first.word("address")), person \(first.subject), by \(nodes) at \(last)"
+        return "report on \(first.word("address")), person \(first.subject), by \(nodes)"
+    }
+
+    /// When each node stated it, a line each.
+    public var dates: [String] {
+        let used: [String] = statements.map { "\($0.node) at \($0.at)" }
+        return used + outdated.map { "\($0.node) at \($0.at): left out, as others are far newer" }
     }
 
     /// The marks that some node keeps, a line each.
@@ -148,5 +168,7 @@ public struct PersonReport: Sendable {
         statements.contains { $0.json["evidence_shown"]?.bool == false }
     }
 
-    private var everybody: Set<String> { Set(statements.flatMap { $0.names("nodes") + [$0.node] }) }
+    private var everybody: Set<String> {
+        Set(statements.flatMap { $0.names("nodes") + [$0.node] }).union(outdated.map(\.node))
+    }
 }

@@ -115,17 +115,21 @@ extension PersonReport {
     /// Prints it for people.
     func write() {
         print(heading)
+        for line in dates { print("\t" + line) }
         print(marks.isEmpty ? "marks: none" : "marks:")
         for mark in marks { print("\t" + mark) }
         if !history.lines.isEmpty { print("what happened:") }
         for line in history.lines { print("\t" + HistoryReport.text(of: line)) }
         if erased.isEmpty {
             print(answer)
-            if let since = history.wholeSince { print("every change since \(since) is here") }
+            HistoryReport.writeExtent(of: history)
         } else {
             print("erased on \(erased.joined(separator: ", ")): nothing is kept but these marks")
             print("the keyed digest stays, so that no list brings this person back")
             if !unerased.isEmpty { print("not stated by \(unerased.joined(separator: ", "))") }
+        }
+        if history.erasure?.stands == true, !isErasedWhereAsked {
+            print("the erasure is not carried out on every node: run `quell erase`")
         }
         if hidesEvidence { print("evidence is left out: the key lacks the scope consent") }
         if !missing.isEmpty { print("may lack what \(missing.joined(separator: ", ")) knows") }
@@ -135,7 +139,8 @@ extension PersonReport {
     private var answer: String {
         let stops = history.lines.filter { !$0.isConsent && !$0.reason.hasSuffix("_bounce") }
         guard let first = stops.first else { return "no opt-out is known" }
-        let start = "the first opt-out is of \(first.at ?? "an unknown time")"
+        let known: String = history.erasure == nil ? "" : " that is still known"
+        let start = "the first opt-out\(known) is of \(first.at ?? "an unknown time")"
         let ended = stops.filter { !$0.stands }
         guard !ended.isEmpty else {
             return start + "; none was lifted, so its mail is denied since"

@@ -50,7 +50,7 @@ struct SealVerb: ParsableCommand {
         var sealing = Sealing(after: Ledger())
         // An erasure during a round takes rows after their person's marks were read: the next
         // round sees its mark.
-        for round in 0..<2 where round == 0 || sealing.findings.contains(where: \.isMissing) {
+        for round in 0..<2 where round == 0 || sealing.findings.contains(where: \.mayPass) {
             sealing = Sealing(after: Ledger())
             let ledger = try folder.read()
             heads = ledger.heads.map { hexText($0) }
@@ -174,7 +174,7 @@ struct LedgerFolder {
 }
 
 extension LedgerFinding {
-    fileprivate var isMissing: Bool { kind == .missing }
+    fileprivate var mayPass: Bool { kind == .missing || kind == .lifted }
 }
 
 extension [String] {
