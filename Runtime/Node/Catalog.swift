@@ -161,7 +161,7 @@ final class Catalog: Sendable {
     /// To whom backups are sealed.
     let recoveryLocks: [RecoveryLock]
     /// Admin keys of before a restore, which count again once that is accepted.
-    let sleepingAdminsCount: Int
+    let sleepingAdmins: [[UInt8]]
     /// When a backup was last made; nil for never.
     let backupMillis: UInt64?
 
@@ -208,7 +208,7 @@ final class Catalog: Sendable {
         bans = builder.bans
         eras = builder.eras
         recoveryLocks = signatories.recoveryKeys.suffix(1).compactMap { RecoveryLock($0) }
-        sleepingAdminsCount = builder.sleepingAdminsCount
+        sleepingAdmins = builder.sleepingAdmins
         backupMillis = builder.backupMillis
         let banned = Set(builder.bans.map(\.digest))
         self.banned = banned
@@ -279,7 +279,7 @@ struct CatalogBuilder {
     let eras: Eras
     var signers: [[UInt8]]?
     var linkSecrets: [KnownLinkSecret] = []
-    var sleepingAdminsCount = 0
+    var sleepingAdmins: [[UInt8]] = []
     var backupMillis: UInt64?
     var tenants: [TenantID: KnownTenant] = [:]
     var keys: [UInt64: KnownKey] = [:]
@@ -322,7 +322,11 @@ struct CatalogBuilder {
         case .format(let number): format = number
         case .admin(let publicKey, let hash, _):
             guard signers?.contains(publicKey) == true else { return }
-            if eras.isAsleep(register) { sleepingAdminsCount += 1 } else { admins.append(hash) }
+            if eras.isAsleep(register) {
+                sleepingAdmins.append(publicKey)
+            } else {
+                admins.append(hash)
+            }
         case .backup(let millis): backupMillis = millis
         case .era, .accept, .clusterSecret, .clusterKey, .recovery, .signers: break
         case .key(let tenant, let name, let hash, let scopes, let right):

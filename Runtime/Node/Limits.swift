@@ -36,6 +36,10 @@ enum Limits {
     static let backupSilenceNanos: UInt64 = 60_000_000_000
     /// Milliseconds before a backup of the schedule is tried again; a tenth of it after a start.
     static let backupRetryMillis: UInt64 = 600_000
+    /// Milliseconds by which a backup may be dated ahead of the clock: those of nodes differ.
+    static let backupAheadMillis: UInt64 = 600_000
+    /// The year 10000, in milliseconds since 1970: no moment in the head of a backup is later.
+    static let backupMillisEnd: UInt64 = 253_402_300_800_000
     /// Nanoseconds between two backups of the schedule: a minute at least, which one of a million
     /// marks takes, and a week at most.
     static let backupEveryNanos: ClosedRange<UInt64> = 60_000_000_000...604_800_000_000_000

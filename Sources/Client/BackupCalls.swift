@@ -74,7 +74,7 @@ public struct RecoveryState: Sendable {
     /// API keys that wake with the acceptance.
     public let keys: [SleepingKey]
     /// Admin keys that do.
-    public let adminKeysCount: Int64
+    public let adminKeys: [(id: String, name: String)]
     /// The node's answer as one line of JSON.
     public let json: String
 }
@@ -112,6 +112,10 @@ extension QuellClient {
     public func recovery() throws(ClientError) -> RecoveryState {
         let json = try ask(Request(.get, "/v1/recovery"))
         let keys = try listing(json, "keys", SleepingKey.init)
+        let admins = try listing(json, "admin_keys") { row -> (id: String, name: String)? in
+            guard let id = row["id"]?.string, let name = row["name"]?.string else { return nil }
+            return (id, name)
+        }
         guard let isClosed = json["closed"]?.bool else { throw unexpected("recovery") }
         return RecoveryState(
             isClosed: isClosed,
@@ -120,7 +124,7 @@ extension QuellClient {
             wholeUntil: json["whole_until"]?.string,
             locksCount: json["recovery_keys"]?.integer ?? 0,
             keys: keys.rows,
-            adminKeysCount: json["admin_keys"]?.integer ?? 0,
+            adminKeys: admins.rows,
             json: keys.json
         )
     }

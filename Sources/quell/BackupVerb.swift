@@ -66,7 +66,7 @@ struct Backup: ParsableCommand {
         guard made.isWhole else {
             note(
                 "quell: the node has no majority: opt-outs from \(made.head.wholeText) on may "
-                    + "be missing in this backup"
+                    + "be missing in this backup" + (keep == nil ? "" : "; none was removed")
             )
             finish(.unknown)
         }
@@ -116,7 +116,7 @@ struct Backup: ParsableCommand {
         }
         try Files.keepNames(of: name)
         print(head.line(name))
-        if isFolder, let keep {
+        if isFolder, isWhole, let keep {
             let (found, strange) = try BackupFolder.backups(in: path, of: head.clusterID)
             for (path, fault) in strange { note("quell: \(path) \(fault); it stays") }
             for old in BackupChains(found).expired(keeping: keep) {

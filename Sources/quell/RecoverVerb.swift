@@ -158,8 +158,8 @@ extension RecoveryState {
         for key in keys {
             print("key \(key.name) of \(key.tenant)\t\(word) \(key.scopes.joined(separator: ","))")
         }
-        if adminKeysCount > 0 {
-            print("\(adminKeysCount) admin keys of the backup " + (awake ? "count again" : "sleep"))
+        for key in adminKeys {
+            print("admin key \(key.id) \(key.name)\t" + (awake ? "counts again" : "sleeps"))
         }
     }
 }

@@ -52,12 +52,38 @@ struct RecoveryKeyVerb: ParsableCommand {
     }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List keys, the oldest first.")
+        static let configuration = CommandConfiguration(
+            abstract: "List keys, the oldest first.",
+            discussion: "Exit code 1: the nodes that are named go by different keys."
+        )
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
             let rows = try options.call { client throws(ClientError) in try client.recoveryKeys() }
             options.list(states: rows)
+            try compareNodes()
+        }
+
+        /// One that lags has fewer keys; two that were each given another differ for ever.
+        private func compareNodes() throws {
+            let doors = try options.target.adminDoors()
+            guard doors.addresses.count > 1 else { return }
+            var limits = ClientLimits()
+            limits.answerMillis = 2_000  // one that stands still must not hold up the command
+            var chains: [(node: String, ids: [String])] = []
+            for address in doors.addresses {
+                do throws(ClientError) {
+                    let client = try QuellClient(address: address, key: doors.key, limits: limits)
+                    chains.append((address, try client.recoveryKeys().rows.map(\.id)))
+                } catch { note("quell: not compared: \(Failure(error))") }
+            }
+            let longest = chains.map(\.ids).max { $0.count < $1.count } ?? []
+            guard chains.contains(where: { !longest.starts(with: $0.ids) }) else { return }
+            for (node, ids) in chains { note("quell: \(node) seals for \(ids.last ?? "none")") }
+            throw Failure(
+                .no,
+                "nodes go by different recovery keys; keep them all, and see the playbook keys.md"
+            )
         }
     }
 

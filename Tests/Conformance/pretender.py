@@ -70,7 +70,7 @@ class Talk(socketserver.StreamRequestHandler):
             while line := self.rfile.readline().decode():
                 fields = iter(lambda: self.rfile.readline().decode().strip(), "")
                 headers = dict(field.lower().split(": ", 1) for field in fields)
-                body = self.rfile.read(int(headers["content-length"]))
+                body = self.rfile.read(int(headers.get("content-length", 0)))
                 asked = Asked(line, headers, body)
                 self.server.asked.append(asked)
                 answer = self.server.answer(asked)

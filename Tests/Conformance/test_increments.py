@@ -3,11 +3,14 @@
 import json
 import re
 import shutil
+import time
 
 from api import Api
 from cluster import address, eventually, quell
-from dark import alive, decisions
+from dark import admin, alive, decisions
+from rekeying import states, verb
 from test_backup import RECOVERY, restored, told
+from test_keys import ROOT_KEY
 
 
 def backed_up(cluster, *flags):
@@ -91,6 +94,61 @@ def test_a_revocation_starts_an_increment(fresh, tmp_path):
                "it is over")
     newer = backed_up(one, "--to", folder, "--keep", "1")[0]
     assert list(folder.iterdir()) == [newer]
+
+
+def test_changed_keys_start_a_backup(fresh, tmp_path):
+    """A retired admin key stays so through a restore, and those that wake up are named. Heads
+    from the future neither stop the schedule nor hide what it makes."""
+    one, folder = fresh(), tmp_path / "backups"
+    node, old = one.node, one.admin_key
+    folder.mkdir()
+    (first,) = states(node, "admin-key")
+    grace = verb(node, "admin-key", "add", "grace", *ROOT_KEY)
+    full = backed_up(one, "--to", folder)[0].read_bytes()
+    for name, made in (("ahead", int(time.time() + 86_400) * 1000), ("never", 2**64 - 1)):
+        (folder / f"quell-{name}.qbk").write_bytes(full[:15] + made.to_bytes(8, "big") + full[23:])
+    node.stop()
+    node.run(env={"QUELL_BACKUP": str(folder)})
+
+    def made(count):
+        eventually(lambda: node.log.read_text().count("schedule was made") >= count, "a backup")
+    one.admin_key = grace
+    verb(node, "admin-key", "rm", first, *ROOT_KEY)
+    made(1)
+    assert list(folder.glob("*-increment.qbk")) and "passed over" in node.log.read_text()
+    done = quell("restore", folder, "--data", tmp_path / "data", "--keys", tmp_path / "new",
+                 *ROOT_KEY, "--zone", "z1", cwd=one.dir)
+    assert done.returncode == 0 and "dated in the future" in done.stderr, done
+    count = node.log.read_text().count("schedule was made")
+    verb(node, "recovery-key", "add", tmp_path / "next", *ROOT_KEY)
+    made(count + 1)
+
+    node.stop()
+    shutil.rmtree(node.data)
+    shutil.move(tmp_path / "data", node.data)
+    shutil.copy(tmp_path / "new/cluster.key", one.dir / "keys/cluster.key")
+    one.admin_key = (tmp_path / "new/admin.key").read_text().strip()
+    alive(node)
+    shown = quell("recover", env=admin(node, one.admin_key)).stdout
+    assert re.findall(r"admin key \w+ (.*)", shown) == ["grace\tsleeps"], shown
+    sleeper = re.search(r"admin key (\w+)", shown)[1]
+    eventually(lambda: quell("admin-key", "rm", sleeper, *ROOT_KEY, cwd=one.dir,
+                             env=admin(node, one.admin_key)).returncode == 0, "retired", every=0.2)
+    eventually(lambda: quell("recover", "accept", env=admin(node, one.admin_key)).returncode == 0,
+               "accepted", every=0.2)
+    for key in (old, grace):
+        verb(node, "status", key=key, code=77)
+
+
+def test_a_backup_that_is_not_whole_removes_none(fresh, tmp_path):
+    """Not even one that is whole until an earlier moment."""
+    three, folder = fresh(nodes=3), tmp_path / "backups"
+    folder.mkdir()
+    whole = backed_up(three, "--to", folder)[0]
+    for node in three.nodes[1:]:
+        node.kill()
+    assert "none was removed" in verb(three.node, "backup", "--to", folder, "--keep", "1", code=2)
+    assert whole.exists() and len(list(folder.iterdir())) == 2
 
 
 def test_a_new_recovery_key_begins_a_chain(fresh, tmp_path):

@@ -14,6 +14,7 @@ from dark import admin, alive
 from joining import joiner
 from member import Ended, Member, derived, field
 from planted import linked
+from pretender import Pretender, reply
 from rekeying import sending, states, verb
 
 ROOT_KEY = ("--recovery-key", "keys/recovery.key")
@@ -118,6 +119,25 @@ def test_the_node_that_hears_the_thief_first(fresh):
     for node in (*three.nodes, fourth):
         node.wait_ready()
         assert streams(node) == wanted, node.name
+
+
+def test_two_recovery_keys_at_once_are_told(fresh):
+    """The log names a second successor, and `list` a node that goes by it; not one that lags."""
+    one = fresh()
+    node, secret = one.node, base64.urlsafe_b64decode(one.admin_key[3:] + "=")
+    key = Ed25519PrivateKey.from_private_bytes(derived(secret, b"", b"quell-admin-ed25519-1"))
+    founder = key.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
+    value = field(founder) + field(bytes(range(64)))
+    signed = field(b"recovery/" + founder.hex().encode())
+    signed += struct.pack(">QBI", 1, False, len(value)) + value + field(founder)
+    offer(node, signed + field(key.sign(b"quell-register-1\0" + signed)))
+    eventually(lambda: "nodes go by different recovery keys" in node.log.read_text(), "it is told")
+    for rows, code in (([], 0), ([{"id": "ab" * 8, "state": "used"}], 1)):
+        with Pretender(lambda _, rows=rows: reply({"recovery_keys": rows})) as other:
+            env = admin(node, one.admin_key)
+            env["QUELL_ADMIN_URL"] += f",{other.url}"
+            done = quell("recovery-key", "list", env=env)
+        assert done.returncode == code and ("seals for abab" in done.stderr) == bool(code), done
 
 
 def test_more_settings_than_one_write_takes(fresh):

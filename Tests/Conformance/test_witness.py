@@ -1,6 +1,9 @@
 """Disks from a snapshot of a moment ago: whoever knows more says so (Docs/backup.md)."""
 
 import json
+import os
+import shutil
+import time
 
 import pytest
 
@@ -8,6 +11,8 @@ from api import Api
 from cluster import address, call, eventually, quell
 from dark import admin, alive, decisions, put_back, snapshot, why_unready
 from joining import joiner
+from rekeying import states, verb
+from test_backup import restored
 from test_feed import changes
 
 
@@ -70,12 +75,21 @@ def present(node, cursor):
 
 @pytest.mark.parametrize("witness", ["file", "backups"])
 def test_a_start_asks_other_disks(fresh, tmp_path, witness):
-    """The witness file, or the newest backup: not one check is allowed."""
+    """The witness file, or the newest backup: not one check is allowed, though the cluster key
+    was changed after the snapshot, and the machine has only the old one."""
     node, file, folder = fresh().node, tmp_path / "witness", tmp_path / "backups"
     folder.mkdir()
     env = {"QUELL_WITNESS": str(file)} if witness == "file" else {"QUELL_BACKUP": str(folder)}
     Api(node).suppress(early := address())
     kept = snapshots([node], env)
+    keys, (old,) = node.cluster.dir / "keys/cluster.key", states(node, "cluster-key")
+    kept[0][keys] = keys.read_bytes()
+    verb(node, "cluster-key", "use", verb(node, "cluster-key", "add", keys))
+    verb(node, "cluster-key", "rm", old)
+    node.stop()
+    if witness == "file":
+        file.unlink(missing_ok=True)  # so that the next one knows of the change
+    node.run(env=env)
     before = witness == "file" and eventually(lambda: file.exists() and file.read_bytes(), "noted")
     Api(node).suppress(late := address())
     if witness == "file":
@@ -92,6 +106,51 @@ def test_a_start_asks_other_disks(fresh, tmp_path, witness):
     node.stop()
     node.run(env=env)
     assert decisions(node, [late]) == {"allow"}, "what was accepted accuses no more"
+
+
+def test_no_lease_while_a_witness_is_heard(fresh, tmp_path):
+    """The file answers late, when the voter has long vouched: nobody is allowed while it is read,
+    nor between its accusation and the lease that upholds it."""
+    node, file = fresh().node, tmp_path / "witness"
+    kept = snapshots([node])
+    before = sealed_cursor(node)
+    Api(node).suppress(late := address())
+    said = bytes.fromhex(sealed_cursor(node, unlike=before).partition(".")[2])
+    os.mkfifo(file)
+    began = time.monotonic()
+    go_back([node], kept, {"QUELL_WITNESS": str(file)})
+    Api(node).suppress(address())
+    seen = set()
+
+    def looked():
+        seen.update(decisions(node, [late]))
+        return "lost writes" in why_unready(node)
+    for _ in range(50):
+        looked()
+    file.write_bytes(said)
+    was_patient = time.monotonic() < began + 4.5  # a start waits for 5 s
+    eventually(looked, "it says why", every=0.001)
+    assert seen == {"unknown"} or not was_patient
+
+
+def test_a_file_that_does_not_open_is_kept(fresh, tmp_path):
+    """That of before a restore, which knows more than the backup: it is named and stops nothing."""
+    one, file = fresh(), tmp_path / "witness"
+    node, env = one.node, {"QUELL_WITNESS": str(file)}
+    verb(node, "backup", "--to", tmp_path / "quell.qbk")
+    Api(node).suppress(address())
+    node.stop()
+    node.run(env=env)
+    eventually(file.exists, "noted")
+    node.stop()
+    old = file.read_bytes()
+    shutil.rmtree(node.data)
+    restored(one, node, tmp_path / "quell.qbk", tmp_path / "keys")
+    alive(node, env)
+    eventually(lambda: run(node, "recover", "accept").returncode == 0, "accepted", every=0.2)
+    (aside,) = eventually(lambda: file.exists() and list(tmp_path.glob("*.unknown")), "moved")
+    assert aside.read_bytes() == old and "proves nothing" in node.log.read_text()
+    assert decisions(node, [address()]) == {"allow"}
 
 
 def test_the_next_backup_asks_the_last(fresh, tmp_path):

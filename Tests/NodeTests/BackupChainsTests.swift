@@ -6,12 +6,16 @@ import Testing
 
 @testable import Node
 
-/// A backup of a day, whole until then.
-private func backup(_ day: UInt64, after parent: BackupChains.Link? = nil) -> BackupChains.Link {
+/// A backup of a day, whole until then unless another is named.
+private func backup(
+    _ day: UInt64,
+    after parent: BackupChains.Link? = nil,
+    whole: UInt64? = nil
+) -> BackupChains.Link {
     let head = BackupHead(
         clusterID: 1,
         madeMillis: day * 86_400_000,
-        wholeMillis: day,
+        wholeMillis: whole ?? day,
         marksCount: 0,
         parent: parent.map { .init(identity: $0.head.identity, madeMillis: $0.head.madeMillis) },
         witness: [],
@@ -43,6 +47,23 @@ private func backup(_ day: UInt64, after parent: BackupChains.Link? = nil) -> Ba
         #expect(BackupChains(week).expired(keeping: 1) == ["3", "2", "1"])
         let orphans = BackupChains(week.filter { $0.path != "1" && $0.path != "5" })
         #expect(orphans.expired(keeping: 1) == ["3", "2"])
+    }
+
+    @Test("newer backups of a node that was cut off neither hide the best chain nor remove it")
+    func stale() {
+        let chains = BackupChains(week + [backup(7, whole: 2), backup(8, whole: 0)])
+        #expect(chains.latest.links.map(\.path) == ["4", "5", "6", "7", "8"])
+        #expect(chains.latest.wholeMillis == 6)
+        #expect(chains.expired(keeping: 1) == ["7", "3", "2", "1"])
+        let mended = BackupChains(chains.links + [backup(9, whole: 6)])
+        #expect(mended.latest.links.map(\.path) == ["9"] && mended.expired(keeping: 1).count == 8)
+    }
+
+    @Test("a head with a moment that no clock shows is damaged", arguments: [15, 23, 71])
+    func bounded(at: Int) {
+        var bytes = week[1].head.encoded
+        bytes[at] = 0xFF
+        #expect(throws: BackupFault.damaged) { try BackupHead(whole: bytes) }
     }
 
     @Test("the schedule adds to the newest, at once after a revocation, until a full one is due")

@@ -19,6 +19,7 @@ private let start: UInt64 = 1_700_000_000_000
         #expect(!schedule.isDue(nowMillis: start + 22 * hour))
         #expect(schedule.isDue(nowMillis: start + 23 * hour))
         #expect(schedule.madeMillis == start - hour)
+        #expect(schedule.isDue(nowMillis: start - 48 * hour), "the clock was set back")
     }
 
     @Test("a revocation makes one due at once, also while one is made that lacks it")

@@ -1,6 +1,7 @@
 // What a restored cluster may lack, and the word of an operator that lets it go on.
 //
-//     GET  /v1/recovery    {"closed","held","stuck","whole_until","recovery_keys","admin_keys",
+//     GET  /v1/recovery    {"closed","held","stuck","whole_until","recovery_keys",
+//                           "admin_keys":[{"id","name"}],
 //                           "keys":[{"tenant","name","scopes"}],
 //                           "lost":{"voters","wait_seconds","missing","whole_until"}}
 //     POST /v1/recovery    {"action":"accept"}
@@ -25,6 +26,7 @@ import Wire
 extension NodeLoop {
     func recovery(into answer: inout HTTPAnswer) {
         let sleeping = catalog.allKeys.filter { !$0.asleep.isEmpty && !$0.isRevoked }
+        let admins = knownAdmins.filter { catalog.sleepingAdmins.contains($0.publicKey) }
         answer.json { json in
             json.beginObject()
             json.field("closed", isClosed)
@@ -47,7 +49,15 @@ extension NodeLoop {
                 json.endObject()
             }
             json.endArray()
-            json.field("admin_keys", catalog.sleepingAdminsCount)
+            json.key("admin_keys")
+            json.beginArray()
+            for key in admins {
+                json.beginObject()
+                json.field("id", key.id)
+                json.field("name", key.name)
+                json.endObject()
+            }
+            json.endArray()
             json.endObject()
         }
     }

@@ -6,6 +6,9 @@
 // An increment says when everything was whole on its node. That is true of the files only where
 // none before it is missing: Wednesday's must not hide that Tuesday's is gone. What lies behind a
 // hole is merged all the same, since it claims no more than it adds.
+//
+// The newest is not always the best: a node that is cut off since Monday makes on Wednesday one
+// that is whole until Monday. The chain that is whole the longest is always restored, and stays.
 
 import Wire
 
@@ -53,6 +56,13 @@ public struct BackupChains {
         links.indices.filter { roots[$0] != nil }.map { links[$0].head.wholeMillis }.max() ?? 0
     }
 
+    /// The full one of the newest chain that is whole until then.
+    private var bestRoot: Int? {
+        let best = wholeMillis
+        return links.indices.filter { links[$0].head.wholeMillis == best }
+            .compactMap { roots[$0] }.max()
+    }
+
     /// The same for people.
     public var wholeText: String { BackupHead.text(ofWhole: wholeMillis) }
 
@@ -66,9 +76,9 @@ public struct BackupChains {
         }
     }
 
-    /// What a restore needs: the newest full one, all that came after it, and what those stand on.
+    /// What a restore needs: the best full one, all that came after it, and what those stand on.
     public var latest: BackupChains {
-        let since = newestFull?.head.madeMillis ?? 0
+        let since = bestRoot.map { links[$0].head.madeMillis } ?? 0
         let later = links.indices.filter { links[$0].head.madeMillis >= since }
         let needed = Set(later.compactMap { roots[$0] })
         let taken = links.indices.filter { at in
@@ -88,11 +98,13 @@ public struct BackupChains {
         return BackupChains(chain)
     }
 
-    /// The files that may go where so many full backups stay with their increments; the newest
-    /// first, so that whoever is stopped halfway leaves no hole.
+    /// The files that may go where so many full backups stay with their increments, and the best.
+    ///
+    /// The newest first, so that whoever is stopped halfway leaves no hole.
     public func expired(keeping count: Int) -> [String] {
-        let kept = links.indices.filter { links[$0].head.parent == nil }.suffix(count)
-        guard let oldest = kept.first else { return [] }
+        var kept = Array(links.indices.filter { links[$0].head.parent == nil }.suffix(count))
+        if let bestRoot { kept.append(bestRoot) }
+        guard let oldest = kept.min() else { return [] }
         return links.indices.reversed().filter { at in
             roots[at].map { !kept.contains($0) } ?? (at < oldest)
         }.map { links[$0].path }

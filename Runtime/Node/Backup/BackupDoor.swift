@@ -74,7 +74,7 @@ final class BackupDoor {
             last = try body.optional("after").map(BackupDoor.head)
             isIncrement = try body.flag("increment")
         }
-        if let last, let kept = node.witnessSeal.open(last.witness) {
+        if let last, let kept = node.witnessSeal?.open(last.witness) {
             node.hear(kept.testimony, from: .backup)
         }
         if let why = obstacle { throw Refused(.conflict, why) }
@@ -94,7 +94,7 @@ final class BackupDoor {
         }
     }
 
-    /// A setting has ended for ever, as a key does that is revoked.
+    /// A setting has ended for ever, as a key does that is revoked, or other keys sign.
     func revoked() { schedule?.hurry() }
 
     /// What is against a backup from here.
@@ -185,6 +185,8 @@ final class BackupDoor {
     private func heardOwn(_ news: BackupNews) {
         switch news {
         case .piece: return
+        case .strange(let what):
+            return node.log.warning("a file among the backups is passed over", ["cause": what])
         case .ended:
             schedule?.made(atMillis: Clock.wallMilliseconds())
             node.log.notice("a backup of the schedule was made and has proved itself")
@@ -203,7 +205,8 @@ final class BackupDoor {
             if let why = obstacle { throw Refused(.conflict, why) }
             var place = node.config.backupPlace
             place.isUrgent = isUrgent
-            guard let lock = node.catalog.recoveryLocks.first, let key = node.catalog.sketchKey
+            guard let lock = node.catalog.recoveryLocks.first, let key = node.catalog.sketchKey,
+                let seal = node.witnessSeal
             else {
                 throw Refused(.unavailable, "The recovery key has gone; try again.")
             }
@@ -211,7 +214,7 @@ final class BackupDoor {
                 store: node.store,
                 directory: node.config.dataDirectory,
                 testimony: node.testimony,
-                seal: node.witnessSeal,
+                seal: seal,
                 parent: parent,
                 secret: try node.clusterSecret(),
                 clusterID: node.catalog.clusterID,
@@ -253,7 +256,7 @@ final class BackupDoor {
         guard case .running(let current, _) = phase, current === run else { return }
         guard !isOwn else { return heardOwn(news) }
         switch news {
-        case .young: return
+        case .young, .strange: return
         case .piece(let bytes):
             piece = (nextNumber, bytes)
             nextNumber += 1

@@ -1,5 +1,6 @@
 // Directories of backups: how files are named, which is the newest, and which may go.
 
+import EventLoop
 import Foundation
 import Suppression
 
@@ -22,18 +23,24 @@ public enum BackupFolder {
     }
 
     /// Backups of a cluster or of all, the newest first; and what looks like one and is none.
+    ///
+    /// One from the future is none, where the clock is trusted: it would hide all that follow.
     public static func backups(
         in folder: String,
-        of clusterID: UInt64?
+        of clusterID: UInt64?,
+        trustsClock: Bool = true
     ) throws -> (found: [BackupChains.Link], strange: [Strange]) {
         let names = try FileManager.default.contentsOfDirectory(atPath: folder)
         var found: [(path: String, head: BackupHead)] = []
         var strange: [Strange] = []
+        let latest = trustsClock ? Clock.wallMilliseconds() + Limits.backupAheadMillis : .max
         for name in names where name.hasPrefix("quell-") && name.hasSuffix(".qbk") {
             let path = "\(folder)/\(name)"
             do throws(BackupFault) {
                 let head = try BackupFile(path).head
-                if head.clusterID == clusterID ?? head.clusterID { found.append((path, head)) }
+                guard head.clusterID == clusterID ?? head.clusterID else { continue }
+                guard max(head.madeMillis, head.wholeMillis) <= latest else { throw .future }
+                found.append((path, head))
             } catch { strange.append((path, error)) }
         }
         return (found.sorted { $0.head.madeMillis > $1.head.madeMillis }, strange)

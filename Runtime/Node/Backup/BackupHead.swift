@@ -130,6 +130,9 @@ public struct BackupHead: Equatable, Sendable {
             witness = try cursor.field(bytes, limit: Int(UInt16.max))
             sealedKey = try cursor.field(bytes, limit: 512)
         } catch { throw .damaged }
+        guard max(madeMillis, wholeMillis, parent?.madeMillis ?? 0) < Limits.backupMillisEnd else {
+            throw .damaged
+        }
     }
 }
 
@@ -141,6 +144,8 @@ public enum BackupFault: Error, Equatable, CustomStringConvertible {
     case newer
     /// Bytes are missing, or others than were written.
     case damaged
+    /// It names a moment that has not come.
+    case future
     /// It is sealed for another recovery key.
     case otherKey
     /// It has another secret than what was restored before it.
@@ -154,6 +159,7 @@ public enum BackupFault: Error, Equatable, CustomStringConvertible {
         case .noBackup: "is no backup of Quell; name a file that `quell backup` wrote"
         case .newer: "was made by a newer release; restore it with that one"
         case .damaged: "is damaged: bytes are missing or were changed; use another backup"
+        case .future: "is dated in the future; set the clocks, or name this file by itself"
         case .otherKey: "is sealed for another recovery key; name the key of its cluster"
         case .otherCluster: "is of another cluster than the one before; restore each by itself"
         case .unreadable: "cannot be read; check the path and permissions"

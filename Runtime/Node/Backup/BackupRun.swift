@@ -50,6 +50,8 @@ enum BackupNews: Sendable {
     case failed(String)
     /// None was made, since there is one of this moment.
     case young(millis: UInt64)
+    /// A file in the directory counts as no backup, and why; the run goes on.
+    case strange(String)
 }
 
 /// The thread's two ends.
@@ -94,7 +96,10 @@ final class BackupRun: Sendable {
         do {
             let now = Clock.wallMilliseconds()
             var parent = order.parent
-            switch try order.place?.due(of: order.clusterID, nowMillis: now) {
+            let due = try order.place?.due(of: order.clusterID, nowMillis: now) {
+                tell(.strange($0))
+            }
+            switch due {
             case .young(let millis)?: return tell(.young(millis: millis))
             case .increment(let head)?: parent = head
             case .full?, nil: break

@@ -28,8 +28,10 @@ struct BackupSchedule {
         dueMillis = nowMillis + min(everyMillis / 60, Limits.backupRetryMillis / 10)
     }
 
-    /// Whether to begin now.
-    func isDue(nowMillis: UInt64) -> Bool { nowMillis >= dueMillis }
+    /// Whether to begin now; also when the clock was set back, and that moment is far away.
+    func isDue(nowMillis: UInt64) -> Bool {
+        nowMillis >= dueMillis || dueMillis > nowMillis + everyMillis + Limits.backupAheadMillis
+    }
 
     /// A key was revoked: a restore without that would wake it again.
     mutating func hurry() {
@@ -74,10 +76,13 @@ struct BackupPlace: Sendable {
     /// A key was revoked since the last one.
     var isUrgent = false
 
-    /// Looks at the directory.
-    func due(of clusterID: UInt64, nowMillis: UInt64) throws -> Due {
+    /// Looks at the directory, and warns of what it passes over.
+    func due(of clusterID: UInt64, nowMillis: UInt64, warn: (String) -> Void) throws -> Due {
         guard BackupFolder.isFolder(folder) else { throw unwritable }
-        let found = try BackupFolder.backups(in: folder, of: clusterID).found
+        let (found, strange) = try BackupFolder.backups(in: folder, of: clusterID)
+        if let (path, fault) = strange.first {
+            warn("\(path) \(fault) (1 of \(strange.count))")
+        }
         return due(after: BackupChains(found), nowMillis: nowMillis)
     }
 

@@ -2,7 +2,8 @@
 //
 //     a file                      a backup, or an increment
 //     a directory with state.mdb  the data of a node
-//     any other directory         its newest full backup, and the increments since
+//     any other directory         its newest full backup, the one that is whole the longest, and
+//                                 all since
 
 import Foundation
 
@@ -52,6 +53,9 @@ struct RestoreSources {
         let all: (found: [BackupChains.Link], strange: [BackupFolder.Strange])
         do { all = try BackupFolder.backups(in: folder, of: nil) } catch {
             throw RestoreFailure(error, folder)
+        }
+        if all.found.isEmpty, let (path, fault) = all.strange.first {
+            throw RestoreFailure(fault, path)
         }
         guard Set(all.found.map(\.head.clusterID)).count == 1 else {
             let why =

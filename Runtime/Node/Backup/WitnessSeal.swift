@@ -3,11 +3,13 @@
 //     testimony | in a backup: the held set that it covers, its recovery key | tag u64
 //
 // One that is believed stops all mail, so only nodes may make one. The tag is SipHash-2-4 of the
-// cluster's id and all before it, under a key from the cluster key: a restored copy of a cluster
-// has another one, and what a drill leaves beside the backups accuses nobody.
+// cluster's id and all before it, under a key from the cluster secret and the register that
+// founded the cluster. No change of a key alters those, so disks from before one open what came
+// after it. A restore founds anew: what a drill leaves beside the backups accuses nobody.
 
 import Cluster
 import Suppression
+import Token
 
 /// Seals and opens testimony for one cluster.
 struct WitnessSeal: Sendable {
@@ -20,18 +22,26 @@ struct WitnessSeal: Sendable {
         var lock: [UInt8] = []
     }
 
-    /// The first one seals.
-    private let hashes: [SipHash]
+    private let hash: SipHash
     private let clusterID: UInt64
 
-    /// Takes the first 16 bytes of each key; `others` only open, while the cluster key changes.
-    init(key: [UInt8], others: [[UInt8]] = [], clusterID: UInt64) {
-        hashes = ([key] + others).map { key in
-            let k0: UInt64 = key[0..<8].reduce(0) { $0 << 8 | UInt64($1) }
-            let k1: UInt64 = key[8..<16].reduce(0) { $0 << 8 | UInt64($1) }
-            return SipHash(k0: k0, k1: k1)
-        }
+    /// Takes the first 16 bytes of the key.
+    init(key: [UInt8], clusterID: UInt64) {
+        let k0: UInt64 = key[0..<8].reduce(0) { $0 << 8 | UInt64($1) }
+        let k1: UInt64 = key[8..<16].reduce(0) { $0 << 8 | UInt64($1) }
+        hash = SipHash(k0: k0, k1: k1)
         self.clusterID = clusterID
+    }
+
+    /// Nil until the cluster's secret and its founding are known.
+    init?(_ catalog: Catalog) {
+        let name = Setting.clusterSecret(sealed: []).registerName
+        guard let secret = catalog.secret, let founding = catalog.registers[name] else {
+            return nil
+        }
+        var digest = FileDigest()
+        digest.update(secret.derivedKey("witness-1") + founding.value)
+        self.init(key: digest.bytes, clusterID: catalog.clusterID)
     }
 
     func seal(_ testimony: Testimony, held: HeldSet? = nil, lock: [UInt8] = []) -> [UInt8] {
@@ -39,7 +49,7 @@ struct WitnessSeal: Sendable {
         testimony.encode(into: &out)
         held?.encode(into: &out)
         if held != nil { out.append(contentsOf: lock) }
-        let sum = tag(out, hashes[0])
+        let sum = tag(out)
         out.append(bigEndian: sum)
         return out
     }
@@ -48,7 +58,7 @@ struct WitnessSeal: Sendable {
     func open(_ bytes: [UInt8]) -> Kept? {
         let body = Array(bytes.dropLast(8))
         let said = bytes.suffix(8).reduce(0) { $0 << 8 | UInt64($1) }
-        guard hashes.contains(where: { said == tag(body, $0) }) else { return nil }
+        guard said == tag(body) else { return nil }
         do throws(DecodeError) {
             var cursor = ByteCursor()
             let testimony = try Testimony(body.span, at: &cursor)
@@ -58,7 +68,7 @@ struct WitnessSeal: Sendable {
         } catch { return nil }
     }
 
-    private func tag(_ body: [UInt8], _ hash: SipHash) -> UInt64 {
+    private func tag(_ body: [UInt8]) -> UInt64 {
         var bytes: [UInt8] = []
         bytes.append(bigEndian: clusterID)
         bytes.append(contentsOf: body)

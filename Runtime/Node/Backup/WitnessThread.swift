@@ -2,6 +2,7 @@
 // may hang.
 //
 //     start ──► both are read, once ──► the file is written whenever more has become durable
+//                                       one that did not open is moved away first
 
 import Cluster
 import EventLoop
@@ -16,6 +17,7 @@ final class WitnessThread: Sendable {
     private struct Desk {
         var found: Found?
         var next: [UInt8]?
+        var isStrange = false
         var isClosed = false
     }
 
@@ -50,6 +52,15 @@ final class WitnessThread: Sendable {
         if isIdle { work.signal() }
     }
 
+    /// The file does not open: it is never written over.
+    func setAside() {
+        desk.withLock { $0.isStrange = true }
+        log.warning(
+            "the witness file is damaged, or of another cluster or restore, and proves nothing",
+            ["help": "if disks were put back, run `quell recover hold`; it is kept as *.unknown"]
+        )
+    }
+
     /// The node ends.
     func close() {
         desk.withLock { $0.isClosed = true }
@@ -58,16 +69,19 @@ final class WitnessThread: Sendable {
 
     private func read(_ backups: String, _ clusterID: UInt64) -> Found {
         var found: Found = []
-        if !file.isEmpty, let handle = FileHandle(forReadingAtPath: file) {
+        if FileManager.default.fileExists(atPath: file), !BackupFolder.isFolder(file) {
+            var bytes = Data()
             do {
-                let bytes = try handle.read(upToCount: Int(UInt16.max)) ?? Data()
-                found.append((Array(bytes), .file))
+                let handle = try FileHandle(forReadingFrom: URL(filePath: file))
+                bytes = try handle.read(upToCount: Int(UInt16.max)) ?? Data()
             } catch { log.warning("the witness file cannot be read; check `witness`", error) }
+            found.append((Array(bytes), .file))
         }
         guard BackupFolder.isFolder(backups) else { return found }
         do {
-            let heads = try BackupFolder.backups(in: backups, of: clusterID).found.map(\.head)
-            for head in heads.prefix(Limits.witnessBackupsCount) {
+            // The clock of a machine that was put back may be behind as well.
+            let all = try BackupFolder.backups(in: backups, of: clusterID, trustsClock: false)
+            for (_, head) in all.found.prefix(Limits.witnessBackupsCount) {
                 found.append((head.witness, .backup))
             }
         } catch { log.warning("the backups cannot be read; check `backup`", error) }
@@ -80,6 +94,11 @@ final class WitnessThread: Sendable {
             work.wait()
             guard let bytes = desk.withLock({ $0.next.take() }) else { continue }
             do {
+                if desk.withLock({ $0.isStrange }), FileManager.default.fileExists(atPath: file) {
+                    let aside = "\(file).\(Clock.wallMilliseconds()).unknown"
+                    try FileManager.default.moveItem(atPath: file, toPath: aside)
+                }
+                desk.withLock { $0.isStrange = false }
                 try Data(bytes).write(to: URL(filePath: file), options: .atomic)
                 hasFailed = false
             } catch {

@@ -219,7 +219,7 @@ extension AdminRoute: DescribedRoutes {
                     "keys": .list(
                         .object(["tenant": Shape.text.orNull, "name": .text, "scopes": .scopes])
                     ),
-                    "admin_keys": .count,
+                    "admin_keys": .list(.object(["id": .id, "name": .text])),
                 ])
             )
         default:

@@ -21,7 +21,7 @@ import Token
 import Wire
 
 /// A key of an operator, as its register says.
-private struct KnownAdmin {
+struct KnownAdmin {
     let publicKey: [UInt8]
     let name: String
     let isRetired: Bool
@@ -44,7 +44,7 @@ struct RosterSignature {
 }
 
 extension NodeLoop {
-    private var knownAdmins: [KnownAdmin] {
+    var knownAdmins: [KnownAdmin] {
         let signers = signatories.roster?.admins ?? []
         let every = catalog.registers.values.compactMap { register -> KnownAdmin? in
             guard case .admin(let key, _, let name)? = register.setting

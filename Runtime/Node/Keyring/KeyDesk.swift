@@ -33,6 +33,8 @@ struct KeyDesk {
     var doubted: [(register: Register, from: NodeID, nanos: UInt64)] = []
     /// Link secrets that were there when the present backup was asked for.
     var inBackup: [UInt64] = []
+    /// The log has said that a peer goes by another recovery key.
+    var hasToldRival = false
 
     init(_ file: ClusterKeyFile) { self.file = file }
 }

@@ -101,6 +101,14 @@ extension NodeLoop {
         }
     }
 
+    /// A peer has a second successor of a recovery key; each node keeps the first that it heard.
+    func tellRival(_ register: Register) {
+        guard !keyDesk.hasToldRival, case .recovery(_, let key)? = register.setting else { return }
+        keyDesk.hasToldRival = true
+        let rival = RivalKeys(here: catalog.recoveryLocks.first?.id, there: RecoveryLock(key)?.id)
+        log.error("nodes go by different recovery keys", rival)
+    }
+
     /// A signature does not fit.
     var otherRecoveryKey: Refused {
         Refused(
@@ -108,6 +116,17 @@ extension NodeLoop {
             "This cluster has a recovery key, \(catalog.recoveryLocks.first?.id ?? ""), and it has "
                 + "not signed this; or keys were changed a moment ago."
         )
+    }
+}
+
+/// Two keys that were named at once, by their ids.
+private struct RivalKeys: Error, CustomStringConvertible {
+    let here: String?
+    let there: String?
+
+    var description: String {
+        "backups are sealed for \(here ?? "none") here, and a peer names \(there ?? "none"); keep "
+            + "both keys, and see the playbook keys.md"
     }
 }
 

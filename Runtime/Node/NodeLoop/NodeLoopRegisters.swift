@@ -21,6 +21,7 @@ extension NodeLoop {
                 let fault = signatories.refuses(register, isSigned: register.isWhollySigned)
                 if let fault, fault != .retired {
                     refuse(register, fault, from: node)
+                    if fault == .second { tellRival(register) }
                 } else if let doubt = signatories.doubts(register) {
                     if keyDesk.doubted.count < Limits.doubtedSettingsCount {
                         keyDesk.doubted.append((register, node, Clock.bootNanoseconds()))
@@ -66,7 +67,12 @@ extension NodeLoop {
 
     /// A register changed: every loop gets the new catalog before the change is acknowledged.
     func adopt(_ register: Register) {
-        if signatories.keep(register) { renewCatalog() }
+        let (roster, keys) = (signatories.rosterRegister, signatories.recoveryKeys)
+        guard signatories.keep(register) else { return }
+        renewCatalog()
+        // A restore without this would bring back a key that was retired.
+        let isReplaced = !keys.isEmpty && keys != signatories.recoveryKeys
+        if isReplaced || roster != signatories.rosterRegister { backups.revoked() }
     }
 
     /// Registers that a holder shows, on a cache node: judged together, as those of a disk are.

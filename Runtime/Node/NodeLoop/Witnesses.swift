@@ -33,11 +33,8 @@ extension NodeLoop {
     /// The latest that is known; 0 in a cluster that has had none.
     var era: Era { catalog.eras.latest?.era ?? Era(number: 0) }
 
-    /// Seals what leaves the cluster.
-    var witnessSeal: WitnessSeal {
-        let keys = catalog.clusterKeys.accepted.map { $0.derivedKey("witness-1") }
-        return WitnessSeal(key: keys[0], others: Array(keys[1...]), clusterID: catalog.clusterID)
-    }
+    /// Seals what leaves the cluster; nil while this node does not know which that is.
+    var witnessSeal: WitnessSeal? { WitnessSeal(catalog) }
 
     /// What is durable now, and was before in this era.
     var testimony: Testimony {
@@ -68,7 +65,7 @@ extension NodeLoop {
     /// A reader has come with this behind its cursor; what no node has sealed is passed over.
     func heardCursor(_ text: [UInt8]) {
         guard let bytes = bytesOfHex(text.dropFirst()),
-            let kept = witnessSeal.open(bytes)
+            let kept = witnessSeal?.open(bytes)
         else { return }
         hear(kept.testimony, from: .cursor)
     }
@@ -77,10 +74,13 @@ extension NodeLoop {
     func judgeAccusations() -> Bool {
         var isReading = false
         if let began = witnesses.readingNanos {
-            if let found = witnesses.thread?.takeFound() {
+            if let seal = witnessSeal, let found = witnesses.thread?.takeFound() {
                 witnesses.readingNanos = nil
                 for (bytes, source) in found {
-                    guard let kept = witnessSeal.open(bytes) else { continue }
+                    guard let kept = seal.open(bytes) else {
+                        if source == .file { witnesses.thread?.setAside() }
+                        continue
+                    }
                     let now = Clock.bootNanoseconds()
                     witnesses.hearing.hear(kept.testimony, from: source, nowNanos: now)
                 }
@@ -121,9 +121,10 @@ extension NodeLoop {
         else { return }
         witnesses.lookedNanos = now
         let (before, present) = (witnesses.said, testimony)
-        guard present.era != before?.era || present.durable != before?.durable else { return }
+        guard present.era != before?.era || present.durable != before?.durable,
+            let seal = witnessSeal
+        else { return }
         witnesses.said = present
-        let seal = witnessSeal
         if hasGuests { guests.tell(present) }
         witnesses.thread?.keep(seal.seal(present))
         feed.seal = "." + hexText(seal.seal(present.news(since: before)))
