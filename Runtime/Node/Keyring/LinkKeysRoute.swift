@@ -70,10 +70,12 @@ extension NodeLoop {
             .registerName
         let source = catalog.linkSecrets.used?.secret ?? secret
         let master = source.tokenMaster(of: tenant, id: id).bytes
+        // The youngest seals, so it must be that: also within a second, and behind a slow clock.
+        let newest = catalog.tenant(tenant)?.ring.keys.map(\.createdSeconds).max() ?? 0
         return .tokenKey(
             tenant,
             id: id,
-            createdSeconds: Clock.wallMilliseconds() / 1_000,
+            createdSeconds: max(Clock.wallMilliseconds() / 1_000, newest + 1),
             sealedMaster: secret.seal(master, for: .tokenMaster, register: name)
         )
     }
