@@ -139,9 +139,13 @@ extension RecoveryState {
             return print("start them again; if they are gone for good: quell recover --from NAME")
         }
         if isStuck, !isClosed {
-            print("STUCK: voters were off for long, or put back from a copy; nobody is allowed")
+            print(
+                "STUCK: voters were off for long, put back from a copy, or lack writes that a "
+                    + "witness knows of; nobody is allowed"
+            )
             print("opt-outs from \(moment) on may be missing")
-            return print("start the others as well; if there are none: quell recover accept")
+            print("start all voters; to import what still knows more, first: quell recover hold")
+            return print("to go on with those that run, and without it: quell recover accept")
         }
         guard isClosed else { return print("nothing waits to be accepted") }
         print("CLOSED: opt-outs from \(moment) on may be missing; nobody is allowed")

@@ -43,7 +43,24 @@ def go_back(nodes, kept, env=None):
         alive(node, env)
 
 
-def held_until_accepted(nodes, early):
+def import_before_accepting(nodes):
+    """`hold` lets stuck voters store a list, and still nobody is allowed."""
+    first, listed = nodes[0], address()
+    eventually(lambda: all(node.status()["marks"] == first.status()["marks"] and sum(
+        peer["state"] == "alive" for peer in node.status()["peers"]) >= len(nodes) - 1
+        for node in nodes), "all are there")
+    eventually(lambda: run(first, "recover", "hold").returncode == 0, "held", every=0.2)
+    assert "CLOSED" in run(first, "recover").stdout
+    key = run(first, "key", "add", "catch-up", "--tenant", "demo", "--scopes", "import")
+    assert key.returncode == 0, key
+    done = quell("import", "-", "--stream", "marketing", stdin=listed,
+                 env={"QUELL_URL": first.http, "QUELL_API_KEY": key.stdout.split()[0]})
+    assert done.returncode == 0, done
+    assert decisions(first, [listed]) == {"deny"}
+    assert all(decisions(node, [address()]) == {"unknown"} for node in nodes)
+
+
+def held_until_accepted(nodes, early, imports=True):
     """Nobody is allowed, also after a restart, before an operator has accepted the loss."""
     first = nodes[0]
     for node in nodes:
@@ -53,6 +70,8 @@ def held_until_accepted(nodes, early):
     alive(first)
     shown = eventually(lambda: "STUCK" in (told := run(first, "recover")).stdout and told, "stuck")
     assert shown.returncode == 1 and decisions(first, [address()]) == {"unknown"}
+    if imports:
+        import_before_accepting(nodes)
     eventually(lambda: run(first, "recover", "accept").returncode == 0, "accepted", every=0.2)
     for node in nodes:
         node.wait_ready()
@@ -102,7 +121,7 @@ def test_a_start_asks_other_disks(fresh, tmp_path, witness):
         assert decisions(node, [late]) == {"unknown"}
         return "lost writes" in why_unready(node)
     eventually(is_held, "it says why")
-    held_until_accepted([node], early)
+    held_until_accepted([node], early, imports=witness == "file")
     node.stop()
     node.run(env=env)
     assert decisions(node, [late]) == {"allow"}, "what was accepted accuses no more"

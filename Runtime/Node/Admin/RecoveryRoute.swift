@@ -113,7 +113,13 @@ extension NodeLoop {
             let name = Setting.era(era, wholeMillis: latest.wholeMillis).registerName
             return try confirm([name], by: admin, exchange, reply)
         }
-        return try open(try nextEra, [], by: admin, exchange, reply)
+        // Stuck voters store no list. Where all are there they begin again, closed, so that what
+        // still knows more can be imported before anybody is allowed.
+        let era = try nextEra
+        let areAllThere = presentVoters.count == core.votersInForce.slots.count
+        let wakes = isStuck && areAllThere && unreadyToAccept == nil
+        let voters = core.votersInForce.again(among: presentVoters, in: era)
+        return try open(era, wakes ? [.voters(voters)] : [], by: admin, exchange, reply)
     }
 
     /// Writes an era, and what begins with it.

@@ -180,10 +180,12 @@ extension RestoreOrder {
             throw StorageError.unsupported("the clock is wrong: set it, and restore again")
         }
         let slot = VoterSlot(name: name, node: own.node, lowestEpoch: own.epoch, zone: zone)
+        // Not `first`: in a list it must be told from the key that it stands beside.
+        let label = "restore-\(era.number)"
         var first: [(Setting, UInt64)] = [
             (.era(era, wholeMillis: wholeMillis), era.base + 1),
             (.clusterSecret(sealed: clusterKey.seal(secret), admins: admins), era.base + 1),
-            (.admin(publicKey: adminKey.publicKey, hash: adminKey.hash), era.base + 1),
+            (.admin(publicKey: adminKey.publicKey, hash: adminKey.hash, name: label), era.base + 1),
             (.format(UInt16(Version.disk)), era.base + 1),
             (.voters(VoterSet(generation: 1, slots: [slot])), 1),
         ]
