@@ -88,6 +88,8 @@ class Drill:
         """Empty nodes get all marks."""
         for node in nodes:
             alive(node)
+            # The admin key of a restore is its last write, and comes behind all marks.
+            eventually(node.role, "it knows the admin key", PATIENCE, 0.1)
             eventually(lambda node=node: not node.status()["joining"], "joined", PATIENCE, 0.1)
         self.step("join", nodes)
 
