@@ -8,7 +8,7 @@ import pytest
 
 import kafka
 from api import Api
-from cluster import BINARY, address, eventually, quell
+from cluster import BINARY, address, eventually, quell, thread_states
 
 
 def test_brokers_that_stand_still(fresh, tmp_path):
@@ -32,6 +32,7 @@ def test_brokers_that_stand_still(fresh, tmp_path):
             eventually(lambda: told() == {digests[0]}, "the present state")
             eventually(place.exists, "its place")
             mock.send_signal(signal.SIGSTOP)
+            eventually(lambda: thread_states(mock.pid) == {"T"}, "every broker stands still")
             api.suppress(people[1])
             eventually(lambda: "not delivered" in said.read_text(), "a repetition", 60, every=0.2)
             ahead = api.send("GET", f"/v1/changes?after={place.read_text().strip()}")
