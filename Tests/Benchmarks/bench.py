@@ -24,7 +24,7 @@ ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y
 """In this order: the first four share one full node, `e` restarts it, the others make their own."""
 
 BY_NAME = ("t", "z")
-"""Only when asked for: one needs perf, the other a quarter of an hour and 25 GB of disk."""
+"""Only when asked for: one needs perf, the other a quarter of an hour and 30 GB of disk."""
 
 HOURS_LIMIT = 2
 """The whole run; the full size takes about half of it."""
