@@ -23,7 +23,7 @@ import FunctionKit
     private let calls: CallCount
     private let values: UnsafeMutablePointer<wasmtime_val_raw_t>
     private var resident: Instance?
-    private var image: [UInt8] = []
+    private var image = MemoryImage([])
     private var residentCalls = 0
     private var lastTenant: UInt64 = 0
 
@@ -128,7 +128,7 @@ import FunctionKit
     private func taken() throws(CallFailure) -> Instance {
         if let instance = resident.take() { return instance }
         let instance = try Instance(linkage, limits)
-        if image.isEmpty { image = instance.image() }
+        if image.bytesCount == 0 { image = MemoryImage(instance.image()) }
         residentCalls = 0
         return instance
     }

@@ -6,6 +6,25 @@
 
 import CWasmtime
 
+/// What a memory held, without its zeros, which are nearly all of it: writing them takes half the
+/// time of copying them, and leaves the processor's cache to others.
+struct MemoryImage {
+    private static let blockBytes = 256
+
+    let bytesCount: Int
+    private(set) var parts: [(place: Int, bytes: [UInt8])] = []
+
+    init(_ memory: [UInt8]) {
+        bytesCount = memory.count
+        for place in stride(from: 0, to: memory.count, by: MemoryImage.blockBytes) {
+            let block = memory[place...].prefix(MemoryImage.blockBytes)
+            guard block.contains(where: { $0 != 0 }) else { continue }
+            if parts.last.map({ $0.place + $0.bytes.count }) != place { parts.append((place, [])) }
+            parts[parts.count - 1].bytes += block
+        }
+    }
+}
+
 /// An instance; on the thread that made it.
 @safe struct Instance: ~Copyable {
     private let store: OpaquePointer
@@ -63,10 +82,11 @@ import CWasmtime
     }
 
     /// Puts back a copy; an instance of the same module, so of the same size.
-    func restore(_ image: [UInt8]) {
-        unsafe image.withUnsafeBufferPointer { bytes in
-            guard let start = bytes.baseAddress, bytes.count == bytesCount else { return }
-            unsafe base.update(from: start, count: bytesCount)
+    func restore(_ image: MemoryImage) {
+        precondition(image.bytesCount == bytesCount, "one module has one size")
+        unsafe base.update(repeating: 0, count: bytesCount)
+        for (place, bytes) in image.parts {
+            unsafe (base + place).update(from: bytes, count: bytes.count)
         }
     }
 

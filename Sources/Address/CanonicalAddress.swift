@@ -66,10 +66,15 @@ public struct CanonicalAddress: ~Copyable {
     private mutating func pad() {
         let used = CanonicalAddress.tagBytes + count
         let end = blockCount * 64
-        block[used] = 0x80
-        for i in (used + 1)..<(end - 8) { block[i] = 0 }
+        var bytes = block.mutableSpan
+        var raw = unsafe bytes.mutableBytes
+        // By words; the last may reach into the length, which is written after it.
+        for at in stride(from: used, to: end - 8, by: 8) {
+            let word: UInt64 = at == used ? 0x80 : 0
+            raw.storeBytes(of: word.littleEndian, toByteOffset: at, as: UInt64.self)
+        }
         let bits = UInt64(64 + used) * 8
-        for i in 0..<8 { block[end - 1 - i] = UInt8(truncatingIfNeeded: bits >> UInt64(8 * i)) }
+        raw.storeBytes(of: bits.bigEndian, toByteOffset: end - 8, as: UInt64.self)
     }
 
     private static func trim(_ raw: Span<UInt8>) throws(AddressError) -> Range<Int> {

@@ -49,13 +49,15 @@ public struct Digester: Sendable {
     /// - Precondition: the last `read` of `address` did not throw.
     public func recipient(of address: borrowing CanonicalAddress) -> Recipient {
         precondition(address.count > 0)
-        var state = inner
+        var state = SHA256_CTX()
+        state.h = inner.h
         let count = address.blockCount
-        unsafe address.block.span.withUnsafeBufferPointer { bytes in
-            guard let start = bytes.baseAddress else { return }
+        unsafe withUnsafeBytes(of: address.block) { bytes in
+            guard let start = unsafe bytes.baseAddress?.assumingMemoryBound(to: UInt8.self)
+            else { return }
             for i in 0..<count { unsafe SHA256_Transform(&state, start + 64 * i) }
         }
-        return finish(state)
+        return unsafe finish(unsafeBitCast(state.h, to: SIMD8<UInt32>.self))
     }
 
     /// The id of a request, from the API key's hash and the value of `Idempotency-Key` (DESIGN 4).
@@ -126,34 +128,18 @@ public struct Digester: Sendable {
     }
 
     /// The outer hash over the inner state's 32 bytes, whose padding never changes.
-    private func finish(_ state: SHA256_CTX) -> Recipient {
-        var block = InlineArray<64, UInt8>(repeating: 0)
-        let h = state.h
-        Digester.put(h.0, &block, 0)
-        Digester.put(h.1, &block, 4)
-        Digester.put(h.2, &block, 8)
-        Digester.put(h.3, &block, 12)
-        Digester.put(h.4, &block, 16)
-        Digester.put(h.5, &block, 20)
-        Digester.put(h.6, &block, 24)
-        Digester.put(h.7, &block, 28)
-        block[32] = 0x80
-        block[62] = UInt8((64 + 32) * 8 / 256)
-        var last = outer
-        unsafe block.span.withUnsafeBufferPointer { bytes in
-            guard let start = bytes.baseAddress else { return }
-            unsafe SHA256_Transform(&last, start)
+    private func finish(_ words: SIMD8<UInt32>) -> Recipient {
+        let swapped = words &<< 24 | (words & 0xFF00) &<< 8 | words &>> 8 & 0xFF00 | words &>> 24
+        // 0x80, zeros, and the 768 bits of key block and digest; words of a little-endian machine.
+        let block = SIMD16(lowHalf: swapped, highHalf: SIMD8(0x80, 0, 0, 0, 0, 0, 0, 0x3_0000))
+        var last = SHA256_CTX()
+        last.h = outer.h
+        unsafe withUnsafeBytes(of: block) { bytes in
+            unsafe SHA256_Transform(&last, bytes.baseAddress?.assumingMemoryBound(to: UInt8.self))
         }
         return Recipient(
             high: UInt64(last.h.0) << 32 | UInt64(last.h.1),
             low: UInt64(last.h.2) << 32 | UInt64(last.h.3)
         )
-    }
-
-    private static func put(_ word: UInt32, _ block: inout InlineArray<64, UInt8>, _ at: Int) {
-        block[at] = UInt8(truncatingIfNeeded: word >> 24)
-        block[at + 1] = UInt8(truncatingIfNeeded: word >> 16)
-        block[at + 2] = UInt8(truncatingIfNeeded: word >> 8)
-        block[at + 3] = UInt8(truncatingIfNeeded: word)
     }
 }

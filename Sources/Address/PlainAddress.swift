@@ -4,6 +4,21 @@
 // from 0x80, any error at all) is left to UnusualAddress, so the two can only differ by being slow.
 
 enum PlainAddress {
+    /// Of each byte: its lower case, and above it the bits of its classes. Looked up and gathered
+    /// without a branch, a byte costs a third of what comparing does.
+    private static let classes: [UInt16] = (0...255).map { (byte: UInt8) -> UInt16 in
+        let lower: UInt8 = Ascii.lowered(byte)
+        let local: UInt16 = Ascii.isAtext(byte) ? inLocal : 0
+        let host: UInt16 = Ascii.isHost(lower) ? inHost : 0
+        let own: UInt16 = byte == 0x2e ? inLocal | inHost | dot | joint : byte == 0x2d ? joint : 0
+        return UInt16(lower) | local | host | own
+    }
+    private static let inLocal: UInt16 = 0x100
+    private static let inHost: UInt16 = 0x200
+    private static let dot: UInt16 = 0x400
+    /// A dot or a hyphen. Two in a row are an empty label, a hyphen at its end, or `xn--`.
+    private static let joint: UInt16 = 0x800
+
     /// Writes the canonical form behind the tag; nil when the address needs a closer look.
     ///
     /// - Returns: octets written.
@@ -12,66 +27,33 @@ enum PlainAddress {
         _ bounds: Range<Int>,
         into block: inout CanonicalAddress.Block
     ) -> Int? {
-        guard bounds.count <= Limits.addressBytes else { return nil }
-        var out = CanonicalAddress.tagBytes
-        var at = bounds.lowerBound
-        var afterDot = true
-        while at < bounds.upperBound, raw[at] != 0x40 {
-            let byte = raw[at]
-            if byte == 0x2e {
-                if afterDot { return nil }
-                afterDot = true
-            } else {
-                guard Ascii.isAtext(byte) else { return nil }
-                afterDot = false
-            }
-            block[out] = Ascii.lowered(byte)
-            out += 1
+        var text = raw.extracting(bounds)
+        guard text.count <= Limits.addressBytes, !text.isEmpty else { return nil }
+        if text[text.count - 1] == 0x2e { text = text.extracting(droppingLast: 1) }
+        let table = classes
+        var whole = block.mutableSpan
+        var out = whole._mutatingExtracting(droppingFirst: CanonicalAddress.tagBytes)
+        precondition(table.count == 256 && text.count <= out.count)
+        var at = 0
+        var (all, twice, last) = (inLocal, 0 as UInt16, dot)
+        while at < text.count, text[at] != 0x40 {
+            let found = table[Int(text[at])]
+            (all, twice, last) = (all & found, twice | last & found, found)
+            out[at] = UInt8(truncatingIfNeeded: found)
             at += 1
         }
-        guard at < bounds.upperBound, !afterDot, at - bounds.lowerBound <= Limits.localBytes
+        guard at < text.count, at <= Limits.localBytes, all != 0, (twice | last) & dot == 0
         else { return nil }
-        block[out] = 0x40
-        out += 1
-        guard let end = host(raw, (at + 1)..<bounds.upperBound, into: &block, at: out)
-        else { return nil }
-        return end - CanonicalAddress.tagBytes
-    }
-
-    private static func host(
-        _ raw: Span<UInt8>,
-        _ bounds: Range<Int>,
-        into block: inout CanonicalAddress.Block,
-        at start: Int
-    ) -> Int? {
-        var high = bounds.upperBound
-        if high > bounds.lowerBound, raw[high - 1] == 0x2e { high -= 1 }
-        guard high > bounds.lowerBound else { return nil }
-        var out = start
-        var label = bounds.lowerBound
-        for at in bounds.lowerBound..<high {
-            let byte = Ascii.lowered(raw[at])
-            if byte == 0x2e {
-                guard isLabel(raw, label..<at) else { return nil }
-                label = at + 1
-            } else {
-                guard Ascii.isHost(byte) else { return nil }
-            }
-            block[out] = byte
-            out += 1
+        // A host that is no longer than a label may be has no label that is too long.
+        guard text.count - at - 1 <= Limits.labelBytes else { return nil }
+        out[at] = 0x40
+        (all, twice, last) = (inHost, 0, joint)
+        for place in (at + 1)..<text.count {
+            let found = table[Int(text[place])]
+            (all, twice, last) = (all & found, twice | last & found, found)
+            out[place] = UInt8(truncatingIfNeeded: found)
         }
-        return isLabel(raw, label..<high) ? out : nil
-    }
-
-    /// Looks at the caller's bytes: the block would be copied, 320 bytes a label, 9 % of a check.
-    private static func isLabel(_ raw: Span<UInt8>, _ bounds: Range<Int>) -> Bool {
-        guard !bounds.isEmpty, bounds.count <= Limits.labelBytes else { return false }
-        guard raw[bounds.lowerBound] != 0x2d, raw[bounds.upperBound - 1] != 0x2d
-        else { return false }
-        guard bounds.count >= 4 else { return true }
-        // Two hyphens in third and fourth place announce an encoding; `xn--` is the one that
-        // exists.
-        return raw[bounds.lowerBound + 2] != 0x2d || raw[bounds.lowerBound + 3] != 0x2d
+        return all != 0 && (twice | last) & joint == 0 ? text.count : nil
     }
 }
 

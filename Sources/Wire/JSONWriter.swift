@@ -66,8 +66,7 @@ public struct JSONWriter: ~Copyable {
     /// Names the next value; the name needs no copy.
     public mutating func key(_ name: StaticString) {
         beginKey()
-        append(quoted: name)
-        bytes.append(UInt8(ascii: ":"))
+        append(quoted: name, isKey: true)
     }
 
     /// Names the next value.
@@ -260,14 +259,20 @@ extension JSONWriter {
     }
 
     /// The program's own words are nearly always plain.
-    private mutating func append(quoted text: StaticString) {
-        text.withUTF8Buffer {
-            guard unsafe $0.allSatisfy(\.isPlainInJSON) else {
-                return unsafe append(quoted: Span(_unsafeElements: $0))
+    private mutating func append(quoted text: StaticString, isKey: Bool = false) {
+        text.withUTF8Buffer { buffer in
+            let word = unsafe Span(_unsafeElements: buffer)
+            guard unsafe buffer.allSatisfy(\.isPlainInJSON) else {
+                append(quoted: word)
+                if isKey { bytes.append(UInt8(ascii: ":")) }
+                return
             }
-            bytes.append(UInt8(ascii: "\""))
-            unsafe bytes.append(contentsOf: $0)
-            bytes.append(UInt8(ascii: "\""))
+            bytes.append(addingCapacity: word.count + 3) { out in
+                out.append(UInt8(ascii: "\""))
+                for at in word.indices { out.append(word[at]) }
+                out.append(UInt8(ascii: "\""))
+                if isKey { out.append(UInt8(ascii: ":")) }
+            }
         }
     }
 

@@ -68,7 +68,12 @@ public enum RESPName: UInt8, CaseIterable, Sendable {
                 ? .crossProtocol : Self.among([.multi, .hello, .reset, .xread], word, bytes)
         case 6: self = Self.among([.exists, .client, .select, .xrange], word, bytes)
         case 7: self = Self.among([.command, .discard, .unwatch], word, bytes)
-        case 9: self = Self.among([.sismember], word, bytes)
+        case 9:
+            // The busiest one: `sismembe` at once, in either case, and its `r`.
+            let text = bytes.extracting(word.range)
+            let first = unsafe text.bytes.unsafeLoadUnaligned(as: UInt64.self).bigEndian
+            let isSame = first | 0x2020_2020_2020_2020 == 0x7369_736D_656D_6265
+            self = isSame && text[8] | 0x20 == 0x72 ? .sismember : .unknown
         case 10: self = Self.among([.smismember], word, bytes)
         default: self = .unknown
         }

@@ -82,6 +82,14 @@ public struct RESPReplies {
     /// Writes an integer.
     public mutating func integer(_ value: Int) {
         settle()
+        if value == 0 || value == 1 {
+            return output.append(addingCapacity: 4) { out in
+                out.append(0x3A)
+                out.append(0x30 + UInt8(value))
+                out.append(0x0D)
+                out.append(0x0A)
+            }
+        }
         output.append(0x3A)
         put(number: value)
     }

@@ -20,20 +20,21 @@ public enum Timestamp {
         let moment = min(millis, latestMillis)
         let date = civil(day: Int(moment / dayMillis))
         let rest = Int(moment % dayMillis)
-        append(date.year, digits: 4, to: &bytes)
-        bytes.append(UInt8(ascii: "-"))
-        append(date.month, digits: 2, to: &bytes)
-        bytes.append(UInt8(ascii: "-"))
-        append(date.day, digits: 2, to: &bytes)
-        bytes.append(UInt8(ascii: "T"))
-        append(rest / 3_600_000, digits: 2, to: &bytes)
-        bytes.append(UInt8(ascii: ":"))
-        append(rest / 60_000 % 60, digits: 2, to: &bytes)
-        bytes.append(UInt8(ascii: ":"))
-        append(rest / 1_000 % 60, digits: 2, to: &bytes)
-        bytes.append(UInt8(ascii: "."))
-        append(rest % 1_000, digits: 3, to: &bytes)
-        bytes.append(UInt8(ascii: "Z"))
+        let parts: InlineArray<8, Int> = [
+            date.year / 100, date.year % 100, date.month, date.day, rest / 3_600_000,
+            rest / 60_000 % 60, rest / 1_000 % 60, rest % 1_000 / 10,
+        ]
+        // Behind each two digits: nothing, `-`, `-`, `T`, `:`, `:`, `.`, and the last digit.
+        let last = 0x30 + UInt8(rest % 10)
+        let behind: InlineArray<8, UInt8> = [0, 0x2D, 0x2D, 0x54, 0x3A, 0x3A, 0x2E, last]
+        bytes.append(addingCapacity: 24) { out in
+            for at in parts.indices {
+                out.append(0x30 + UInt8(parts[at] / 10))
+                out.append(0x30 + UInt8(parts[at] % 10))
+                if at > 0 { out.append(behind[at]) }
+            }
+            out.append(UInt8(ascii: "Z"))
+        }
     }
 
     /// The same as a string.
@@ -68,15 +69,6 @@ public enum Timestamp {
 
     /// Reads a time from a string.
     public static func parse(_ text: String) -> UInt64? { parse(text.utf8.span) }
-
-    private static func append(_ number: Int, digits: Int, to bytes: inout [UInt8]) {
-        var scale = 1
-        for _ in 1..<digits { scale *= 10 }
-        while scale > 0 {
-            bytes.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: number / scale % 10))
-            scale /= 10
-        }
-    }
 }
 
 // MARK: The calendar

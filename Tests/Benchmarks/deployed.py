@@ -53,6 +53,16 @@ def told(node, name):
     return found
 
 
+def at_rest(node):
+    """Decisions and calls of `check` at one moment. wrk ends with requests on their way, and those
+    that are answered between two readings would be in one and not in the other."""
+    for _ in range(100):
+        first, calls = decisions(node), told(node, "check")["calls"]
+        if decisions(node) == first:
+            return first, calls
+    raise Failed("somebody else asks this node")
+
+
 def checking(session, isolation):
     """A folder with the shipped `check` under another isolation."""
     folder = session.dir / f"check-{isolation}"
@@ -93,12 +103,12 @@ def deployed_rows(session):
                     return wrk(port, requests, 50, session.seconds).rate
                 reference()
                 ours()
-                before, calls = decisions(node), told(node, "check")["calls"]
+                before, calls = at_rest(node)
                 session.say(f"isolation {isolation}")
                 measured = alternate(reference, ours, session.rounds, session.say)
+                called = at_rest(node)[1] - calls
                 asked_count = half_hit(node, before)
-                called = told(node, "check")["calls"] - calls
-                if called < asked_count:
+                if called != asked_count:
                     raise Failed(f"{called} calls for {asked_count} checks")
                 rows.append(paired(
                     "x", f"HTTP GET check through the deployed check.wasm, {isolation}, one loop | "

@@ -71,9 +71,10 @@ extension RequestHead {
     func bearer(in bytes: Span<UInt8>) -> [UInt8]? {
         let scheme: StaticString = "bearer "
         let length = scheme.utf8CodeUnitCount
-        let text = copy(authorization, bytes)
+        var text = copy(authorization, bytes)
         guard text.count > length, text.holds(ignoringCase: scheme, at: 0) else { return nil }
-        return Array(text[length...].drop { $0 == 0x20 })
+        text.removeFirst(text[length...].firstIndex { $0 != 0x20 } ?? text.count)
+        return text
     }
 }
 

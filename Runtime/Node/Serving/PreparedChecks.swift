@@ -10,6 +10,7 @@
 // it is not called here (DESIGN 9).
 
 import Address
+import Glibc
 import Servers
 import Storage
 import Suppression
@@ -96,10 +97,15 @@ struct PreparedChecks: ~Copyable {
             }
             return asksWhen ?? false
         default:
-            guard let first = command.words.first,
-                let name = RESPSetName(words[first], in: bytes)
-            else { throw .setName }
-            let place = try place(name.stream, name.topic, bytes, tenant)
+            guard let first = command.words.first else { throw .setName }
+            let place: Place
+            // A name that was cut before is `stream:topic`.
+            if let lastPlace, isLastPlace(bytes.extracting(words[first].range)) {
+                place = lastPlace
+            } else {
+                guard let name = RESPSetName(words[first], in: bytes) else { throw .setName }
+                place = try self.place(name.stream, name.topic, bytes, tenant)
+            }
             for at in command.words.dropFirst() {
                 add(bytes.extracting(words[at].range), place, tenant, filter)
             }
@@ -150,8 +156,10 @@ struct PreparedChecks: ~Copyable {
 
     private func isLastPlace(_ name: Span<UInt8>) -> Bool {
         guard placeName.count == name.count else { return false }
-        for i in name.indices where placeName[i] != name[i] { return false }
-        return true
+        return unsafe name.withUnsafeBufferPointer { bytes in
+            guard let start = bytes.baseAddress else { return true }
+            return unsafe memcmp(placeName, start, bytes.count) == 0
+        }
     }
 
     /// Tells of each key whose reply a client may keep, and whom it is about; nil where the reply

@@ -80,8 +80,12 @@ struct QueryFields {
     }
 
     private func decoded(_ place: Range<Int>, plusIsSpace: Bool) -> [UInt8] {
+        let raw = text.span.extracting(place)
+        var isPlain = true
+        for at in raw.indices where raw[at] == 0x25 || raw[at] == 0x2B { isPlain = false }
+        if isPlain { return unsafe raw.withUnsafeBufferPointer { unsafe Array($0) } }
         // `init` has looked at every escape.
-        Percent.decode(text.span, in: place, plusIsSpace: plusIsSpace) ?? []
+        return Percent.decode(text.span, in: place, plusIsSpace: plusIsSpace) ?? []
     }
 }
 

@@ -42,10 +42,18 @@ struct PendingWrite {
 }
 
 /// An API key as it was presented, and what it opens under the present catalog.
-struct RecognisedKey {
+///
+/// A class: as a value it is 400 bytes and ten references, copied several times a request.
+final class RecognisedKey {
     let text: [UInt8]
     let tenant: KnownTenant
     let key: KnownKey
+
+    init(text: [UInt8], tenant: KnownTenant, key: KnownKey) {
+        self.text = text
+        self.tenant = tenant
+        self.key = key
+    }
 }
 
 final class ServingLoop: Turn {
