@@ -89,6 +89,12 @@ private var segmented: StoreOptions {
         #expect(opened.store.append(optOuts(6...9)))
         try #require(recorder.wait { $0 == .refused(sequences: 6...9, .full) })
         full.restore()
+        // Whatever arrived of them is void before the refusal is said: a head ends the log at 5.
+        let ends = try segments(scratch).map { name in
+            let bytes = Array(try Data(contentsOf: URL(filePath: scratch.file(name))).prefix(512))
+            return bytes.count == 512 ? bytes.span.number(at: 39, width: 8) : 0
+        }
+        #expect(ends.contains(5))
         opened.store.tryLog()
         try #require(recorder.wait { $0 == .writable })
         #expect(opened.store.append(optOuts(10...12)))
@@ -309,6 +315,25 @@ private var segmented: StoreOptions {
         #expect(again.restored == "the newest segment of the log is missing")
         #expect(again.marksCount == 50)
         _ = again.store.close(deadlineMillis: 0)
+    }
+
+    // No power cut of a test reaches the cache of a drive, where a write without it would lie.
+    @Test("every write to a segment is flushed: the kernel says how the file is open")
+    func flushed() throws {
+        let path = "\(NSTemporaryDirectory())/quell-\(UUID().uuidString)"
+        defer {
+            do { try FileManager.default.removeItem(atPath: path) } catch { print("left: \(path)") }
+        }
+        let opened = try Store.open(directory: path, options: segmented) { _ in }
+        defer { _ = opened.store.close(deadlineMillis: 0) }
+        let name = URL(filePath: path).lastPathComponent
+        var flags: [Int32] = []
+        for number in try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd") {
+            let file = URL(filePath: "/proc/self/fd/\(number)").resolvingSymlinksInPath()
+            guard file.path.contains(name), file.pathExtension == "log" else { continue }
+            flags.append(fcntl(try #require(Int32(number)), F_GETFL))
+        }
+        #expect(flags.contains { $0 & O_DSYNC != 0 })
     }
 
     @Test("where the file system refuses to pass the page cache, the log works through it")
