@@ -60,6 +60,7 @@ repair_interval: 60s           # between background repairs, 0 for never
 
 # --- machine ----------------------------------------------------------------------------------
 # loops: 2                     # serving loops; default: cores
+# busy_wait_us: 1000           # a thread stays awake so long for the next step of a write; default 0 with one core or a quota
 functions: built-in            # until one is deployed; built-in: compiled into the node, wasm: NAME.wasm in a sandbox
 # functions_dir: functions     # where unsubscribe.wasm, preferences.wasm and check.wasm are; default: beside the program
 state_memory: 64MiB            # for what functions keep, such as counts for caps; used only while one does

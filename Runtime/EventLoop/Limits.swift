@@ -15,6 +15,9 @@ enum Limits {
     /// buffers, so that an echo never overflows on what one read brought.
     static let defaultWriteCapBytes = 2 * readBufferBytes
 
+    /// Waits in vain from which a vigil skips no more: 127 of 128 then, so that 1 ms costs 8 us.
+    static let vigilMisses = 8
+
     /// The longest text of an address: 45 of IPv6, a scope of 16, and a zero.
     static let addressTextBytes = 64
 

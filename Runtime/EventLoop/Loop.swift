@@ -28,6 +28,9 @@ public final class Loop {
     /// Called after I/O callbacks and before blocking; nil does nothing.
     public var turn: (any Turn)?
 
+    /// From `turn`: something is about to come, so the next poll is preceded by this.
+    public var vigil: Vigil?
+
     let raw: UnsafeMutablePointer<uv_loop_t>
     private let checking: UnsafeMutablePointer<uv_check_t>
     private let preparing: UnsafeMutablePointer<uv_prepare_t>
@@ -64,7 +67,9 @@ public final class Loop {
             unsafe owner(handle?.pointee.data, as: Loop.self).takeTurn()
         }
         _ = unsafe uv_prepare_start(preparing) { handle in
-            unsafe owner(handle?.pointee.data, as: Loop.self).takeTurn()
+            let loop = unsafe owner(handle?.pointee.data, as: Loop.self)
+            loop.takeTurn()
+            loop.keepVigil()
         }
         // The turn alone keeps no loop running; the owner's handles do.
         unsafe uv_unref(checking.asHandle)
@@ -119,6 +124,12 @@ public final class Loop {
             _ = unsafe uv_idle_stop(idling)  // 0 always
         }
         turn?.turn(loop: self)
+    }
+
+    /// Only where the poll would block; an epoll can be read when it has events.
+    private func keepVigil() {
+        guard let vigil = vigil.take(), unsafe uv_backend_timeout(raw) != 0 else { return }
+        vigil.keep(for: unsafe uv_backend_fd(raw))
     }
 
     deinit {

@@ -289,6 +289,13 @@ enum Limits {
     static let closeMillis: UInt64 = 5_000
     /// Serving loops: their stacks alone are 1 GiB of address space.
     static let loopsCount = 256
+    /// Between two passes over what has expired; rules count in days.
+    static let expiryEveryNanos: UInt64 = 3_600_000_000_000
+    /// A thread stays awake for a slow flush of a local disk; with slower ones a wake-up is a
+    /// small part of the wait.
+    static let busyWaitMicros = 1_000
+    /// Timers of the node loop may be late by so much.
+    static let busyWaitMostMicros = 5_000
     /// Silence on a kept connection, in nanoseconds: a second for tests, an hour for whatever sits
     /// before a node for longer than the balancers that we know.
     static let idleNanos: ClosedRange<UInt64> = 1_000_000_000...3_600_000_000_000

@@ -190,11 +190,15 @@ public enum Node {
         try PortOwner.probe(host: config.listenHost, port: config.peerPort)
         try PortOwner.probe(host: config.adminHost, port: config.adminPort)
         try PortOwner.probe(host: config.listenHost, port: config.peerPort, SOCK_DGRAM)
+        giveMemoryBack()
         var options = StoreOptions()
         options.format = UInt64(config.release.format)
         options.movesLog = !config.isCache
         options.provedBehindCount = Suppression.Limits.provedBehindCount
-        let opened = try Store.open(directory: config.dataDirectory, options: options) { event in
+        if let vigil = Vigil(micros: config.busyWaitMicros) {
+            options.vigil = { vigil.keep(for: $0) }
+        }
+        var opened = try Store.open(directory: config.dataDirectory, options: options) { event in
             // False only when the node loop has gone or stands still; see storeReportsCount.
             _ = reports.post(event)
         }
@@ -207,6 +211,7 @@ public enum Node {
                         + "node a directory of its own"
                 )
             }
+            let keeper = MarkKeeper(filter: try opened.takeFilter())
             let threads = try (0..<config.loops).map {
                 try ServingThread(index: $0, config: config)
             }
@@ -220,7 +225,7 @@ public enum Node {
                 identity: opened,
                 log: log
             )
-            return try run(parts, threads)
+            return try run(parts, threads, keeper)
         } catch {
             _ = opened.store.close(deadlineMillis: 0)
             throw error
@@ -229,9 +234,9 @@ public enum Node {
 
     private static func run(
         _ parts: NodeParts,
-        _ threads: [ServingThread]
+        _ threads: [ServingThread],
+        _ keeper: MarkKeeper
     ) throws -> Ending? {
-        let keeper = MarkKeeper(filter: parts.identity.filter)
         let view = View(
             reader: try parts.store.reader(),
             shared: keeper.published.reader(),

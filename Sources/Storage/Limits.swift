@@ -7,6 +7,9 @@ extension Limits {
     /// records/s. An import brings thousands at once, and on a disk whose flush takes 5 ms only
     /// larger commits help; 2,048 are 300 KB and 2 ms of writing.
     public static let commitChangesCount = 2_048
+    /// Changes on their way for which a thread stays awake: more share their wake-ups, and need the
+    /// processor.
+    public static let vigilChangesCount = 4
     /// Bytes that one commit of the log carries at most: 1,024 pages, far below LMDB's 131,071.
     public static let commitBytes = 4 << 20
     /// Changes that wait for the log writer at most: what a full overlay allows to be in flight.
@@ -129,6 +132,12 @@ extension Limits {
     static let printsThreadsCount = 4
     /// Prints by which asking for a line goes before writing it: 16 misses of the cache at once.
     static let printsAheadCount = 16
+    /// Rows of prints whose pages the disk is asked for at once.
+    static let printsAskedCount = 512
+    /// From this size on a block is mapped by itself, and ends when it is freed.
+    static let mappedBlockBytes: Int32 = 2 << 20
+    /// Marks whose past is looked at in one transaction, for what has expired.
+    static let expiryMarksCount = 1_024
     /// Marks from which a start answers before it has read them all: reading so many takes 1 s.
     public static let provedBehindCount = 4_000_000
 }

@@ -31,9 +31,13 @@ final class LogQueue: Sendable {
 
     private let work = Mutex(Work())
     private let bell: Bell
+    private let vigil: (@Sendable (Int32) -> Void)?
 
     /// An empty queue.
-    init() throws(StorageError) { bell = try Bell() }
+    init(vigil: (@Sendable (Int32) -> Void)? = nil) throws(StorageError) {
+        bell = try Bell()
+        self.vigil = vigil
+    }
 
     /// Takes a batch; false when closed or at the bound.
     func append(_ batch: LogBatch) -> Bool {
@@ -108,7 +112,10 @@ final class LogQueue: Sendable {
     }
 
     /// Sleeps until something was queued; false when only the time was up.
-    func wait(millis: Int32) -> Bool { bell.wait(millis: millis) }
+    func wait(millis: Int32, isSoon: Bool) -> Bool {
+        if isSoon { vigil?(bell.descriptor) }
+        return bell.wait(millis: millis)
+    }
 }
 
 /// Writes the log. Lives on its own thread.
@@ -172,7 +179,9 @@ struct LogWriter {
             if !batches.isEmpty { continue }
             if next.closed { return }
             let backlog = trimmed < min(next.trimThrough, lastKeyed)
-            rested = !queue.wait(millis: backlog ? Limits.trimIdleMillis : -1)
+            let isSoon = (1...Limits.vigilChangesCount).contains(group.count)
+            group.removeAll(keepingCapacity: true)
+            rested = !queue.wait(millis: backlog ? Limits.trimIdleMillis : -1, isSoon: isSoon)
         }
     }
 

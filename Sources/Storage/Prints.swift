@@ -11,6 +11,7 @@
 // the marks that the prints were written for. A release that knows no prints, or somebody who
 // deletes marks, leaves it behind; the next start sees that, and writes the table anew.
 
+internal import Glibc
 internal import Suppression
 
 /// What one mark puts into a filter: where its line lies, and its slot.
@@ -58,6 +59,19 @@ private func rowKey(_ row: Int) -> [UInt8] {
     var key: [UInt8] = []
     key.append(bigEndian: UInt64(row))
     return key
+}
+
+/// Has the page of a row read, and goes on.
+///
+/// Rows lie scattered among the marks; one that is touched while it is on the disk alone is waited
+/// for, and brings its neighbours along.
+private func askDisk(_ key: Span<UInt8>, _ value: Span<UInt8>) {
+    unsafe value.withUnsafeBytes { bytes in
+        let start = UInt(bitPattern: bytes.baseAddress)
+        let page = start & ~UInt(getpagesize() - 1)
+        // Advice only.
+        unsafe madvise(UnsafeMutableRawPointer(bitPattern: page), 1, MADV_WILLNEED)
+    }
 }
 
 extension WriteTransaction {
@@ -146,8 +160,15 @@ extension Snapshot {
         _ tables: StateTables
     ) throws(StorageError) -> Bool {
         let walk = try cursor(tables.prints)
+        let scout = try cursor(tables.prints)
         var prints: [Print] = []
         for row in rows {
+            if (row - rows.lowerBound) % Limits.printsAskedCount == 0 {
+                _ = try scout.seek(rowKey(row), askDisk)
+                for _ in 1..<min(Limits.printsAskedCount, rows.upperBound - row) {
+                    _ = try scout.next(askDisk)
+                }
+            }
             let count = min(seal.printsCount - row * Limits.printsRowCount, Limits.printsRowCount)
             prints.removeAll(keepingCapacity: true)
             func take(_ key: Span<UInt8>, _ value: Span<UInt8>) {

@@ -34,6 +34,8 @@ public struct StoreOptions: Sendable {
     var scanPageCount = Limits.scanPageCount
     /// Marks from which a start ends before it has read them all; for whoever waits for `proved`.
     public var provedBehindCount = Int.max
+    /// Called on the log writer's thread after a small commit, before it sleeps on this descriptor.
+    public var vigil: (@Sendable (Int32) -> Void)?
 
     /// The defaults.
     public init() {}
@@ -82,11 +84,18 @@ public struct Opened: Sendable {
     /// What all marks amount to, as found; nil before the cluster's sketch key was adopted.
     public let digest: MarkDigest?
     /// Every mark's fingerprint.
-    public let filter: RecipientFilter
+    public private(set) var filter: RecipientFilter
     /// The marks have yet to be read; `proved` follows.
     public let isProving: Bool
     /// What was broken.
     public let damage: Damage
+
+    /// Hands the filter over and keeps an empty one, so that it ends once it is outgrown.
+    public mutating func takeFilter() throws(StorageError) -> RecipientFilter {
+        let taken = filter
+        filter = try RecipientFilter(lineCount: 1)
+        return taken
+    }
 }
 
 /// An open data directory with its two threads.
@@ -123,7 +132,7 @@ public final class Store: Sendable {
         _ options: StoreOptions,
         _ sink: @escaping @Sendable (StoreEvent) -> Void
     ) throws(StorageError) {
-        let queue = try LogQueue()
+        let queue = try LogQueue(vigil: options.vigil)
         let handover = try Handover(
             committedThrough: checkpoint.watermark,
             lingerMillis: options.lingerMillis

@@ -2,6 +2,7 @@
 
 internal import CLMDB
 internal import Glibc
+internal import Suppression
 
 /// A running thread; ends when its body returns.
 struct Worker: ~Copyable, Sendable {
@@ -51,9 +52,17 @@ public func yieldToOthers() {
     _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
 }
 
+/// Keeps glibc from holding on to what is freed. Left alone it raises both bounds to the largest
+/// block that it has seen, and each thread keeps up to 64 MB that no `malloc_trim` reaches.
+public func giveMemoryBack() {
+    // Both are within what mallopt(3) takes; without them a node is only larger.
+    _ = mallopt(M_MMAP_THRESHOLD, Limits.mappedBlockBytes)
+    _ = mallopt(M_TRIM_THRESHOLD, 2 * Limits.mappedBlockBytes)
+}
+
 /// Wakes one sleeping thread; signals that nobody awaits add up to one.
 struct Bell: ~Copyable, Sendable {
-    private let descriptor: Int32
+    let descriptor: Int32
 
     /// Makes a silent bell. See eventfd(2).
     init() throws(StorageError) {

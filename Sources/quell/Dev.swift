@@ -61,6 +61,8 @@ struct DevStart: ParsableCommand {
     @Option(name: .long, help: "As in `quell serve`.")
     var massBounces: String?
     @Option(name: .long, help: "As in `quell serve`.")
+    var busyWaitUs: String?
+    @Option(name: .long, help: "As in `quell serve`.")
     var functions: String?
     @Option(name: .long, help: "As in `quell serve`.")
     var functionsDir: String?
@@ -93,7 +95,7 @@ struct DevStart: ParsableCommand {
             ("--public-url", publicURL), ("--loops", loops),
             ("--repair-interval", repairInterval), ("--holds", holds),
             ("--mail-domain", mailDomain), ("--authserv-id", authservID),
-            ("--mass-bounces", massBounces),
+            ("--mass-bounces", massBounces), ("--busy-wait-us", busyWaitUs),
             ("--functions", functions), ("--functions-dir", functionsDir.map(DevCluster.absolute)),
         ]
     }

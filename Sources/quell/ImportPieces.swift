@@ -1,12 +1,16 @@
 // The pieces of an import, in the order in which they are sent.
 //
 // The first million rows go as they stand: a node takes so many into its log at once. All behind
-// them are sorted first (`ListSorter`), or each would cost a page of a large tree.
+// them are sorted first (`ListSorter`), or each would cost a page of a large tree. That is done in
+// rounds that grow with the tree, so the first millions need not wait for the last to be read.
 
 import Client
 import Foundation
 
 struct ImportPieces: ~Copyable {
+    /// A round ends at so many times the rows before it; it rewrites the pages of all of them.
+    private static let roundFactor: Int = 16
+
     private var reader: ListReader
     private let doors: Target.Doors
     private let meter: Meter
@@ -15,6 +19,8 @@ struct ImportPieces: ~Copyable {
     /// Pieces whose buckets a node is asked for.
     private var asked: PieceSender<[UInt8]?>?
     private var isRead: Bool = false
+    /// With so many rows read, what is sorted is given out.
+    private var roundEnd: Int
     /// Of the list: rows and bytes that were read.
     private var readRows: Int = 0
     private var readBytes: Int = 0
@@ -32,6 +38,8 @@ struct ImportPieces: ~Copyable {
     ) {
         self.reader = reader
         self.unsortedCount = unsortedCount
+        // With 0 the tree is large already.
+        roundEnd = unsortedCount > 0 ? ImportPieces.round(after: unsortedCount) : .max
         self.doors = doors
         self.meter = meter
     }
@@ -43,7 +51,12 @@ struct ImportPieces: ~Copyable {
 
     /// The next piece, counted as this run sends them; nil behind the last.
     mutating func next() throws -> ListPiece? {
-        guard var piece = try nextUnsorted() ?? nextSorted() else { return nil }
+        guard var piece = try nextUnsorted() ?? nextSorted() else {
+            guard !isRead else { return nil }
+            roundEnd = ImportPieces.round(after: roundEnd)
+            sorter = ImportPieces.emptySorter()
+            return try next()
+        }
         givenRows += piece.count
         piece.throughRow = givenRows
         piece.readBytes = Int(Double(readBytes) * Double(givenRows) / Double(readRows))
@@ -55,7 +68,7 @@ struct ImportPieces: ~Copyable {
         if readRows < unsortedCount { return read() }
         let asked = self.asked ?? beginSorting()
         while true {
-            while asked.hasRoom, let piece = read() { asked.send(piece) }
+            while asked.hasRoom, readRows < roundEnd, let piece = read() { asked.send(piece) }
             guard let (piece, buckets) = try asked.next() else { return nil }
             meter.show(sorted: piece.throughRow, bytes: piece.readBytes)
             guard let buckets, let rest = sorter?.hold(piece, buckets: buckets) else {
@@ -70,9 +83,17 @@ struct ImportPieces: ~Copyable {
         }
     }
 
+    private static func round(after rows: Int) -> Int {
+        min(rows, .max / roundFactor) * roundFactor
+    }
+
+    /// Not in /tmp, which is memory on many machines.
+    private static func emptySorter() -> ListSorter {
+        ListSorter(folder: ProcessInfo.processInfo.environment["TMPDIR"] ?? "/var/tmp")
+    }
+
     private mutating func beginSorting() -> PieceSender<[UInt8]?> {
-        // Not /tmp, which is memory on many machines.
-        sorter = ListSorter(folder: ProcessInfo.processInfo.environment["TMPDIR"] ?? "/var/tmp")
+        sorter = ImportPieces.emptySorter()
         let sender = PieceSender<[UInt8]?> { [doors] piece, client, isWanted throws(Failure) in
             try doors.insist(&client, while: isWanted) { open throws(ClientError) in
                 try open.importOrder(piece)

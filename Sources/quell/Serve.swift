@@ -42,6 +42,8 @@ struct Serve: ParsableCommand {
     var authservID: String?
     @Option(name: .long, help: "Hard bounces in ten minutes that put a domain on probation.")
     var massBounces: String?
+    @Option(name: .long, help: "Microseconds to stay awake for the next step of a write; 0: none.")
+    var busyWaitUs: String?
     @Option(name: .long, help: "Host under which others reach this node.")
     var advertise: String?
     @Flag(name: .long, help: "Allow plain HTTP beyond loopback.")
@@ -120,7 +122,7 @@ struct Serve: ParsableCommand {
             (.name, name), (.dataDirectory, directory), (.basePort, basePort), (.listen, listen),
             (.adminListen, adminListen), (.mailListen, mailListen),
             (.lmtpListen, lmtpListen), (.mailDomain, mailDomain), (.authservID, authservID),
-            (.advertise, advertise), (.massBounces, massBounces),
+            (.advertise, advertise), (.massBounces, massBounces), (.busyWait, busyWaitUs),
             (.insecureListen, insecureListen ? "true" : nil),
             (.zone, zone), (.region, region), (.join, join),
             (.bootstrap, bootstrap ? "true" : nil), (.voters, voters), (.clusterKey, clusterKey),

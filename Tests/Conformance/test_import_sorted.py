@@ -41,13 +41,14 @@ def imported(cluster, file, *flags, env=None):
     return counts, sorted(done.stderr.splitlines())
 
 
-def test_sorted_or_not_is_the_same(fresh, tmp_path):
-    """The same counts, rejected lines and marks."""
+@pytest.mark.parametrize("behind", ["0", "1000"])
+def test_sorted_or_not_is_the_same(fresh, tmp_path, behind):
+    """The same counts, rejected lines and marks; in one round, and in several."""
     cluster = fresh()
     file = tmp_path / "people.csv"
     file.write_text(mixed(32_000))
     offers = ("--stream", "marketing", "--topic", "offers")
-    counts, said = imported(cluster, file, *NEWS, "--sort-behind", "0")
+    counts, said = imported(cluster, file, *NEWS, "--sort-behind", behind)
     assert (counts, said) == imported(cluster, file, *offers)
     assert counts["rows"] == 32_000 and counts["invalid"] == 60 and counts["skipped"] == 30
     assert counts["dates_left_out"] == 2

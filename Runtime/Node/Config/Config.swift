@@ -72,6 +72,8 @@ public struct Config: Sendable {
     public var witnessFile: String
     /// People of one domain who bounce within ten minutes before it is on probation; 0 for never.
     public var massBouncesCount: Int
+    /// How long a thread stays awake for the next step of a write; 0 for not at all.
+    public var busyWaitMicros: Int
     /// Whether somebody has said where links lead.
     public var hasPublicURL: Bool
     /// Nanoseconds between background repairs; 0 for never.
@@ -162,6 +164,11 @@ public struct Config: Sendable {
             in: Limits.cacheMemoryRange
         )
         loops = try reader.number(.loops, default: Cores.usable, in: 1...Limits.loopsCount)
+        busyWaitMicros = try reader.number(
+            .busyWait,
+            default: Cores.areSeveralOwn ? Limits.busyWaitMicros : 0,
+            in: 0...Limits.busyWaitMostMicros
+        )
         idleMillis =
             try reader.duration(.idleTimeout, default: "620s", in: Limits.idleNanos) / 1_000_000
         trustedProxies = try reader.networks(.trustedProxies, default: .loopback)

@@ -50,6 +50,8 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case cacheMemory = "cache_memory"
     /// Serving loops.
     case loops = "loops"
+    /// Microseconds that a thread stays awake for the next step of a write.
+    case busyWait = "busy_wait_us"
     /// How long a kept connection may be silent.
     case idleTimeout = "idle_timeout"
     /// Whose X-Forwarded-For is believed.

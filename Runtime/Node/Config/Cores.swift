@@ -18,6 +18,11 @@ enum Cores {
         return usable(of: all, quota: String(decoding: bytes, as: UTF8.self))
     }
 
+    /// Whether there are several, and no quota that waiting awake would use up.
+    static var areSeveralOwn: Bool {
+        usable > 1 && usable == ProcessInfo.processInfo.activeProcessorCount
+    }
+
     /// The processors that a quota leaves.
     ///
     /// - Parameters:

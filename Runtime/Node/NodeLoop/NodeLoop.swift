@@ -79,6 +79,9 @@ final class NodeLoop: Turn {
     var early: [EarlyConsent] = []
     var nextTicket: UInt64 = 1
     var lastPersisted: UInt64
+    private var lastCommitted: UInt64
+    /// For the disk or a voter that a write waits for, and for the write behind it.
+    private let vigils: (answer: Vigil?, next: Vigil?)
     private(set) var checkpointed: UInt64
     private var shownThrough: UInt64
     var backlog = ImportBacklog()
@@ -156,6 +159,9 @@ final class NodeLoop: Turn {
         deploys = RolloutDoor(functions, parts)
         state = StateDesk(parts)
         lastPersisted = parts.identity.nextLocalSequence - 1
+        lastCommitted = lastPersisted
+        let micros = parts.config.busyWaitMicros
+        vigils = (Vigil(micros: micros), Vigil(micros: micros))
         checkpointed = parts.identity.watermark
         shownThrough = parts.identity.watermark
         digest = parts.identity.digest
@@ -238,6 +244,10 @@ final class NodeLoop: Turn {
         admin?.flush()
         view.endTurn()
         finishIfDrained()
+        let underWay = max(waiters.count, Int(lastPersisted - min(lastPersisted, lastCommitted)))
+        if underWay > 0 {
+            loop.vigil = underWay <= Suppression.Limits.vigilChangesCount ? vigils.answer : nil
+        }
     }
 
     /// The two clocks, read now.
@@ -276,11 +286,14 @@ final class NodeLoop: Turn {
             metrics.logCommit.record(nanoseconds: nanoseconds)
             metrics.logRecords.add(UInt64(count))
             isLogFull = false
+            lastCommitted = through
+            if count <= Suppression.Limits.vigilChangesCount { loop.vigil = vigils.next }
             step(.committed(through: through))
             feed.commit(through: through)
         case .refused(let sequences, let error):
             log.warning("the log refused writes", error)
             isLogFull = true
+            lastCommitted = max(lastCommitted, sequences.upperBound)
             progress.refused()
             backups.refused()
             step(.refused(first: sequences.lowerBound, last: sequences.upperBound))
