@@ -3,6 +3,7 @@
 import ArgumentParser
 import Client
 import Foundation
+import Node
 
 struct PagesVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -26,9 +27,15 @@ struct PagesVerb: ParsableCommand {
     @Option(name: .long, help: "Who helps: an address, or an https:// URL.") var contact: String?
     @Option(name: .long, help: "A JSON file: for each language, English words and your own.")
     var words: String?
+    @Flag(name: .long, help: "Print the English words as a file for --words.")
+    var sentences: Bool = false
     @OptionGroup var options: TenantOptions
 
     func run() throws {
+        guard !sentences else {
+            let lines: [String] = pageSentences.map(JSONText.quoted).map { "  \($0): \($0)" }
+            return print("{\"en\": {\n\(lines.joined(separator: ",\n"))\n}}")
+        }
         let tenant = try options.name()
         var texts: [(name: String, text: String)] = []
         if let name { texts.append(("name", name)) }
@@ -51,6 +58,21 @@ struct PagesVerb: ParsableCommand {
             try client.setPages(tenant: tenant, texts: texts, words: phrases)
         }
         options.register.say(done, "the pages of \(tenant) are set")
+        for key in PagesVerb.strangers(in: phrases ?? []) {
+            note("\(JSONText.quoted(key)) is on no unsubscribe page; see `quell pages --sentences`")
+        }
+    }
+
+    /// Keys that no sentence has; the page of a deployed function may, so they are not refused.
+    private static func strangers(in file: [UInt8]) -> [String] {
+        let words: [String: [String: String]]
+        do {
+            words = try JSONDecoder().decode([String: [String: String]].self, from: Data(file))
+        } catch { return [] }
+        let known: [String] = pageSentences
+        return Set(words.values.flatMap(\.keys)).sorted().filter { key in
+            !known.contains { ". \($0) ".contains(". \(key) ") || ". \($0)".contains(". \(key).") }
+        }
     }
 
     private static func url(of path: String) throws(Failure) -> String {

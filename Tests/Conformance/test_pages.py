@@ -105,6 +105,19 @@ def test_what_is_refused(acme, pages):
     problem(call(acme.node.admin, "POST", "/v1/pages", body, headers), 422 if pages else 400)
 
 
+def test_what_would_not_show(fresh, tmp_path):
+    """A logo that is cut off is refused, and a key that no page has is named."""
+    flags = ("--cluster", fresh().file)
+    (tmp_path / "cut.png").write_bytes(png()[:-30])
+    assert "a whole PNG" in quell("pages", "--logo", tmp_path / "cut.png", *flags).stderr
+    words = json.loads(quell("pages", "--sentences").stdout)
+    words["en"] |= {"Unsubscibe": "x", "Nothing has changed.": "y"}
+    (tmp_path / "words.json").write_text(json.dumps(words))
+    done = quell("pages", "--words", tmp_path / "words.json", *flags)
+    assert done.returncode == 0 and "Unsubscribe from" in words["en"]
+    assert len(done.stderr.splitlines()) == 1 and '"Unsubscibe" is on no' in done.stderr
+
+
 def test_a_setting_ends(acme):
     """An empty one; the others stay."""
     assert quell("pages", "--logo", "", "--words", "", "--cluster", acme.file).returncode == 0

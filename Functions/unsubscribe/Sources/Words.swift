@@ -51,3 +51,18 @@ enum Words {
     static var oneClick: StaticString { "You are unsubscribed.\n" }
     static var fullStop: StaticString { "." }
 }
+
+#if !hasFeature(Embedded)
+    extension Unsubscribe {
+        /// All that its pages say, for whoever translates them.
+        public static var sentences: [StaticString] {
+            [
+                Words.question, Words.about, Words.aboutTopic, Words.nothingYet, Words.buttonOne,
+                Words.buttonAll, Words.preferences, Words.forwarded, Words.done, Words.doneOne,
+                Words.doneBy, Words.doneAll, Words.doneRest, Words.undoWhy, Words.undo,
+                Words.undone, Words.undoneWhat, Words.tooLate, Words.tooLateWhy, Words.broken,
+                Words.brokenWhy, Words.askSender,
+            ]
+        }
+    }
+#endif

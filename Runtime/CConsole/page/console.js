@@ -110,6 +110,7 @@ function logIn(why = "") {
   }, field("Admin key, or an API key of scope view", make("input", {
     name: "key", type: "password", autocomplete: "current-password", required: true,
   })), make("button", {}, "Log in")));
+  place("content").querySelector("input").focus();
   complain(why);
 }
 
@@ -166,6 +167,8 @@ async function attempt(action, source = null) {
     return undefined;
   } finally {
     if (source) source.disabled = false;
+    // A button that rests loses the focus.
+    if (source?.isConnected && document.activeElement === document.body) source.focus();
   }
 }
 
@@ -187,6 +190,11 @@ async function turn() {
 async function fill(name, number = turnNumber) {
   const content = await attempt(pages[name].content);
   if (content && number === turnNumber) place("content").replaceChildren(...content.flat());
+  if (pages[name].isLive && number === turnNumber && viewer) {
+    // What was true before the node fell silent must not pass for now.
+    if (content) say();
+    else place("content").replaceChildren(make("p", {}, "Nothing is known now; trying again."));
+  }
   if (pages[name].isLive && number === turnNumber && viewer) wait(name, number);
 }
 
@@ -231,7 +239,13 @@ function troubles(status, members, voters) {
   if (status.cloned) found.push("Two nodes answer under one id: stop the copy.");
   if (status.restored) found.push("Restored: nobody is allowed until `quell recover accept`.");
   for (const one of members) {
-    if (["suspect", "unreachable"].includes(one.state)) found.push(`${one.name} is ${one.state}.`);
+    if (!["suspect", "unreachable"].includes(one.state)) continue;
+    found.push(`${one.name} is ${one.state}. Start it; it catches up by itself.`);
+  }
+  const spare = voters.filter((one) => one.linked && one.seated).length - (voters.length >> 1) - 1;
+  if (spare < 0) found.unshift("No majority of the voters is here: checks will answer unknown.");
+  if (spare === 0 && voters.some((one) => !one.linked || !one.seated)) {
+    found.push("Opt-outs and checks work. With one more voter gone, checks will answer unknown.");
   }
   for (const one of voters) {
     if (!one.linked) found.push(`Voter ${one.name} is not linked.`);
@@ -400,9 +414,11 @@ async function about(tenant, address, result) {
 
 /** Only what the person agreed to: the ids name the writes that were shown here and none after. */
 async function lift(tenant, address, mark, result, source) {
-  const evidence = await confirmed("Allow this mail again?",
-    `Only when the person agreed to get ${mark.stream}:${mark.topic} again. The evidence is kept, `
-    + "sealed; leave addresses out of it.", "Lift",
+  const isErasure = mark.reason === "erasure";
+  const evidence = await confirmed(isErasure ? "End this erasure?" : "Allow this mail again?",
+    (isErasure ? "This person asked to be forgotten. Only when they have signed up again."
+      : `Only when the person agreed to get ${mark.stream}:${mark.topic} again.`)
+    + " The evidence is kept, sealed; leave addresses out of it.", "Lift",
     field("How they agreed", select("method", ["double-opt-in", "e-mail", "phone", "in-person"])),
     field("Where that is recorded", input("record")));
   if (!evidence) return;

@@ -7,7 +7,13 @@
 
 import Foundation
 import Suppression
+import UnsubscribeFunction
 import Wire
+
+/// The words of the unsubscribe pages, as a tenant's `words` name them.
+public var pageSentences: [String] {
+    Unsubscribe.sentences.map { "\($0)".trimmingCharacters(in: .whitespaces) } + ["Need help?"]
+}
 
 /// The settings of one tenant's pages.
 final class PageLook: Sendable {
@@ -37,7 +43,7 @@ final class PageLook: Sendable {
         name = try PageLook.text(json, "name", "have 1 to 64 bytes and no control characters") {
             (1...64).contains($0.count) && $0.allSatisfy { $0 >= 0x20 && $0 != 0x7F }
         }
-        logo = try PageLook.text(json, "logo", "be a PNG or JPEG as data:image/png;base64,...") {
+        logo = try PageLook.text(json, "logo", "be a whole PNG or JPEG, as a data: URL") {
             PageLook.isLogo($0)
         }
         color = try PageLook.text(json, "color", "be #rrggbb, dark enough to read: 4.5 to 1") {
@@ -99,10 +105,16 @@ final class PageLook: Sendable {
 
     /// No SVG, which is a document of its own.
     private static func isLogo(_ text: [UInt8]) -> Bool {
-        ["data:image/png;base64,iVBORw0KGg", "data:image/jpeg;base64,/9j/"].contains { start in
-            text.starts(with: start.utf8)
-                && text.dropFirst(start.utf8.count).allSatisfy { isPlain($0, or: "+/=") }
-        }
+        let kinds: [(start: String, end: [UInt8])] = [
+            ("data:image/png;base64,iVBORw0KGg", Array("IEND".utf8)),
+            ("data:image/jpeg;base64,/9j/", [0xFF, 0xD9]),
+        ]
+        let coded: ArraySlice<UInt8> = text.drop { $0 != UInt8(ascii: ",") }.dropFirst()
+        guard coded.allSatisfy({ isPlain($0, or: "+/=") }),
+            let image = Data(base64Encoded: Data(coded))
+        else { return false }
+        // One that was cut off lacks its end.
+        return kinds.contains { text.starts(with: $0.start.utf8) && image.contains($0.end) }
     }
 
     private static func isContact(_ text: [UInt8]) -> Bool {
