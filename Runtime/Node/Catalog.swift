@@ -72,6 +72,7 @@ struct KnownTenant: Sendable {
     var linkSecretIDs: Set<UInt64> = []
     /// How its pages look; nil for as they come.
     var look: PageLook?
+    var retention: [Reason: Retention] = [:]
 
     /// The words for a scope, `*` for a wildcard; nil for an id that no register names.
     func words(of scope: Scope) -> (stream: [UInt8], topic: [UInt8])? {
@@ -352,7 +353,7 @@ struct CatalogBuilder {
         case .ban(let digest, let name): bans.append(KnownBan(digest: digest, name: name))
         case .ledger(let number, let head, let millis):
             ledgerHead = LedgerHead(number: number, hash: head, sealedMillis: millis)
-        case .pages: byRank[1].append((register, setting))
+        case .pages, .retention: byRank[1].append((register, setting))
         case .tenant: byRank[0].append((register, setting))
         case .stream: byRank[1].append((register, setting))
         case .topic: byRank[2].append((register, setting))
@@ -428,6 +429,7 @@ struct CatalogBuilder {
                 tenants[tenant]?.secrets[name] = opened
             }
         case .pages(let tenant, let json): tenants[tenant]?.look = PageLook.kept(json)
+        case .retention(let tenant, let rule): tenants[tenant]?.retention[rule.reason] = rule
         case .ledger: break
         case .key, .admin, .clusterSecret, .voters, .format, .deployer, .function, .ban,
             .prefix, .recovery, .backup, .era, .accept, .clusterKey, .linkSecret, .signers:

@@ -123,7 +123,7 @@ enum AdminRoute: RouteTable {
     case page, style, script
     case session, logIn, logOut
     case check, suppressions, suppress, consent, history
-    case facts, tellHead, trail, look, setLook, traffic
+    case facts, tellHead, trail, look, setLook, traffic, retention, setRetention
     case status, members, leave, evict
     case voters, changeVoters
     case releases, finalize
@@ -168,6 +168,8 @@ enum AdminRoute: RouteTable {
         case .trail: Route("/v1/trail", .get, .admin)
         case .look: Route("/v1/pages", .get, .admin)
         case .setLook: Route("/v1/pages", .post, .admin)
+        case .retention: Route("/v1/retention", .get, .admin)
+        case .setRetention: Route("/v1/retention", .post, .admin)
         case .traffic: Route("/v1/traffic", .get, .viewing)
         case .status: Route("/v1/status", [.get, .head], .viewing)
         case .members: Route("/v1/members", [.get, .head], .viewing)

@@ -44,8 +44,6 @@ public struct ClientLimits: Sendable {
 
     /// Addresses that one check or links call takes (DESIGN 10.2).
     public static let batchAddressesCount = 10_000
-    /// Bytes of a row of a log of sent mail: as those of a list.
-    static let sentRowBytes = 65_536
     /// Rows of such a log that are named when they cannot be read: a screen of them.
     static let sentFaultsCount = 20
 }

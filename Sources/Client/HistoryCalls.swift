@@ -27,17 +27,26 @@ public struct HistoryLine: Sendable {
     public let until: String?
     /// When a consent lifted it; nil where it stands, and where no node knows.
     public let lifted: String?
+    /// A consent has lifted it, whether or not some node knows when.
+    public let isLifted: Bool
     /// How the person agreed, as one line of JSON.
     public let evidence: String?
-    /// The line as a node wrote it.
-    public let json: String
+    /// The line as a node wrote it, with `nodes`.
+    public var json: String {
+        let names = JSONMember(name: "nodes", value: .array(nodes.map { .string($0) }))
+        return JSONValue.object(members + [names]).text
+    }
+    private let members: [JSONMember]
+    /// The nodes that keep it.
+    public fileprivate(set) var nodes: [String]
     fileprivate let name: String
 
-    init?(_ json: JSONValue) {
+    init?(_ json: JSONValue, of node: String) {
         guard let event = json["event"]?.string, let id = json["id"]?.string,
             let reason = json["reason"]?.string
         else { return nil }
         self.reason = reason
+        nodes = [node]
         at = json["at"]?.string
         millis = at.flatMap { Timestamp.parse($0) } ?? 0
         isConsent = event == "lifted"
@@ -47,8 +56,9 @@ public struct HistoryLine: Sendable {
         stands = json["stands"]?.bool ?? false
         until = json["until"]?.string
         lifted = json["lifted"]?.string
+        isLifted = lifted != nil || json["lifted_unseen"]?.bool == true
         evidence = json["evidence"]?.text
-        self.json = json.text
+        members = json.members ?? []
         name = "\(id) \(event) \(stream ?? "") \(topic ?? "") \(reason)"
     }
 
@@ -68,6 +78,9 @@ public struct PersonHistory: Sendable {
     /// From here on some node has seen every change; nil where none can say.
     public private(set) var wholeSince: String?
 
+    /// What ended before this may have expired; nil where the tenant keeps all of it.
+    public private(set) var expiredBefore: String?
+
     /// The last erasure: what happened before its end may be gone.
     public var erasure: HistoryLine? {
         let all: [HistoryLine] = lines.filter { !$0.isConsent && $0.reason == "erasure" }
@@ -84,9 +97,12 @@ public struct PersonHistory: Sendable {
     /// Nothing yet.
     public init() {}
 
-    init(lines: [HistoryLine], wholeSince: String?) {
-        self.lines = lines
-        self.wholeSince = wholeSince
+    /// What one node has answered, or stated.
+    init(_ json: JSONValue) {
+        let node: String = json["node"]?.string ?? "?"
+        lines = json["history"]?.array?.compactMap { HistoryLine($0, of: node) } ?? []
+        wholeSince = json["whole_since"]?.string
+        expiredBefore = json["expired_before"]?.string
     }
 
     /// Adds what another node tells.
@@ -96,11 +112,14 @@ public struct PersonHistory: Sendable {
                 lines.append(line)
                 continue
             }
+            let nodes: [String] = Set(lines[at].nodes + line.nodes).sorted()
             if line.isFuller(than: lines[at]) { lines[at] = line }
+            lines[at].nodes = nodes
         }
         lines.sort { ($0.millis, $0.name) < ($1.millis, $1.name) }
         // Both are RFC 3339 in UTC with the same digits.
         wholeSince = [wholeSince, other.wholeSince].compactMap { $0 }.min()
+        expiredBefore = [expiredBefore, other.expiredBefore].compactMap { $0 }.max()
     }
 }
 
@@ -108,7 +127,10 @@ extension QuellClient {
     /// What this node has seen happen to a person.
     public func history(address: String) throws(ClientError) -> PersonHistory {
         let json = try ask(Request(.get, "/v1/history", query: [("address", address)]))
-        let lines = try listing(json, "history", HistoryLine.init).rows
-        return PersonHistory(lines: lines, wholeSince: json["whole_since"]?.string)
+        let history = PersonHistory(json)
+        guard history.lines.count == json["history"]?.array?.count else {
+            throw unexpected("history")
+        }
+        return history
     }
 }

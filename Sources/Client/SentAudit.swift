@@ -43,15 +43,19 @@ public struct SentAudit {
     private struct Entry {
         let person: Recipient
         let message: Int
+        /// Which of its addresses.
+        let address: Int
     }
 
     private let rules: AuditRules
     private var messages: [SentMessage] = []
     private var entries: [Entry] = []
-    /// Messages by what may be wrong with them: they are looked at once.
+    /// Entries that their marks do not settle.
     private var open: Set<Int> = []
-    /// Rows that are no address: nobody can have been written to there.
+    /// Rows that have no address that a node takes.
     public private(set) var invalidCount = 0
+    /// Why nobody can say whether a message was in order.
+    private var doubts: [Int: String] = [:]
     /// What was found.
     public private(set) var findings: [AuditFinding] = []
     /// Messages that it was found of.
@@ -78,36 +82,66 @@ public struct SentAudit {
     }
 
     /// Somebody in the log who has an address.
-    public var somebody: String? { entries.first.map { messages[$0.message].address } }
+    public var somebody: String? { entries.first.map { address(of: $0) } }
+
+    private func address(of entry: Entry) -> String {
+        messages[entry.message].addresses[entry.address]
+    }
+
+    /// Messages that could not be judged, by line.
+    public var unjudged: [(line: Int, why: String)] {
+        doubts.filter { !found.contains($0.key) }.map { (messages[$0.key].line, $0.value) }
+            .sorted { $0.line < $1.line }
+    }
 
     /// Asks how marks name the people of the messages.
     public mutating func identify(_ client: QuellClient) throws(ClientError) {
-        // A list that no node knows matches no mark, and would pass for a clean log.
-        let lists = Set(
-            messages.map { message -> [String] in
-                [message.stream ?? rules.stream ?? "", message.topic ?? rules.topic ?? "*"]
-            }
-        )
-        for list in lists {
-            _ = try client.links(stream: list[0], topic: list[1], addresses: ["audit@example.com"])
+        try doubtUnknownLists(client)
+        let asked: [(message: Int, address: Int)] = messages.indices.flatMap { nth in
+            messages[nth].addresses.indices.map { (nth, $0) }
         }
-        entries = []
-        entries.reserveCapacity(messages.count)
-        invalidCount = 0
-        var start = 0
-        while start < messages.count {
-            let end = min(start + ClientLimits.batchAddressesCount, messages.count)
-            let people = try client.people(messages[start..<end].map(\.address))
-            for (nth, person) in people.enumerated() {
-                guard let person = person.flatMap(recipient) else {
-                    invalidCount += 1
-                    continue
-                }
-                entries.append(Entry(person: person, message: start + nth))
+        entries.reserveCapacity(asked.count)
+        var isNamed = [Bool](repeating: false, count: messages.count)
+        for start in stride(from: 0, to: asked.count, by: ClientLimits.batchAddressesCount) {
+            let some = asked[start...].prefix(ClientLimits.batchAddressesCount)
+            let people = try client.people(some.map { messages[$0.message].addresses[$0.address] })
+            for (place, person) in zip(some, people) {
+                guard let person = person.flatMap(recipient) else { continue }
+                isNamed[place.message] = true
+                entries.append(
+                    Entry(person: person, message: place.message, address: place.address)
+                )
             }
-            start = end
+        }
+        for nth in messages.indices where !isNamed[nth] {
+            invalidCount += 1
+            doubts[nth] = "it names no address"
         }
         entries.sort { $0.person < $1.person }
+    }
+
+    /// A list that no node knows matches no mark, and would pass for a clean log.
+    private mutating func doubtUnknownLists(_ client: QuellClient) throws(ClientError) {
+        var isKnown: [[String]: Bool] = [:]
+        for (nth, message) in messages.enumerated() {
+            let list = [message.stream ?? rules.stream ?? "", message.topic ?? rules.topic ?? "*"]
+            if isKnown[list] == nil {
+                isKnown[list] = true
+                do throws(ClientError) {
+                    let anybody = ["audit@example.com"]
+                    _ = try client.links(stream: list[0], topic: list[1], addresses: anybody)
+                } catch {
+                    // What the caller has named is the caller's mistake.
+                    guard case .refused(let status, _, _) = error, status == 404 || status == 400,
+                        message.stream ?? message.topic != nil
+                    else { throw error }
+                    isKnown[list] = false
+                }
+            }
+            guard isKnown[list] == false else { continue }
+            let name = list.joined(separator: ":").prefix(130).debugDescription
+            doubts[nth] = "no node knows the stream and topic \(name)"
+        }
     }
 
     /// Compares with a row of an export.
@@ -125,19 +159,19 @@ public struct SentAudit {
         }
         var at = first(of: person)
         while at < entries.count, entries[at].person == person {
-            let nth = entries[at].message
+            let (entry, nth) = (at, entries[at].message)
             at += 1
             let message = messages[nth]
             let (stream, topic) = (json["stream"]?.string, json["topic"]?.string)
             guard concerns(stream, topic, reason, message) else { continue }
             let since = json["since"]?.string
             if json["suppressed"]?.bool == true, let since, let start = Timestamp.parse(since),
-                start + rules.graceMillis < message.millis
+                start + rules.graceMillis < message.millis.lowerBound
             {
                 note(nth, reason, since, millis: start)
-                if rules.measuresDelays { open.insert(nth) }
+                if rules.measuresDelays { open.insert(entry) }
             } else {
-                open.insert(nth)
+                open.insert(entry)
             }
         }
     }
@@ -145,42 +179,44 @@ public struct SentAudit {
     /// People whose marks do not tell, with their messages.
     public func undecided() -> [String: [Int]] {
         var people: [String: [Int]] = [:]
-        for nth in rules.measuresDelays ? open : open.subtracting(found) {
-            people[messages[nth].address, default: []].append(nth)
+        for at in open where rules.measuresDelays || !found.contains(entries[at].message) {
+            people[address(of: entries[at]), default: []].append(entries[at].message)
         }
         return people
     }
 
-    /// Judges messages by what happened to their person.
-    ///
-    /// - Returns: how many of them cannot be judged, because nobody knows when something was
-    ///   lifted, or an erasure has taken what stood then.
-    public mutating func judge(_ nths: [Int], by history: PersonHistory) -> Int {
-        var unknownCount = 0
+    /// Judges messages by what happened to their person; `isWhole` where every node has told it.
+    public mutating func judge(_ nths: [Int], by history: PersonHistory, isWhole: Bool) {
+        let expired = history.expiredBefore.flatMap { Timestamp.parse($0) } ?? 0
         for nth in nths {
             let message = messages[nth]
-            var isUnknown = history.isErased(atMillis: message.millis)
+            let (earliest, latest) = (message.millis.lowerBound, message.millis.upperBound)
+            // What a node knows that was not reached may be the opt-out.
+            if !isWhole { doubts[nth] = "not every node was reached" }
+            if earliest < expired { doubts[nth] = "what stood then may have expired" }
+            if history.isErased(atMillis: earliest) { doubts[nth] = "its person was erased" }
             for line in history.lines where !line.isConsent {
-                guard concerns(line.stream, line.topic, line.reason, message),
-                    line.millis + rules.graceMillis < message.millis
+                let start = line.millis + rules.graceMillis
+                let end = line.endMillis ?? .max
+                guard concerns(line.stream, line.topic, line.reason, message), start < latest,
+                    end > earliest, end > start
                 else { continue }
-                if let end = line.lifted ?? line.until {
-                    if Timestamp.parse(end).map({ $0 <= message.millis }) ?? true { continue }
-                } else if !line.stands {
-                    isUnknown = true
-                    continue
+                if end == .max, !line.stands {
+                    doubts[nth] = "nobody knows when an opt-out was lifted"
+                } else if start < earliest, end > latest {
+                    note(nth, line.reason, line.at ?? "an unknown time", millis: line.millis)
+                } else {
+                    doubts[nth] = "its time is not exact enough; add the hour, or pass --zone"
                 }
-                note(nth, line.reason, line.at ?? "an unknown time", millis: line.millis)
             }
-            if isUnknown, !found.contains(nth) { unknownCount += 1 }
         }
-        return unknownCount
     }
 
     /// How many messages went out later than a deadline allows.
     public func lateCount(_ deadline: OptOutDeadline) -> Int {
         optedOut.count { nth, since in
-            messages[nth].millis > deadline.end(after: since, graceMillis: rules.graceMillis)
+            let end = deadline.end(after: since, graceMillis: rules.graceMillis)
+            return messages[nth].millis.upperBound > end
         }
     }
 

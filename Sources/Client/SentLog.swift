@@ -1,154 +1,247 @@
 // A log of sent messages: to whom, when, and of which stream and topic.
 //
-//     address,sent,stream,topic                   CSV with a first line that names the columns
+//     address,sent,stream,topic                   CSV with a line that names the columns
 //     ada@example.com,2026-11-21T06:06:39Z,marketing,news
 //
 //     {"to":"ada@example.com","time":1795241199}  or one JSON object a line, with the same names
 //
-// Unlike a list of people to suppress, nothing here is guessed: a message that is read wrongly
-// would be one that nobody looks at. So a row without an address or a time is told, and never left
-// out.
+// Encodings, addresses and dates are read as in a list. But nothing is guessed: a message that is
+// read wrongly would be one that nobody looks at. So a time is all that it may mean, and a row
+// without an address or a time is told, and never left out.
 
+internal import Lists
 internal import Wire
 
 /// One message.
 public struct SentMessage: Sendable {
     /// Line of the log, from 1.
     public let line: Int
-    /// As the log has it.
-    public let address: String
-    /// When it was sent, in milliseconds since 1970.
-    public let millis: UInt64
+    /// Everybody whom its row may mean.
+    public let addresses: [String]
+    /// The earliest and the latest that it was sent, in milliseconds since 1970.
+    public let millis: ClosedRange<UInt64>
     /// Its stream, where the log says so.
     public let stream: String?
     /// Its topic, where the log says so.
     public let topic: String?
 
-    /// When it was sent, RFC 3339.
-    public var time: String { Timestamp.text(millis: millis) }
+    /// When it was sent at the earliest, RFC 3339.
+    public var time: String { Timestamp.text(millis: millis.lowerBound) }
+
+    /// The same, and the latest where that is another.
+    public var times: String {
+        let latest: String = Timestamp.text(millis: millis.upperBound)
+        return latest == time ? time : "between \(time) and \(latest)"
+    }
 }
 
 /// Reads a log that comes in pieces of any size.
 public struct SentLog: Sendable {
-    private enum Column: CaseIterable {
-        case address, time, stream, topic
-
-        /// What logs call it; the first ones go first.
-        var names: [String] {
-            switch self {
-            case .address: ["address", "email", "recipient", "to", "rcpt", "rcpt_to"]
-            case .time: ["sent", "sent_at", "time", "timestamp", "date", "at"]
-            case .stream: ["stream"]
-            case .topic: ["topic", "list"]
-            }
-        }
+    /// Which cells of a row say what.
+    private struct Columns {
+        var count: Int
+        var addresses: [Int]
+        /// All others that do not name the sender: an address that stands there counts as well.
+        var perhaps: [Int]
+        var time: Int
+        /// The time of day, where the day stands alone.
+        var clock: Int?
+        var stream: Int?
+        var topic: Int?
     }
 
-    private var rest: [UInt8] = []
-    private var places: [Column: Int] = [:]
-    private var separator = UInt8(ascii: ",")
-    private var isJSON: Bool?
+    /// What logs call their columns, by letters; the first ones go first.
+    private static let addressNames: [String] = [
+        "to", "recipient", "rcpt", "rcptto", "toemail", "toaddress", "recipients", "empfanger",
+    ]
+    private static let timeNames: [String] = [
+        "sent", "sentat", "senton", "sentdate", "senttime", "datesent", "sendtime", "senddate",
+        "lastsent", "gesendet", "gesendetam", "versanddatum", "timestamp", "datetime", "date",
+        "datum", "fecha", "time", "at", "ts",
+    ]
+    private static let clockNames: [String] = ["time", "senttime", "sendtime", "uhrzeit", "hora"]
+    /// Parts of names of columns whose addresses got no mail.
+    private static let senderWords: [String] = [
+        "from", "sender", "reply", "return", "messageid", "msgid", "subject", "betreff",
+    ]
+    /// Lines that may stand above the one that names the columns.
+    private static let titleLinesCount: Int = 20
 
-    /// Lines read so far.
-    public private(set) var linesCount = 0
-    /// The first rows that could not be read, with why; the others are counted alone.
+    private let addressColumn: String?
+    private let timeColumn: String?
+    private let times: LogTimes
+    private var table: LogTable = LogTable()
+    private var layout: (columns: Columns, separator: UInt8)?
+    private var isJSON: Bool = false
+    /// Names of the last object, and what they mean: most logs have the same in each line.
+    private var known: (names: [String], columns: Columns?) = ([], nil)
+    private var rowsCount: Int = 0
+
+    /// The name of the column that was taken for the time; of the first object, in JSON.
+    public private(set) var timeName: String?
+    /// The first rows that could not be judged, with why; the others are counted alone.
     public private(set) var faults: [(line: Int, why: String)] = []
     /// All of them.
-    public private(set) var faultsCount = 0
+    public private(set) var faultsCount: Int = 0
 
-    /// Begins a log.
-    public init() {}
+    /// Begins a log; nil where `zone`, that of times without one, is none.
+    public init?(addressColumn: String? = nil, timeColumn: String? = nil, zone: String? = nil) {
+        let minutes: Int? = zone.flatMap(LogTimes.minutes)
+        guard zone == nil || minutes != nil else { return nil }
+        self.addressColumn = addressColumn.map { LogTable.letters(of: Array($0.utf8)) }
+        self.timeColumn = timeColumn.map { LogTable.letters(of: Array($0.utf8)) }
+        times = LogTimes(zoneMinutes: minutes)
+    }
 
     /// Reads the whole rows in some bytes.
     ///
     /// - Throws: `.malformedAnswer` for a log without a column of addresses or times.
     public mutating func take(_ bytes: [UInt8], _ body: (SentMessage) -> Void) throws(ClientError) {
-        rest += bytes
-        var start = 0
-        while let end = rest[start...].firstIndex(of: 0x0a) {
-            try read(Array(rest[start..<end]), body)
-            start = end + 1
+        var at: Int = 0
+        var isTaken: Bool = false
+        while !isTaken {
+            do {
+                isTaken = try table.take(bytes.span, from: &at)
+            } catch { throw log("cannot be read: \(error)") }
+            try readRows(body)
         }
-        rest.removeFirst(start)
-        if rest.count > ClientLimits.sentRowBytes { throw log("has a line of more than 64 KiB") }
     }
 
     /// Reads the last row, which may have no line end.
     public mutating func finish(_ body: (SentMessage) -> Void) throws(ClientError) {
-        if !rest.isEmpty { try read(rest, body) }
-        rest = []
-        if isJSON == nil { throw log("is empty") }
+        do { try table.finish() } catch { throw log("cannot be read: \(error)") }
+        try readRows(body)
+        if rowsCount == 0 { throw log("is empty") }
+        if !isJSON, layout == nil { throw nameless }
     }
 
-    private mutating func read(
-        _ row: [UInt8],
-        _ body: (SentMessage) -> Void
-    ) throws(ClientError) {
-        linesCount += 1
-        var row = row
-        if row.last == 0x0d { row.removeLast() }
-        if linesCount == 1, row.starts(with: [0xef, 0xbb, 0xbf]) { row.removeFirst(3) }
-        guard row.contains(where: { $0 > 0x20 }) else { return }
-        guard let isJSON else {
-            self.isJSON = row.first { $0 > 0x20 } == UInt8(ascii: "{")
-            if self.isJSON == true { return read(json: row, body) }
-            return try begin(row)
-        }
-        if isJSON { read(json: row, body) } else { read(fields: fields(of: row), body) }
+    /// Notes a row that cannot be judged.
+    public mutating func fault(_ line: Int, _ why: String) {
+        faultsCount += 1
+        if faults.count < ClientLimits.sentFaultsCount { faults.append((line, why)) }
     }
 
-    /// The first line of a table.
-    private mutating func begin(_ row: [UInt8]) throws(ClientError) {
-        let signs: [UInt8] = [0x2c, 0x3b, 0x09]
-        separator = signs.max { a, b in row.count { $0 == a } < row.count { $0 == b } } ?? 0x2c
-        let names = fields(of: row).map { $0.lowercased().filter { !$0.isWhitespace } }
-        for column in Column.allCases {
-            places[column] = column.names.lazy.compactMap { names.firstIndex(of: $0) }.first
-        }
-        guard places[.address] != nil, places[.time] != nil else {
-            throw log("does not name its columns; its first line needs `address` and `sent`")
-        }
-    }
-
-    private mutating func read(json row: [UInt8], _ body: (SentMessage) -> Void) {
-        do throws(JSONError) {
-            let value = try JSONValue(parsing: row)
-            func word(_ column: Column) -> String? {
-                for name in column.names {
-                    if let text = value[name]?.string { return text }
-                    if let number = value[name]?.integer { return "\(number)" }
-                    if case .number(let number)? = value[name], number > 0, number < 1e14 {
-                        return "\(UInt64(number))"
-                    }
-                }
-                return nil
+    private mutating func readRows(_ body: (SentMessage) -> Void) throws(ClientError) {
+        while let (line, bytes) = table.next() {
+            guard let row = bytes else {
+                fault(line, "it has more than 64 KiB")
+                continue
             }
-            read(word(.address), word(.time), word(.stream), word(.topic), body)
-        } catch { fault("it is no JSON") }
+            guard let first = row.first(where: { $0 > 0x20 }) else { continue }
+            rowsCount += 1
+            if rowsCount == 1 { isJSON = first == UInt8(ascii: "{") }
+            if isJSON {
+                read(json: row, line, body)
+            } else if let (columns, separator) = layout {
+                let cells: [[UInt8]] = LogTable.cells(of: row, separator: separator)
+                if cells.contains(where: { !$0.isEmpty }) { read(cells, columns, line, body) }
+            } else {
+                try begin(row)
+            }
+        }
     }
 
-    private mutating func read(fields: [String], _ body: (SentMessage) -> Void) {
-        func word(_ column: Column) -> String? {
-            places[column].flatMap { $0 < fields.count && !fields[$0].isEmpty ? fields[$0] : nil }
+    /// A line that may name the columns; one with an address does not, and would be passed over.
+    private mutating func begin(_ row: [UInt8]) throws(ClientError) {
+        for separator in ",;\t|".utf8 {
+            let cells: [[UInt8]] = LogTable.cells(of: row, separator: separator)
+            if cells.count > 1, cells.contains(where: { LogTable.addresses(in: $0)?.count == 1 }) {
+                throw nameless
+            }
+            guard let columns = columns(named: cells) else { continue }
+            layout = (columns, separator)
+            timeName = LogTable.letters(of: cells[columns.time])
+            return table.separate(by: separator)
         }
-        read(word(.address), word(.time), word(.stream), word(.topic), body)
+        if rowsCount > SentLog.titleLinesCount { throw nameless }
+    }
+
+    /// Each column of addresses counts: one that is left out would hide whoever stands there.
+    private func columns(named cells: [[UInt8]]) -> Columns? {
+        let names: [String] = cells.map(LogTable.letters)
+        func first(_ wanted: [String]) -> Int? {
+            wanted.lazy.compactMap { names.firstIndex(of: $0) }.first
+        }
+        var addresses: [Int] = names.indices.filter { at in
+            if let addressColumn { return names[at] == addressColumn }
+            return SentLog.addressNames.contains(names[at])
+                || LogTable.addressRank(of: cells[at]) == 0
+        }
+        if addresses.isEmpty, addressColumn == nil {
+            addresses = names.indices.filter { LogTable.addressRank(of: cells[$0]) != nil }
+        }
+        guard !addresses.isEmpty, let time = first(timeColumn.map { [$0] } ?? SentLog.timeNames)
+        else { return nil }
+        addresses += names.indices.filter { names[$0] == "cc" || names[$0] == "bcc" }
+        let perhaps: [Int] = names.indices.filter { at in
+            addressColumn == nil && !addresses.contains(at)
+                && !SentLog.senderWords.contains { names[at].firstRange(of: $0) != nil }
+        }
+        return Columns(
+            count: cells.count,
+            addresses: addresses,
+            perhaps: perhaps,
+            time: time,
+            clock: first(SentLog.clockNames.filter { $0 != names[time] }),
+            stream: first(["stream"]),
+            topic: first(["topic", "list"])
+        )
+    }
+
+    private mutating func read(json row: [UInt8], _ line: Int, _ body: (SentMessage) -> Void) {
+        let members: [JSONMember]
+        do { members = try JSONValue(parsing: row).members ?? [] } catch {
+            return fault(line, "it is no JSON")
+        }
+        let names: [String] = members.map(\.name)
+        if names != known.names { known = (names, columns(named: names.map { Array($0.utf8) })) }
+        guard let columns = known.columns else {
+            return fault(line, "it lacks a member `address` or `sent`")
+        }
+        timeName = timeName ?? LogTable.letters(of: Array(names[columns.time].utf8))
+        read(members.map { Array(SentLog.text(of: $0.value).utf8) }, columns, line, body)
+    }
+
+    /// A value as a cell would have it.
+    private static func text(of value: JSONValue) -> String {
+        if let all = value.array { return all.map(text).joined(separator: ", ") }
+        if let address = value["email"] ?? value["address"] { return text(of: address) }
+        return value.isNull ? "" : value.string ?? value.text
     }
 
     private mutating func read(
-        _ address: String?,
-        _ time: String?,
-        _ stream: String?,
-        _ topic: String?,
+        _ cells: [[UInt8]],
+        _ columns: Columns,
+        _ line: Int,
         _ body: (SentMessage) -> Void
     ) {
-        guard let address else { return fault("it names no address") }
-        guard let time, let millis = millis(of: time) else {
-            return fault("its time is neither RFC 3339 nor seconds since 1970")
+        func cell(_ at: Int?) -> [UInt8] { at.flatMap { $0 < cells.count ? cells[$0] : nil } ?? [] }
+        func name(_ at: Int?) -> String? {
+            cell(at).isEmpty ? nil : String(decoding: cell(at), as: UTF8.self).lowercased()
         }
+        let found: [[[UInt8]]?] = columns.addresses.map { LogTable.addresses(in: cell($0)) }
+        let more: [[[UInt8]]?] = columns.perhaps.map(cell).filter { $0.contains(0x40) }
+            .map(LogTable.addresses)
+        let addresses: [String] = (found + more).flatMap { $0 ?? [] }.map {
+            String(decoding: $0, as: UTF8.self)
+        }
+        guard !addresses.isEmpty else { return fault(line, "it names no address") }
+        let joined: ClosedRange<UInt64>? = columns.clock.flatMap { at in
+            cell(at).isEmpty ? nil : times.read(cell(columns.time) + [0x20] + cell(at))
+        }
+        guard let millis = joined ?? times.read(cell(columns.time)) else {
+            return fault(line, "its time is no date, and no count of seconds since 1970")
+        }
+        if found.contains(nil) {
+            fault(line, "one of its addresses is none")
+        } else if cells.dropFirst(columns.count).contains(where: { !$0.isEmpty }) {
+            fault(line, "it has more cells than there are columns")
+        }
+        let (stream, topic): (String?, String?) = (name(columns.stream), name(columns.topic))
         body(
             SentMessage(
-                line: linesCount,
-                address: address,
+                line: line,
+                addresses: addresses,
                 millis: millis,
                 stream: stream,
                 topic: topic
@@ -156,44 +249,11 @@ public struct SentLog: Sendable {
         )
     }
 
-    private mutating func fault(_ why: String) {
-        faultsCount += 1
-        if faults.count < ClientLimits.sentFaultsCount { faults.append((linesCount, why)) }
-    }
-
-    /// RFC 3339, or a number: of milliseconds where seconds would lie beyond the year 5000.
-    private func millis(of text: String) -> UInt64? {
-        if let millis = Timestamp.parse(text) { return millis }
-        guard let number = UInt64(text.prefix { $0 != "." }), number > 0,
-            number <= Timestamp.latestMillis
-        else { return nil }
-        return number > 95_617_584_000 ? number : number * 1_000
-    }
-
-    /// The cells of a row; `""` inside of quotes is a quote.
-    private func fields(of row: [UInt8]) -> [String] {
-        var fields: [String] = []
-        var cell: [UInt8] = []
-        var isQuoted = false
-        var at = 0
-        while at < row.count {
-            let byte = row[at]
-            if byte == 0x22 {
-                if isQuoted, at + 1 < row.count, row[at + 1] == 0x22 {
-                    cell.append(byte)
-                    at += 1
-                } else {
-                    isQuoted.toggle()
-                }
-            } else if byte == separator, !isQuoted {
-                fields.append(String(decoding: cell, as: UTF8.self))
-                cell.removeAll(keepingCapacity: true)
-            } else {
-                cell.append(byte)
-            }
-            at += 1
-        }
-        return fields + [String(decoding: cell, as: UTF8.self)]
+    private var nameless: ClientError {
+        log(
+            "has no line that names a column of addresses and one of times; call them `address` "
+                + "and `sent`, or pass --address-column and --time-column"
+        )
     }
 
     private func log(_ what: String) -> ClientError { .malformedAnswer("the log \(what)") }

@@ -130,6 +130,8 @@ public enum Setting: Equatable, Sendable {
     case ledger(number: UInt64, head: [UInt8], sealedMillis: UInt64)
     /// How the pages of a tenant look.
     case pages(TenantID, json: [UInt8])
+    /// How long a tenant keeps what has ended under one reason.
+    case retention(TenantID, Retention)
     /// The recovery key, by both public halves, that the founder or the one before it names.
     case recovery(after: [UInt8], key: [UInt8])
     /// When a backup was last made and proved.
@@ -167,6 +169,8 @@ public enum Setting: Equatable, Sendable {
             case .ban(let digest, _): "ban/" + digest.bytes.map { hex($0) }.joined()
             case .ledger: "ledger"
             case .pages(let tenant, _): "pages/" + hex(tenant.raw)
+            case .retention(let tenant, let rule):
+                "retention/" + hex(tenant.raw) + "/" + hex(rule.reason.raw)
             // The path begins with the slash.
             case .prefix(let path, _): "prefix" + path
             case .recovery(let after, _): "recovery/" + hex(after)
@@ -250,6 +254,9 @@ public enum Setting: Equatable, Sendable {
         case .pages(let tenant, let json):
             out.append(bigEndian: tenant.raw)
             out.append(field: json)
+        case .retention(let tenant, let retention):
+            out.append(bigEndian: tenant.raw)
+            retention.encode(into: &out)
         case .prefix(let path, let isAllowed):
             out.append(field: Array(path.utf8))
             out.append(isAllowed ? 1 : 0)
@@ -361,6 +368,9 @@ public enum Setting: Equatable, Sendable {
         case "pages":
             let tenant = TenantID(raw: try cursor.u64(bytes))
             self = .pages(tenant, json: try cursor.field(bytes, limit: Limits.pagesSettingBytes))
+        case "retention":
+            let tenant = TenantID(raw: try cursor.u64(bytes))
+            self = .retention(tenant, try Retention(bytes, at: &cursor))
         case "prefix":
             let path = try cursor.name(bytes)
             self = .prefix(path, isAllowed: try cursor.flag(bytes))

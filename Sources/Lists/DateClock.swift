@@ -5,6 +5,8 @@ struct DateClock {
     private(set) var thousandths = 0
     /// Minutes that the zone is ahead of UTC.
     private(set) var offsetMinutes = 0
+    /// A zone was named.
+    private(set) var hasZone = false
 
     init(seconds: Int) { self.seconds = seconds }
 
@@ -23,6 +25,9 @@ struct DateClock {
         }
         guard let hour = Self.hour(Int(hour.value), &tokens) else { return nil }
         seconds = hour * 3_600 + minute * 60 + second
+        hasZone =
+            tokens.isNext("+") || tokens.isNext("-")
+            || tokens.word.flatMap { DateWords.zones[letters: $0] } != nil
         guard let offset = Self.offset(&tokens) else { return nil }
         offsetMinutes = offset
     }

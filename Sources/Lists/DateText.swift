@@ -61,6 +61,9 @@ struct DateText {
         clock == nil && (month != nil || numbers.count == 3 || numbers[0].digits == 8)
     }
 
+    /// It is the same moment wherever it is read: a time with its zone, or a count since 1970.
+    var isMoment: Bool { clock?.hasZone ?? (!isDay && numbers[0].digits != 14) }
+
     /// `0000-00-00` and `0001-01-01`: how MySQL, Go and .NET write that there is none.
     var isZero: Bool {
         guard numbers.count == 3 else { return false }

@@ -99,6 +99,9 @@ struct Checkpointer {
         case .trimFeed(let last):
             if try checkpoint.trimFeed(through: last) { handover.putBack(errand) }
         case .fill(let next): fill = FilterFill(next)
+        case .expire(var expiry):
+            let hasMore = try expiry.step(state, limit: Limits.expiryMarksCount)
+            if hasMore { handover.putBack(.expire(expiry)) }
         }
     }
 

@@ -102,7 +102,7 @@ extension WriteTransaction {
         }
     }
 
-    private func firstKey(from start: [UInt8], in table: Table) throws(StorageError) -> [UInt8]? {
+    func firstKey(from start: [UInt8], in table: Table) throws(StorageError) -> [UInt8]? {
         var found: [UInt8]?
         let cursor = try self.cursor(table)
         _ = try cursor.seek(start) { key, _ in found = key.copied }

@@ -76,16 +76,23 @@ final class Handover: Sendable {
         case trimFeed(UInt64)
         /// Begin to fill a filter.
         case fill(Fill)
+        /// Go on deleting what has expired.
+        case expire(Expiry)
 
         /// Whether it waits until no merge is due: there may be a million changes to forget.
-        var isPatient: Bool { if case .trimFeed = self { true } else { false } }
+        var isPatient: Bool {
+            switch self {
+            case .trimFeed, .expire: true
+            default: false
+            }
+        }
 
-        /// Whether the other one need not be done any more, so that no more than ten wait.
+        /// Whether the other one need not be done any more, so that no more than eleven wait.
         func replaces(_ other: Errand) -> Bool {
             switch (self, other) {
             case (.forgetDamage, .forgetDamage), (.joined, .joined), (.raise, .raise),
                 (.audit, .audit), (.adopt, .adopt), (.keep, .keep), (.note, .note),
-                (.cuts, .cuts), (.trimFeed, .trimFeed), (.fill, .fill):
+                (.cuts, .cuts), (.trimFeed, .trimFeed), (.fill, .fill), (.expire, .expire):
                 true
             default: false
             }

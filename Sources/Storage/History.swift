@@ -67,6 +67,20 @@ public struct PastSuppression: Equatable, Sendable {
     }
 }
 
+extension [PastSuppression] {
+    /// When one of these was lifted; 0 where it was not, 1 where this node did not see when.
+    ///
+    /// A consent that names a suppression lifts those before it of the same life as well.
+    public func lifted(_ one: PastSuppression) -> UInt64 {
+        let dot = one.suppression.dot
+        return filter { later in
+            let next = later.suppression.dot
+            return later.key == one.key && next.origin == dot.origin
+                && next.sequence >= dot.sequence && later.liftedMillis > 0
+        }.map(\.liftedMillis).min() ?? 0
+    }
+}
+
 /// What happened to one mark in a checkpoint.
 struct MarkPassage {
     let key: MarkKey
@@ -178,6 +192,28 @@ extension ReadTransaction {
             return true
         }
         return found
+    }
+
+    /// What the next checkpoint will keep of a person: a history is asked right after a change.
+    public func coming(
+        of person: Person,
+        under overlay: Overlay
+    ) throws(StorageError) -> (past: [PastSuppression], proofs: [Proof]) {
+        let arrivals = overlay.changes(of: person)
+        var past: [PastSuppression] = []
+        for key in Set(arrivals.map { $0.change.markKey($0.nth) }) {
+            var before = Mark()
+            if case .present(let stored) = try mark(key) { before = stored }
+            let own = arrivals.filter { $0.change.markKey($0.nth) == key }
+            var after = before
+            for (change, nth) in own { after.merge(change.mark(nth)) }
+            past += MarkPassage(key: key, before: before, arrivals: own, after: after).dropped
+        }
+        let proofs: [Proof] = arrivals.compactMap { change, _ in
+            guard case .consent(let key, _, let evidence) = change.body else { return nil }
+            return Proof(key: key, dot: change.dot, millis: change.time.wallMillis, evidence)
+        }
+        return (past, proofs)
     }
 
     /// Since when this node has seen every change by itself, in milliseconds since 1970; nil before

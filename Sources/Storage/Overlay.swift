@@ -179,6 +179,18 @@ public struct Overlay: Sendable {
         newest[person].map { entries(from: $0) } ?? []
     }
 
+    /// A person's last changes in order, each with which of its marks is theirs.
+    func changes(of person: Person) -> [(change: Change, nth: Int)] {
+        var found: [(change: Change, nth: Int)] = []
+        var number = newest[person] ?? 0
+        while number >= firstNumber + UInt64(gone) {
+            let one = arrival(number)
+            found.append((one.change, one.nth))
+            number = one.previous
+        }
+        return found.reversed()
+    }
+
     /// What changed under one key.
     public func mark(_ key: MarkKey) -> Mark? {
         marks(of: key.person).first { $0.key == key }?.mark

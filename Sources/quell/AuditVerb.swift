@@ -8,9 +8,9 @@ struct Audit: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "List mail that was sent after an opt-out.",
         discussion: """
-            The log is CSV whose first line names the columns address and sent, and where it has \
-            them stream and topic; or one JSON object a line with these names. Times are RFC 3339 \
-            or seconds since 1970. The key needs the scopes link, export and suppress.
+            The log is CSV with a line that names the columns address and sent, and where it has \
+            them stream and topic; or one JSON object a line with these names. The key needs the \
+            scopes link, export and suppress.
 
             Exit code 0: nothing was sent that should not have been; 1: something was; 2: nothing \
             was found, and not every message could be judged.
@@ -31,6 +31,16 @@ struct Audit: ParsableCommand {
     var stream: String?
     @Option(name: .long, help: "Topic of messages whose row names none. (default: any)")
     var topic: String?
+    @Option(name: .long, help: "Name of the column of addresses. (default: found)")
+    var addressColumn: String?
+    @Option(name: .long, help: "Name of the column of times. (default: found)")
+    var timeColumn: String?
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: "Zone of times without one, as UTC or +02:00. (default: any)"
+    )
+    var zone: String?
     @Option(name: .long, help: "A stream of receipts and the like; repeatable.")
     var transactional: [String] = []
     @Option(name: .long, help: "How long after an opt-out mail may still go out, as 60s or 10d.")
@@ -46,7 +56,6 @@ struct Audit: ParsableCommand {
         var messages = 0
         var findings = 0
         var invalid = 0
-        var unknown = 0
         /// By the name of a deadline.
         var late: [String: Int] = [:]
         /// Somebody whose history says since when nodes know everything.
@@ -66,7 +75,8 @@ struct Audit: ParsableCommand {
         let doors = try target.publicDoors()
         let nodes = try EveryNode(doors)
         let input = try open()
-        var log = SentLog()
+        guard var log = SentLog(addressColumn: addressColumn, timeColumn: timeColumn, zone: zone)
+        else { throw Failure(.usage, "--zone: write UTC, +02:00 or -05:00") }
         var total = Total()
         var isEnd = false
         while !isEnd {
@@ -84,6 +94,7 @@ struct Audit: ParsableCommand {
                 if let fault { throw fault }
             } catch { throw Failure(.rejectedRows, "\(sent): \(error)") }
             if audit.count > 0 { try judge(&audit, doors, nodes, &total) }
+            for (line, why) in audit.unjudged { log.fault(line, why) }
         }
         try end(log, total, nodes)
     }
@@ -123,11 +134,7 @@ struct Audit: ParsableCommand {
         total.somebody = total.somebody ?? audit.somebody
         for (address, messages) in audit.undecided() {
             let history = try nodes.history(of: address)
-            let before = audit.findings.count
-            let unknown = audit.judge(messages, by: history)
-            let found = audit.findings.count - before
-            // What a node knows that was not reached may be the opt-out.
-            total.unknown += nodes.unreached.isEmpty ? unknown : messages.count - found
+            audit.judge(messages, by: history, isWhole: nodes.unreached.isEmpty)
         }
         for finding in audit.findings.sorted(by: { $0.message.line < $1.message.line }) {
             write(finding)
@@ -142,7 +149,7 @@ struct Audit: ParsableCommand {
         let message = finding.message
         guard json else {
             let why = "\(finding.reason) since \(finding.since)"
-            print("line \(message.line)\tsent \(message.time)\t\(why)")
+            print("line \(message.line)\tsent \(message.times)\t\(why)")
             return
         }
         print(
@@ -154,12 +161,15 @@ struct Audit: ParsableCommand {
     }
 
     private func end(_ log: SentLog, _ total: Total, _ nodes: EveryNode) throws {
+        if let name = log.timeName, timeColumn == nil, name != "sent" {
+            note("times are those of the column `\(name)`; --time-column names another")
+        }
         for fault in log.faults { note("line \(fault.line): \(fault.why)") }
         var wholeSince: String?
         if let address = total.somebody {
             wholeSince = try nodes.history(of: address).wholeSince
         }
-        let unjudged = total.unknown + log.faultsCount
+        let unjudged = log.faultsCount
         for one in OptOutDeadline.all where deadlines {
             let count = total.late[one.name] ?? 0
             let row = JSONText.object([
@@ -185,7 +195,8 @@ struct Audit: ParsableCommand {
             }
         }
         if total.findings > 0 { finish(.no) }
-        if unjudged > 0 { finish(.unknown) }
+        if total.messages + unjudged == 0 { note("the log has no messages") }
+        if unjudged > 0 || total.messages == 0 { finish(.unknown) }
     }
 
     private func open() throws(Failure) -> FileHandle {

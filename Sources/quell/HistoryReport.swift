@@ -45,6 +45,10 @@ struct HistoryReport {
             let time = erasure.at ?? "an unknown time"
             print("opt-outs and consents from before the erasure of \(time) may be gone")
         }
+        if let time = history.expiredBefore { print("what ended before \(time) may be gone") }
+        if history.lines.contains(where: { $0.source == "import" }) {
+            print("an import has its list's date where that had one, and denies since it came")
+        }
         if let since = history.wholeSince { print("every change since \(since) is here") }
     }
 
@@ -52,8 +56,9 @@ struct HistoryReport {
     static func text(of line: HistoryLine) -> String {
         let place = "\(line.stream ?? "?"):\(line.topic ?? "?")"
         let time = line.at ?? "at an unknown time"
+        let nodes = "on " + line.nodes.joined(separator: ",")
         if line.isConsent {
-            return "\(time)\tlifted\t\(place)\t\(line.reason)\t\(line.evidence ?? "")"
+            return "\(time)\tlifted\t\(place)\t\(line.reason)\t\(line.evidence ?? "")\t\(nodes)"
         }
         let end =
             if line.stands {
@@ -61,10 +66,10 @@ struct HistoryReport {
             } else if let lifted = line.lifted {
                 "lifted \(lifted)"
             } else {
-                line.until.map { "ended \($0)" } ?? "lifted"
+                line.isLifted ? "lifted" : line.until.map { "ended \($0)" } ?? "lifted"
             }
         let source = line.source.map { "by \($0)" } ?? ""
-        return "\(time)\tsuppressed\t\(place)\t\(line.reason)\t\(source)\t\(end)"
+        return "\(time)\tsuppressed\t\(place)\t\(line.reason)\t\(source)\t\(end)\t\(nodes)"
     }
 }
 

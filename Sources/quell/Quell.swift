@@ -16,7 +16,7 @@ import Node
             TenantVerb.self, StreamVerb.self, TopicVerb.self, KeyVerb.self, LinkKeyVerb.self,
             LinkSecretVerb.self, AdminKeyVerb.self, ClusterKeyVerb.self, RecoveryKeyVerb.self,
             ReportVerb.self, Erase.self, ScrubVerb.self, Verify.self, ProofVerb.self,
-            SealVerb.self, TrailVerb.self, PagesVerb.self,
+            SealVerb.self, TrailVerb.self, PagesVerb.self, RetentionVerb.self,
             DeployerVerb.self, ContextVerb.self, Doctor.self, Voters.self, Leave.self, Evict.self,
             UpgradeVerb.self, Backup.self, RestoreVerb.self, Recover.self, Forward.self, Audit.self,
             UndoVerb.self, Lint.self, Fn.self, FunctionChild.self, MailChildVerb.self,

@@ -1,5 +1,6 @@
 """`quell audit`: of a log of sent mail, exactly what went out after an opt-out."""
 
+import gzip
 import json
 import time
 
@@ -95,6 +96,61 @@ def test_what_cannot_be_read_is_not_left_out(cluster, tmp_path):
     assert done.returncode == 2 and "line 2: its time" in done.stderr, done
     done = quell("audit", "--sent", log, "--cluster", cluster.file)
     assert done.returncode == 65 and "--stream" in done.stderr, done
+
+
+WHEN = "2026-07-01T10:00:00Z"
+LOGS = {
+    "spreadsheet": "Versand Juli\r\n\r\nE-Mail;Datum\r\n{0};01.07.2026 10:00\r\n".encode(),
+    "day": b"Email Address,Sent At\r{0},20260701\r",
+    "names": f'to,sent\n"Ann <ok@people.example>, Bob <{{0}}>",{WHEN}\n'.encode(),
+    "link": f"to,sent\nmailto:{{0}}\u00a0,{WHEN}\n".encode(),
+    "copy": f"to,cc,sent,stream\nok@people.example,{{0}},{WHEN},Marketing\n".encode(),
+    "lines": f'subject,to,sent\n"one\ntwo",{{0}},{WHEN}\n'.encode(),
+    "quote": (f'to,sent,subject\nok@people.example,{WHEN},"Sale\n{{0}},{WHEN},Hi\n'
+              f'ok@people.example,{WHEN},12"\n').encode(),
+    "other": f"from,to,Cc 2,sent\nnews@shop.example,ok@people.example,{{0}},{WHEN}\n".encode(),
+    "last": f"email,date,Last sent\n{{0}},2026-01-01,{WHEN}\n".encode(),
+    "both": f"address,user_email,sent\n{{0}},ok@people.example,{WHEN}\n".encode(),
+    "json": f'{{"To":["ok@people.example","{{0}}"],"Timestamp":"{WHEN}"}}\n'.encode(),
+}
+
+
+@pytest.mark.parametrize("form", ["utf-8", "utf-8-sig", "utf-16", "gzip"])
+def test_logs_as_people_have_them(cluster, tmp_path, form):
+    """Each has one message to somebody who had opted out a month before."""
+    reader = address()
+    imported(cluster, tmp_path, [reader], 1_780_300_000)
+    for name, text in LOGS.items():
+        text = text.replace(b"{0}", reader.encode())
+        (tmp_path / name).write_bytes(
+            gzip.compress(text) if form == "gzip" else text.decode().encode(form))
+        total = audit(cluster, tmp_path / name, "--stream", "marketing", code=1)[1]
+        assert (total["violations"], total["unjudged"]) == (1, 0), name
+
+
+def test_nothing_doubtful_passes(cluster, tmp_path):
+    """Each such row is named with its cause, and the others are judged all the same."""
+    reader = address()
+    imported(cluster, tmp_path, [reader], 1_782_900_000)
+    text = (f"to,sent,topic\nBob Smith,{WHEN},\n{reader},46204,\n{reader},2026-07-01 11:00,\n"
+            f"{address()},2026-08-01,Summer Sale\n{address()},2026-07-01,news\n")
+    flags = ("audit", "--sent", "-", "--stream", "marketing", "--cluster", cluster.file)
+    done = quell(*flags, stdin=text)
+    assert done.returncode == 2 and "4 could not be judged" in done.stdout, done
+    for said in ("2: it names no address", "3: its time is no date", "4: its time is not exact",
+                 '5: no node knows the stream and topic "marketing:summer sale"'):
+        assert f"line {said}" in done.stderr
+    assert "line 4\t" in quell(*flags, "--zone", "UTC", stdin=text).stdout
+    assert "0 after an opt-out" in quell(*flags, "--zone", "+02:00", stdin=text).stdout
+    assert quell(*flags, stdin="to,sent\n").returncode == 2
+    for clock, code in (("09:00", 0), ("11:00", 1)):
+        apart = f"to,date,time\n{reader},2026-07-01,{clock}\n"
+        assert quell(*flags, "--zone", "UTC", stdin=apart).returncode == code
+    assert quell(*flags, stdin=f"from,to,sent\n{reader},{address()},2026-08-01\n").returncode == 0
+    other = f"who,when\n{reader},2026-08-01\n"
+    assert quell(*flags, stdin=other).returncode == 65
+    named = quell(*flags, "--address-column", "Who", "--time-column", "when", stdin=other)
+    assert named.returncode == 1
 
 
 @pytest.mark.alone

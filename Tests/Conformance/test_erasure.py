@@ -74,7 +74,7 @@ def test_nothing_is_left(fresh, tmp_path):
     assert {"state.mdb", "log"} <= {
         name.split("/")[1].lstrip("0123456789.") for name in files_with(needles, away.data)}
 
-    done = quell("erase", reader, "--cluster", three.file)
+    done = quell("erase", reader, "--out", tmp_path / "certificate", "--cluster", three.file)
     assert done.returncode == 2 and "not yet certified by n3" in done.stderr, done
     assert "erased on n1, n2:" in done.stdout
     since = api.check(reader)["since"]
@@ -85,6 +85,9 @@ def test_nothing_is_left(fresh, tmp_path):
     checked = verify((tmp_path / "certificate").read_text(), public_key(three))
     assert checked.returncode == 0 and "erased on n1, n2, n3:" in checked.stdout, checked
     assert not any(word in checked.stdout for word in PLAIN)
+    for word, whom in (("erase", reader), ("erase", other), ("report", other)):
+        again = quell(word, whom, "--out", tmp_path / "certificate", "--cluster", three.file)
+        assert (again.returncode, again.stdout) == (78, ""), "a whole one is never replaced"
     three.settle()
     assert repair(three)[0] == 0
     (tmp_path / "certificate").unlink()

@@ -46,6 +46,20 @@ def test_every_change_stays(three):
         assert {line["topic"] for line in (out, lifted, again)} == {"news"}
 
 
+def test_a_change_is_there_with_its_answer(three):
+    """No checkpoint is waited for; and the command says which nodes keep each line."""
+    reader, api = address(), Api(three.node)
+    for count in (2, 4):
+        api.suppress(reader)
+        assert api.consent(reader, api.ids(reader), method="phone").status == 200
+        lines = history(api, reader)
+        assert [line["event"] for line in lines] == ["suppressed", "lifted"] * (count // 2)
+        assert lines[-2]["lifted"] == lines[-1]["at"] and lines[-1]["evidence"]["method"] == "phone"
+    assert api.ok("GET", f"/v1/report?address={reader}") and history(api, reader) == lines
+    eventually(lambda: [line["nodes"] for line in shown(three, reader)["history"]]
+               == [["n1", "n2", "n3"]] * 4, "on every node")
+
+
 def test_evidence_is_for_who_may_lift(three):
     """A key without the scope `consent` sees that somebody was lifted, and not how they agreed."""
     reader, api = address(), Api(three.node)

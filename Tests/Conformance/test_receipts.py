@@ -117,8 +117,15 @@ def test_the_regulators_question(three, tmp_path):
     offline = verify(file.read_text(), public_key(three))
     assert offline.returncode == 0, offline
     assert offline.stdout.splitlines()[:-1] == done.stdout.splitlines()[:-1]
+    assert "marketing:news\tallowed again since" in done.stdout
+    saved = "\ufeff" + file.read_text().replace("\n", "\r\n")
+    assert verify(saved, public_key(three)).stdout == offline.stdout, "as an editor saves it"
     part = verify("\n".join(file.read_text().split()[:2]), public_key(three))
     assert part.returncode == 2 and "may lack what n3 knows" in part.stdout
+
+    api.suppress(reader)
+    again = quell("report", reader, "--cluster", three.file).stdout
+    assert "allowed again from" in again and f" to {api.marks(reader)[0]['since']}\n" in again
 
     path = f"/v1/report?address={reader}"
     poor = said(Api(three.node, three.add_key("suppress")).ok("GET", path)["statement"])

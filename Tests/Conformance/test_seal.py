@@ -20,9 +20,9 @@ def three(tmp_path_factory):
         yield made
 
 
-def seal(cluster, ledger, *flags, code=0):
+def seal(cluster, ledger, *flags, code=0, env=None):
     """What `quell seal` prints."""
-    done = quell("seal", ledger, *flags, "--cluster", cluster.file)
+    done = quell("seal", ledger, *flags, "--cluster", cluster.file, env=env)
     assert done.returncode == code, done
     return done.stdout + done.stderr
 

@@ -137,6 +137,8 @@ extension NodeLoop: HTTPService {
         case .trail: try trail(call, into: &answer)
         case .look: try pages(call, into: &answer)
         case .setLook: return try setPages(call, by: admin, exchange)
+        case .retention: try retention(call, into: &answer)
+        case .setRetention: return try setRetention(call, by: admin, exchange)
         case .leave: try leave(into: &answer)
         case .evict: try evict(call, into: &answer)
         case .changeVoters: return try changeVoters(try call.json(), exchange)

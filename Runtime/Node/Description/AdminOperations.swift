@@ -24,6 +24,8 @@ extension AdminRoute: DescribedRoutes {
         case .traffic: .traffic
         case .look: .look
         case .setLook: .setLook
+        case .retention: .retention
+        case .setRetention: .setRetention
         case .status: Operation("This node.", answer: .status)
         case .members:
             Operation(

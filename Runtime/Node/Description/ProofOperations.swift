@@ -21,6 +21,7 @@ extension Operation {
         answer: .object([
             "node": .text, "node_id": .id, "facts": .text, "next": Shape.text.orNull, "at": .time,
             "ledger": Shape.head.orNull, "nodes": .list(.text),
+            "expired": .list(.object(["tenant": .id, "reason": .count, "before": .time])),
         ])
     )
 
@@ -54,6 +55,21 @@ extension Operation {
                 .object(["tenant": .text, "rows": .count, "first": .time, "last": .time])
             ),
         ])
+    )
+
+    static let retention = Operation(
+        "For how many days a tenant keeps what has ended, by reason.",
+        query: [Parameter("tenant", .name, "The tenant.", isRequired: true)],
+        answer: .object(["days": .anyObject]),
+        .notFound
+    )
+
+    static let setRetention = Operation(
+        "Set the days of some reasons, or null for no end; what is older is deleted.",
+        json: .object(["tenant": .name, "days": .anyObject]),
+        answer: .object(["days": .anyObject]),
+        .notFound,
+        .unprocessable
     )
 
     static let look = Operation(

@@ -26,6 +26,7 @@ extension PublicRoute: DescribedRoutes {
                 query: [Parameter("address", .address, "Whom it is about.", isRequired: true)],
                 answer: .object([
                     "history": .list(.happening), "node": .text, "whole_since": Shape.time.orNull,
+                    "expired_before": Shape.time.orNull,
                 ])
             )
         case .report: .report
@@ -259,7 +260,7 @@ extension Shape {
         ],
         optional: [
             "source": text, "key": text, "stands": flag, "until": time, "lifted": time,
-            "evidence": anyObject.orNull,
+            "lifted_unseen": flag, "evidence": anyObject.orNull,
         ]
     )
     fileprivate static let link = object(

@@ -121,6 +121,8 @@ final class NodeLoop: Turn {
     private var drainDeadlineNanos: UInt64?
     /// When a node that has left ends.
     var farewellNanos: UInt64?
+    /// When what has expired is next looked for.
+    var expiresNanos: UInt64 = 0
     private var lastTickNanos: UInt64 = 0
     /// Why the node must end; nil while it is well.
     private(set) var ending: Ending?
@@ -470,6 +472,7 @@ final class NodeLoop: Turn {
         view.show(sequence, change)
         shown.append(.show(sequence: sequence, change))
         if let register = change.register { adopt(register) }
+        if case .retention? = change.register?.setting { expiresNanos = 0 }
         if change.register?.final == true { backups.revoked() }
     }
 
@@ -530,6 +533,7 @@ final class NodeLoop: Turn {
         clocksTick()
         upgradeTick()
         keysTick(now: now)
+        retentionTick(now: now)
         desk.tick()
         backups.tick(now: now)
         deploys.tick(now: now)

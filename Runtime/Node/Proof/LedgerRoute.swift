@@ -37,6 +37,19 @@ extension NodeLoop {
             json.time(millis: now().wallMillis)
             json.ledger(catalog.ledgerHead)
             json.nodes("nodes", keepers)
+            json.key("expired")
+            json.beginArray()
+            for (tenant, reasons) in horizons {
+                for (reason, millis) in reasons {
+                    json.beginObject()
+                    json.field("tenant", hexText(tenant.raw))
+                    json.field("reason", Int(reason.raw))
+                    json.key("before")
+                    json.time(millis: millis)
+                    json.endObject()
+                }
+            }
+            json.endArray()
             json.endObject()
         }
     }

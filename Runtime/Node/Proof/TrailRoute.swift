@@ -78,6 +78,8 @@ extension NodeLoop {
         case .topic(_, _, _, let name)?: return "topic " + name
         case .format(let number)?: return "format \(number)"
         case .ledger(let number, let head, _)?: return "seal \(number): \(hexText(head))"
+        case .retention(_, let rule)?:
+            return "\(rule.reason.name ?? "newer")=" + (rule.days.map { "\($0)d" } ?? "forever")
         case .signers(let roster)?:
             let lists: [String] = [roster.admins, roster.retired].map { keys in
                 let names: [String] = keys.map { authors[$0] ?? hexText($0) }

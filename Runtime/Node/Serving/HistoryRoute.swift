@@ -3,7 +3,7 @@
 //     {"history":[{"at","event":"suppressed","stream","topic","reason","id","source",
 //                                                       "key","stands","lifted","until"},
 //                 {"at","event":"lifted","stream","topic","reason","id","evidence"}],
-//      "node","whole_since"}
+//      "node","whole_since","expired_before"}
 //
 // Three places tell it: the marks, with their newest suppressions; what the marks name no more
 // (Storage/History.swift); the proofs of consents. Each node tells what it saw. Rows of two nodes
@@ -53,14 +53,20 @@ extension ServingLoop {
         }
     }
 
-    /// Writes `history` and `whole_since` into an open object.
+    /// Writes `history`, `whole_since` and `expired_before` into an open object.
     func history(
         of person: Person,
         _ tenant: KnownTenant,
         proves: Bool
     ) throws -> (inout JSONWriter) -> Void {
         let (all, fromMillis) = try happenings(of: person)
-        return { [self] json in
+        var expiredMillis: UInt64 = 0
+        let nowMillis = now().wallMillis
+        try view.forEachMark(of: person) { key, _ in
+            let horizon = tenant.retention[key.reason]?.horizon(nowMillis: nowMillis) ?? 0
+            expiredMillis = max(expiredMillis, horizon)
+        }
+        return { [self, expiredMillis] json in
             json.key("history")
             json.beginArray()
             for one in all {
@@ -69,7 +75,10 @@ extension ServingLoop {
             }
             json.endArray()
             json.key("whole_since")
-            if let fromMillis { json.time(millis: fromMillis) } else { json.null() }
+            let whole = fromMillis.map { max($0, expiredMillis) }
+            if let whole { json.time(millis: whole) } else { json.null() }
+            json.key("expired_before")
+            if expiredMillis > 0 { json.time(millis: expiredMillis) } else { json.null() }
         }
     }
 
@@ -89,6 +98,12 @@ extension ServingLoop {
             // A damaged one has lost what it knew.
             if mark == nil { fromMillis = nil }
             marks[key] = mark
+        }
+        var proofs = try view.proofs(of: person)
+        if marks[person.erasure]?.suppressions.isEmpty ?? true {
+            let coming = try view.coming(of: person)
+            past += coming.past
+            proofs += coming.proofs.filter { one in !proofs.contains { $0.dot == one.dot } }
         }
         if let erasure = marks[person.erasure], let from = fromMillis {
             // Nothing is kept from before an erasure, nor while it stands.
@@ -112,18 +127,12 @@ extension ServingLoop {
             guard !all.contains(where: { $0.dot == dot && $0.key == one.key }) else { continue }
             var line = Happening(key: one.key, dot: dot, millis: suppression.time.wallMillis)
             line.suppression = suppression
-            // A consent that names a suppression lifts those before it of the same life as well.
-            line.liftedMillis =
-                past.filter { later in
-                    let next = later.suppression.dot
-                    return later.key == one.key && next.origin == dot.origin
-                        && next.sequence >= dot.sequence && later.liftedMillis > 0
-                }.map(\.liftedMillis).min() ?? 0
+            line.liftedMillis = past.lifted(one)
             line.stands =
                 !(marks[one.key]?.covers(dot) ?? false) && suppression.isLive(atSeconds: seconds)
             all.append(line)
         }
-        for proof in try view.proofs(of: person) {
+        for proof in proofs {
             var line = Happening(key: proof.key, dot: proof.dot, millis: proof.millis)
             line.proof = proof
             all.append(line)
@@ -163,6 +172,7 @@ extension JSONWriter {
                 key("lifted")
                 time(millis: one.liftedMillis)
             }
+            if one.liftedMillis == 1 { field("lifted_unseen", true) }
         } else if proves, let proof = one.proof {
             key("evidence")
             evidence(of: proof, tenant.ring)

@@ -310,6 +310,14 @@ struct View: Judge, ~Copyable {
         return (try reader.past(of: person), try reader.historyFromMillis())
     }
 
+    /// What the state will have of that, and of proofs, after the next checkpoint.
+    mutating func coming(
+        of person: Person
+    ) throws(StorageError) -> (past: [PastSuppression], proofs: [Proof]) {
+        try renew()
+        return try reader.coming(of: person, under: overlay)
+    }
+
     /// Whether the state has an erasure of the person, and nothing else of them but marks.
     mutating func isErased(_ person: Person) throws(StorageError) -> Bool {
         try renew()

@@ -87,6 +87,8 @@ public struct Ledger: Sendable {
         let content: LedgerFact.Content
         /// A seal has noted that this suppression stands no more.
         var isLifted: Bool = false
+        /// It came, or was lifted, after this: when the seal before was begun that read every node.
+        var afterMillis: UInt64 = 0
         /// Of a `Sealing`: some node still has it.
         var isSeen: Bool = false
         /// Of a `Sealing`: no seal had it.
@@ -124,15 +126,18 @@ public struct Ledger: Sendable {
     private mutating func read(_ bytes: Span<UInt8>) throws(DecodeError) {
         var cursor = ByteCursor(at: Ledger.magic.count + 32)
         let millis = try cursor.u64(bytes)
+        let after: UInt64 = wholeMillis
         if try cursor.u8(bytes) == 1 { wholeMillis = millis }
         while cursor.remaining(bytes) > 0 {
             guard let entry = Entry(rawValue: try cursor.u8(bytes)) else { throw .malformed }
             let fact = try LedgerFact.read(bytes, at: &cursor).fact
             switch entry {
-            case .sealed: facts[fact.place] = Sealed(content: fact.content)
+            case .sealed: facts[fact.place] = Sealed(content: fact.content, afterMillis: after)
             case .accepted: accepted.insert(fact)
             case .gone, .erased: facts[fact.place] = nil
-            case .lifted: facts[fact.place]?.isLifted = true
+            case .lifted:
+                facts[fact.place]?.isLifted = true
+                facts[fact.place]?.afterMillis = after
             }
             if entry == .accepted || entry == .gone { acceptedCount += 1 }
         }

@@ -18,6 +18,16 @@ public struct FactsPage: Sendable {
     public let head: SealHead?
     /// Every node that keeps marks.
     public let nodes: [String]
+    /// By tenant and reason: what ended before this may have expired, in milliseconds since 1970.
+    let horizons: [UInt64: [UInt8: UInt64]]
+}
+
+/// For how long a tenant keeps what has ended under one reason.
+public struct RetentionRow: Sendable {
+    /// Its name.
+    public let reason: String
+    /// How long.
+    public let days: Int
 }
 
 /// One thing that an admin did.
@@ -83,6 +93,14 @@ extension QuellClient {
             let id = json["node_id"]?.string.flatMap({ UInt64($0, radix: 16) }),
             let millis = json["at"]?.string.flatMap({ Timestamp.parse($0) })
         else { throw unexpected("facts") }
+        var horizons: [UInt64: [UInt8: UInt64]] = [:]
+        for rule in json["expired"]?.array ?? [] {
+            guard let tenant = rule["tenant"]?.string.flatMap({ UInt64($0, radix: 16) }),
+                let reason = rule["reason"]?.integer.flatMap({ UInt8(exactly: $0) }),
+                let before = rule["before"]?.string.flatMap({ Timestamp.parse($0) })
+            else { throw unexpected("expired") }
+            horizons[tenant, default: [:]][reason] = before
+        }
         return FactsPage(
             node: node,
             nodeID: id,
@@ -90,7 +108,8 @@ extension QuellClient {
             next: json["next"]?.string,
             millis: millis,
             head: json["ledger"].flatMap(SealHead.init),
-            nodes: json["nodes"]?.array?.compactMap(\.string) ?? []
+            nodes: json["nodes"]?.array?.compactMap(\.string) ?? [],
+            horizons: horizons
         )
     }
 
@@ -115,6 +134,28 @@ extension QuellClient {
             guard next.map({ $0 > place }) ?? true else { throw unexpected("later page") }
         }
         return rows
+    }
+
+    /// Sets the days of some reasons, nil for no end; returns what holds then.
+    public func retention(
+        tenant: String,
+        changes: [(reason: String, days: Int?)]
+    ) throws(ClientError) -> Listing<RetentionRow> {
+        let change = Request(post: "/v1/retention") { json in
+            json.field("tenant", tenant)
+            json.key("days")
+            json.beginObject()
+            for (reason, days) in changes {
+                json.key(reason)
+                if let days { json.integer(days) } else { json.null() }
+            }
+            json.endObject()
+        }
+        let question = Request(.get, "/v1/retention", query: [("tenant", tenant)])
+        let json = try ask(changes.isEmpty ? question : change)
+        guard let members = json["days"]?.members else { throw unexpected("days") }
+        let rows = members.map { RetentionRow(reason: $0.name, days: Int($0.value.integer ?? 0)) }
+        return Listing(rows: rows, json: json.text)
     }
 
     /// How a tenant's pages look, as one line of JSON.

@@ -4,10 +4,11 @@
 //     sealed, and there no more     missing       new, and dated before the last seal backdated
 //     stood, and stands no more without a consent                                     lifted
 //
-// Two things may go without a finding: what an erasure takes, and repeats of an opt-out beyond
-// those that a mark keeps. Neither excuses the end of an opt-out, and an erasure excuses nothing
-// once a seal has noted its end. Opt-outs are never backdated: lists bring old dates, and a node
-// that was cut off brings old clicks. Consents are, since none counts before a majority has it.
+// Three things may go without a finding: what an erasure takes, what has expired, and repeats of an
+// opt-out beyond those that a mark keeps. None excuses the end of an opt-out, and an erasure
+// excuses nothing once a seal has noted its end. Opt-outs are never backdated: lists bring old
+// dates, and a node that was cut off brings old clicks. Consents are, since none counts before a
+// majority has it.
 
 internal import Suppression
 
@@ -77,6 +78,20 @@ public struct Sealing: Sendable {
     public private(set) var freshCount: Int = 0
     /// Sealed facts that an erasure has taken.
     public private(set) var erasedCount: Int = 0
+
+    /// Sealed facts that may have expired, and are gone.
+    public private(set) var expiredCount: Int = 0
+    private var horizons: [UInt64: [UInt8: UInt64]] = [:]
+
+    /// Learns from a node's page how far retention has come; no rule is shorter than 30 days by the
+    /// sealer's own clock.
+    public mutating func expect(_ page: FactsPage, nowMillis: UInt64) {
+        let latest: UInt64 = nowMillis - min(nowMillis, 30 * 86_400_000)
+        let told: [UInt64: [UInt8: UInt64]] = page.horizons.mapValues { reasons in
+            reasons.filter { $0.value > 0 }.mapValues { min($0, latest) }
+        }
+        horizons.merge(told) { $0.merging($1, uniquingKeysWith: max) }
+    }
 
     /// Begins behind a ledger's last seal.
     public init(after ledger: consuming Ledger) { self.ledger = ledger }
@@ -150,18 +165,60 @@ public struct Sealing: Sendable {
     ///   - read: names of the nodes that were read to their end, by id.
     ///   - isWhole: they are all. Else what they lack may be on another one.
     public mutating func finish(read: [UInt64: String], isWhole: Bool) {
+        let successors: [MarkKey: [Dot]] = successors
         for (place, sealed) in ledger.facts {
             guard place.node == 0 ? isWhole : read[place.node] != nil else { continue }
             let fact = LedgerFact(place: place, content: sealed.content)
             if !sealed.isSeen {
                 if excuses(fact, isLifted: sealed.isLifted) { continue }
+                if hasExpired(place, sealed, successors[place.key] ?? []) {
+                    expiredCount += 1
+                    continue
+                }
                 findings.append(LedgerFinding(kind: .missing, node: read[place.node], fact: fact))
             } else if !sealed.isLifted, let node = ended[place] {
                 enter(.lifted, fact)
                 if sealed.isFresh || consented.contains(place.key) { continue }
                 if place.key.reason != .erasure, lostItsConsent(place) { continue }
                 findings.append(LedgerFinding(kind: .lifted, node: node, fact: fact))
+            } else if !sealed.isLifted, place.node == 0, sealed.content.kind != .dated,
+                place.isReached(by: covered[place.key]),
+                sealed.isFresh || consented.contains(place.key)
+            {
+                // Lifted, and a later one stands in its place.
+                enter(.lifted, fact)
             }
+        }
+    }
+
+    /// Of marks with a rule of retention: consents, and opt-outs not lifted, that are there.
+    private var successors: [MarkKey: [Dot]] {
+        var found: [MarkKey: [Dot]] = [:]
+        for (place, sealed) in ledger.facts where sealed.isSeen && !sealed.isLifted {
+            guard place.node == 0, horizon(of: place.key) != nil else { continue }
+            found[place.key, default: []].append(place.dot)
+        }
+        return found
+    }
+
+    private func horizon(of key: MarkKey) -> UInt64? {
+        horizons[key.person.tenant.raw]?[key.reason.raw]
+    }
+
+    /// Whether retention may have taken a fact: never the last word on a mark, nor an opt-out that
+    /// stood at the last seal and has no end of its own.
+    private func hasExpired(_ place: LedgerFact.Place, _ sealed: Ledger.Sealed, _ others: [Dot])
+        -> Bool
+    {
+        guard let horizon = horizon(of: place.key),
+            sealed.afterMillis < horizon + Sealing.slackMillis
+        else { return false }
+        let isFollowed: Bool = others.contains { $0 != place.dot }
+        switch sealed.content.kind {
+        case .suppression, .imported:
+            return sealed.isLifted || place.key.reason.mayExpire && isFollowed
+        case .dated, .datedRow: return isFollowed
+        default: return true
         }
     }
 

@@ -122,11 +122,7 @@ public struct PersonReport: Sendable {
         self.statements = statements
         outdated = newest.filter { last - $0.millis > PersonReport.spanMillis }
         var history = PersonHistory()
-        for one in statements {
-            let lines: [HistoryLine] =
-                one.json["history"]?.array?.compactMap(HistoryLine.init) ?? []
-            history.join(PersonHistory(lines: lines, wholeSince: one.json["whole_since"]?.string))
-        }
+        for one in statements { history.join(PersonHistory(one.json)) }
         self.history = history
     }
 

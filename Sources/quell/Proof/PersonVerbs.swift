@@ -25,6 +25,7 @@ struct ReportVerb: ParsableCommand {
 
     func run() throws {
         let signed = try SignedReport(try target.publicDoors(), about: try given.one())
+        try signed.refuseTaken(out) { !$0.missing.isEmpty }
         try signed.finish(out)
         if !signed.report.missing.isEmpty { finish(.unknown) }
     }
@@ -54,10 +55,8 @@ struct Erase: ParsableCommand {
     func run() throws {
         let doors = try target.publicDoors()
         let address = try given.one()
-        if let out, FileManager.default.fileExists(atPath: out) {
-            throw Failure(.configuration, "\(out): exists; name a new file")
-        }
         var signed = try SignedReport(doors, about: address)
+        try signed.refuseTaken(out) { !$0.erased.isEmpty && !$0.unerased.isEmpty }
         // Once more would move the date of the request.
         if !signed.report.isErasedWhereAsked {
             _ = try doors.call { client throws(ClientError) in
@@ -81,6 +80,8 @@ struct Erase: ParsableCommand {
 private struct SignedReport {
     let report: PersonReport
     private let key: String
+    private let notary: NotaryKey
+    private let subject: String?
     private let texts: [String]
 
     init(_ doors: Target.Doors, about address: GivenAddress) throws(Failure) {
@@ -99,14 +100,31 @@ private struct SignedReport {
         }
         report = PersonReport(statements)
         self.key = key
+        self.notary = notary
+        subject = statements.first?.subject
         self.texts = texts
+    }
+
+    /// Refuses a file that is there, unless it is this report with some node's part missing.
+    func refuseTaken(_ path: String?, isPart: (PersonReport) -> Bool) throws(Failure) {
+        guard let path, FileManager.default.fileExists(atPath: path) else { return }
+        let taken = Failure(.configuration, "\(path): exists; name a new file")
+        var old: [Statement] = []
+        do throws(Failure) {
+            for text in statementTexts(in: try Files.read(path, limitBytes: 64 << 20)) {
+                old.append(try notary.statement(text, named: path))
+            }
+        } catch { throw taken }
+        guard !old.isEmpty, old.allSatisfy({ $0.kind == "report" && $0.subject == subject }),
+            isPart(PersonReport(old))
+        else { throw taken }
     }
 
     /// Prints it, and keeps the statements where a file is named.
     func finish(_ path: String?) throws(Failure) {
         report.write()
         guard let path else { return }
-        try Files.create(path, Array((texts.joined(separator: "\n") + "\n").utf8), mode: 0o600)
+        try Files.replace(path, Array((texts.joined(separator: "\n") + "\n").utf8), mode: 0o600)
         print("anybody checks it with: quell verify \(path) --key \(key)")
     }
 }
@@ -118,10 +136,12 @@ extension PersonReport {
         for line in dates { print("\t" + line) }
         print(marks.isEmpty ? "marks: none" : "marks:")
         for mark in marks { print("\t" + mark) }
-        if !history.lines.isEmpty { print("what happened:") }
+        let title: String = erased.isEmpty ? "what happened:" : "what these marks say:"
+        if !history.lines.isEmpty { print(title) }
         for line in history.lines { print("\t" + HistoryReport.text(of: line)) }
         if erased.isEmpty {
             print(answer)
+            for line in history.gaps { print("\t" + line) }
             HistoryReport.writeExtent(of: history)
         } else {
             print("erased on \(erased.joined(separator: ", ")): nothing is kept but these marks")
@@ -138,15 +158,14 @@ extension PersonReport {
     /// When they first said no, and whether any such no was taken back.
     private var answer: String {
         let stops = history.lines.filter { !$0.isConsent && !$0.reason.hasSuffix("_bounce") }
-        guard let first = stops.first else { return "no opt-out is known" }
-        let known: String = history.erasure == nil ? "" : " that is still known"
+        let isWhole: Bool = history.erasure == nil && history.expiredBefore == nil
+        guard let first = stops.first else {
+            return "no opt-out is known" + (isWhole ? "" : "; one that has ended may be gone")
+        }
+        let known: String = isWhole ? "" : " that is still known"
         let start = "the first opt-out\(known) is of \(first.at ?? "an unknown time")"
         let ended = stops.filter { !$0.stands }
-        guard !ended.isEmpty else {
-            return start + "; none was lifted, so its mail is denied since"
-        }
-        let times: [String] = ended.compactMap { $0.lifted ?? $0.until }
-        let when: String = times.count < ended.count ? "an unknown time" : times.min() ?? ""
-        return start + "; \(ended.count) of \(stops.count) were lifted or ended, first at \(when)"
+        guard !ended.isEmpty else { return start + "; none\(known) was lifted" }
+        return start + "; \(ended.count) of \(stops.count) were lifted or ended:"
     }
 }

@@ -64,9 +64,15 @@ struct SealVerb: ParsableCommand {
         let isTold = told.map { $0.number == heads.count && heads.has($0) } ?? heads.isEmpty
         if !isTold {
             let theirs = told.map { "seal \($0.number) with the head \($0.hash)" } ?? "no seal"
-            print("the nodes know \(theirs); the ledger ends otherwise, at seal \(heads.count)")
+            let cause: String =
+                heads.isEmpty
+                ? "\(directory) has no seal: check the path"
+                : told?.number == heads.count
+                    ? "seal \(heads.count) of \(directory) was changed, or is of another ledger"
+                    : "\(directory) ends at seal \(heads.count)"
+            print("the nodes know \(theirs); \(cause)")
         }
-        write(sealing, acceptedCount: acceptedCount)
+        write(sealing, acceptedCount: acceptedCount, isTold: isTold)
         if !unread.isEmpty { note("not read: \(unread.joined(separator: ", "))") }
         if !isTold || !sealing.findings.isEmpty, !accept { finish(.no) }
         if !check {
@@ -95,6 +101,7 @@ struct SealVerb: ParsableCommand {
                 let page = try client.facts(after: place)
                 // Two addresses may lead to one node.
                 guard read[page.nodeID] == nil else { return }
+                sealing.expect(page, nowMillis: UInt64(Date().timeIntervalSince1970 * 1_000))
                 let unread = ClientError.malformedAnswer("\(page.node): its facts cannot be read")
                 guard let facts = bytesOfHex(page.facts.utf8) else { throw unread }
                 do throws(LedgerFault) { try sealing.take(facts, of: page.node) } catch {
@@ -111,7 +118,7 @@ struct SealVerb: ParsableCommand {
         return read
     }
 
-    private func write(_ sealing: Sealing, acceptedCount: Int) {
+    private func write(_ sealing: Sealing, acceptedCount: Int, isTold: Bool) {
         for finding in sealing.findings.prefix(SealVerb.shownCount) {
             let whom = finding.person.map { "person \($0)" } ?? "an act of an admin"
             let node = finding.node ?? "every node"
@@ -119,8 +126,10 @@ struct SealVerb: ParsableCommand {
         }
         print(
             "\(sealing.factsCount) facts, \(sealing.freshCount) of them new, "
-                + "\(sealing.erasedCount) erased; findings: \(sealing.findings.count)"
+                + "\(sealing.erasedCount) erased; findings: "
+                + "\(sealing.findings.count + (isTold ? 0 : 1))"
         )
+        if sealing.expiredCount > 0 { print("gone by `quell retention`: \(sealing.expiredCount)") }
         if acceptedCount > 0 { print("findings that were accepted before: \(acceptedCount)") }
     }
 }

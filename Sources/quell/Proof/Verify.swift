@@ -39,11 +39,11 @@ struct Verify: ParsableCommand {
             file == "-"
             ? Array(FileHandle.standardInput.readDataToEndOfFile())
             : try Files.read(file, limitBytes: Verify.fileBytes)
-        let texts = bytes.split { $0 <= 0x20 }
+        let texts: [[UInt8]] = statementTexts(in: bytes)
         guard !texts.isEmpty else { throw Failure(.no, "\(file) holds no statement") }
         var statements: [Statement] = []
         for (number, text) in texts.enumerated() {
-            statements.append(try key.statement(Array(text), named: "statement \(number + 1)"))
+            statements.append(try key.statement(text, named: "statement \(number + 1)"))
         }
         if let ledger { try hold(statements.compactMap(\.head), against: ledger) }
         let reports = Dictionary(grouping: statements.filter { $0.kind == "report" }, by: \.subject)
@@ -89,6 +89,11 @@ struct ProofVerb: ParsableCommand {
         }
         print(head ? proof.statement : proof.key)
     }
+}
+
+/// The statements of a file, also of one that an editor has saved with a mark or as UTF-16.
+func statementTexts(in file: [UInt8]) -> [[UInt8]] {
+    file.drop { $0 >= 0x80 }.filter { $0 != 0 }.split { $0 <= 0x20 }.map { Array($0) }
 }
 
 extension NotaryKey {

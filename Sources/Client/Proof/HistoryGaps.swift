@@ -1,0 +1,68 @@
+// What a regulator asks of a history: whether mail was allowed again after an opt-out, and when.
+
+internal import Suppression
+internal import Wire
+
+extension PersonHistory {
+    /// For each end of an opt-out, a line that says for how long its mail was allowed again.
+    public var gaps: [String] {
+        var said: [String] = []
+        for one in lines where !one.isConsent && !one.stands && !one.reason.hasSuffix("_bounce") {
+            let line: String = "\(one.stream ?? "?"):\(one.topic ?? "?")\t\(gap(after: one))"
+            if !said.contains(line) { said.append(line) }
+        }
+        return said
+    }
+
+    private func gap(after one: HistoryLine) -> String {
+        guard let end = one.freeMillis else { return "may have been allowed, from an unknown time" }
+        let from: String = Timestamp.text(millis: end)
+        // What had not ended by then, as far as is known.
+        let others: [HistoryLine] = lines.filter { !$0.isConsent && $0.freeMillis ?? .max > end }
+        let whole: [HistoryLine] = others.filter { $0.covers(one) }
+        let then: [HistoryLine] = whole.filter { $0.millis <= end }
+        // A list's date says nothing of when it came.
+        if then.contains(where: { $0.source != "import" && ($0.stands || $0.endMillis != nil) }) {
+            return "stayed denied at \(from), by another mark"
+        }
+        guard then.isEmpty, end >= expiredBefore.flatMap(Timestamp.parse) ?? 0 else {
+            return "may have been allowed from \(from); when another mark came or went is not kept"
+        }
+        let next: HistoryLine? = whole.first
+        let isPartly: Bool = others.contains { $0.millis < next?.millis ?? .max && $0.meets(one) }
+        let but: String = isPartly ? ", but for what other marks stop" : ""
+        guard let next else { return "allowed again since \(from)\(but)" }
+        let later: String = next.source == "import" ? " or until its list came" : ""
+        return "allowed again from \(from) to \(Timestamp.text(millis: next.millis))\(later)\(but)"
+    }
+}
+
+extension HistoryLine {
+    /// When a suppression ends, or was lifted before that; nil for never, and where no node knows.
+    var endMillis: UInt64? {
+        // Lifted at an unknown time, before its own end.
+        if !stands, lifted == nil, isLifted { return nil }
+        return [lifted, until].compactMap { $0.flatMap(Timestamp.parse) }.min()
+    }
+
+    /// From when checks allow again: they go on denying for a minute behind a mark's own end.
+    fileprivate var freeMillis: UInt64? {
+        guard let end = endMillis else { return nil }
+        let late: UInt64 = end + Limits.expirySlackSeconds * 1_000
+        return min(lifted.flatMap(Timestamp.parse) ?? late, late)
+    }
+
+    private var stopsReceipts: Bool { Reason(named: reason)?.blocks(.transactional) ?? true }
+
+    private func isAround(_ other: HistoryLine) -> Bool {
+        stream == "*" || stream == other.stream && (topic == "*" || topic == other.topic)
+    }
+
+    /// Whether it stops all mail that the other stops.
+    fileprivate func covers(_ other: HistoryLine) -> Bool {
+        isAround(other) && (stopsReceipts || !other.stopsReceipts)
+    }
+
+    /// Whether it stops some of it.
+    fileprivate func meets(_ other: HistoryLine) -> Bool { isAround(other) || other.isAround(self) }
+}

@@ -1,0 +1,49 @@
+// `quell retention`: for how long a tenant keeps opt-outs that have ended, and consents.
+
+import ArgumentParser
+import Client
+
+struct RetentionVerb: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "retention",
+        abstract: "Set for how long the history keeps what has ended, by reason, or show it.",
+        discussion: """
+            What ended earlier is deleted, at once and for good. Marks, opt-outs that stand and \
+            the consent in force always stay. What is not named stays as it is.
+
+            EXAMPLE
+              quell retention hard_bounce=90d unsubscribe=1095d
+              quell retention unsubscribe=forever
+            """
+    )
+
+    @Argument(help: "REASON=DAYSd, or REASON=forever.") var rules: [String] = []
+    @OptionGroup var options: TenantOptions
+
+    func run() throws {
+        let tenant: String = try options.name()
+        let changes: [(reason: String, days: Int?)] = try rules.map(RetentionVerb.rule)
+        let kept: Listing<RetentionRow>
+        do throws(Failure) {
+            kept = try options.register.call { client throws(ClientError) in
+                try client.retention(tenant: tenant, changes: changes)
+            }
+        } catch {
+            if error.code == .unreachable, !changes.isEmpty {
+                note("the rules may take effect all the same; `quell retention` shows what holds")
+            }
+            throw error
+        }
+        options.register.list(kept) { "\($0.reason)\t\($0.days) days" }
+        if !options.register.json { print("all else is kept until an erasure") }
+    }
+
+    private static func rule(_ text: String) throws(Failure) -> (reason: String, days: Int?) {
+        let parts: [String] = text.split(separator: "=").map { String($0) }
+        if parts.count == 2, parts[1] == "forever" { return (parts[0], nil) }
+        guard parts.count == 2, parts[1].hasSuffix("d"), let days = Int(parts[1].dropLast()) else {
+            throw Failure(.usage, "\(text): write soft_bounce=90d or soft_bounce=forever")
+        }
+        return (parts[0], days)
+    }
+}

@@ -1,0 +1,110 @@
+"""`quell retention`: what has ended goes after its days, and nothing else does."""
+
+import json
+import time
+
+import pytest
+
+from api import Api
+from clock import clock_at
+from cluster import address, eventually, quell
+from test_seal import edit, seal, stated
+
+DAY = 86_400
+
+
+def events(node, reader):
+    """What a node's state has of somebody."""
+    return [line["event"] for line in stated(node, reader)["history"]]
+
+
+def later(cluster, days, folder):
+    """The one node goes on so many days from now; returns that clock."""
+    clock = clock_at(time.time() + days * DAY, folder)
+    cluster.node.stop()
+    cluster.node.run(env=clock)
+    return clock
+
+
+def retention(cluster, *rules):
+    """The days of each reason."""
+    done = quell("retention", *rules, "--json", "--cluster", cluster.file)
+    assert done.returncode == 0, done
+    return json.loads(done.stdout)["days"]
+
+
+def lift(api, reader, reason="unsubscribe"):
+    """Opts out, and agrees again."""
+    api.suppress(reader, reason=reason)
+    assert api.consent(reader, api.ids(reader, reason=reason), reason=reason).status == 200
+
+
+def test_only_what_has_ended_goes(fresh, tmp_path):
+    """Not before its day, not of another reason, not what stands, not the consent in force."""
+    one, ledger = fresh(), tmp_path / "ledger"
+    api = Api(one.node)
+    back, again, twice, other, young, late = (address() for _ in range(6))
+    seal(one, ledger)
+    lift(api, back)
+    lift(api, back)
+    lift(api, again)
+    lift(api, late)
+    lift(api, other, "manual")
+    for reader in (again, twice, twice, young):
+        api.suppress(reader)
+    sent = f"to,sent\n{back},{int(time.time())}\n"
+    assert events(one.node, young)
+    seal(one, ledger)
+    assert retention(one, "unsubscribe=30d", "pause=60d") == {"unsubscribe": 30, "pause": 60}
+    clock = later(one, 29, tmp_path)
+    api.suppress(late)
+    assert api.consent(young, api.ids(young)).status == 200
+    assert len(events(one.node, back)) == 4
+    assert "gone by" not in seal(one, ledger, env=clock)
+
+    clock = later(one, 31, tmp_path)
+    eventually(lambda: events(one.node, back) == ["lifted"], "the consent in force alone")
+    assert events(one.node, again) == ["suppressed"]
+    assert events(one.node, late) == ["lifted", "suppressed"], "why mail was allowed of late"
+    assert events(one.node, twice) == ["suppressed"] * 2
+    assert events(one.node, other) == events(one.node, young) == ["suppressed", "lifted"]
+    assert [api.decision(reader) for reader in (back, again, twice)] == ["allow", "deny", "deny"]
+    assert retention(one, "unsubscribe=forever") == retention(one) == {"pause": 60}
+    assert "one that has ended may be gone" in quell("report", back, "--cluster", one.file).stdout
+    done = quell("audit", "--sent", "-", "--stream", "marketing", "--cluster", one.file, stdin=sent)
+    assert done.returncode == 2 and "may have expired" in done.stderr, done
+    seal(one, ledger, code=1)  # by the sealer's own clock it is too early
+    assert "gone by `quell retention`: 12" in seal(one, ledger, env=clock)
+    assert "unsubscribe=30d" in quell("trail", "--cluster", one.file).stdout
+
+
+def test_it_excuses_nothing_else(fresh, tmp_path):
+    """A seal misses an opt-out or a consent in force however old, and what has ended of late."""
+    one, ledger = fresh(), tmp_path / "ledger"
+    api, old, young, back = Api(one.node), address(), address(), address()
+    lift(api, back)
+    retention(one, "unsubscribe=30d")
+    for reader in (old, old, young):
+        api.suppress(reader)
+    digests = [stated(one.node, reader)["person"] for reader in (old, young, back)]
+    seal(one, ledger)
+    clock = later(one, 40, tmp_path)
+    seal(one, ledger, env=clock)
+    assert api.consent(young, api.ids(young)).status == 200
+    assert len(events(one.node, young)) == 2
+    seal(one, ledger, env=clock)
+    one.node.stop()
+    for table, digest in zip((b"history", b"history", b"evidence"), digests, strict=True):
+        edit(one.node, table, digest, lambda key, value: [])
+    one.node.run(env=clock)
+    text = seal(one, ledger, code=1, env=clock)
+    assert all(f"missing\ton every node\tperson {digest}" in text for digest in digests), text
+
+
+@pytest.mark.parametrize("rule", [
+    "unsubscribe=29d", "unsubscribe=30", "unsubscribe=30s", "erasure=90d", "bounce=90d", "="])
+def test_what_is_refused(cluster, rule):
+    """With the rules beside it, since what is deleted does not come back."""
+    done = quell("retention", "manual=90d", rule, "--cluster", cluster.file)
+    assert done.returncode == 64, done
+    assert retention(cluster) == {}
