@@ -5,18 +5,25 @@ strace would double what it times. A click is a fixed chain of such calls, from 
 last byte to the write of its answer. The parts are means, so they add up to the whole.
 """
 
+import dataclasses
+import http.client
+import random
 import re
 import subprocess
+import time
 from collections.abc import Iterable, Iterator
+from pathlib import Path
 from statistics import fmean, median
 from typing import NamedTuple
 
+import cluster
+from api import FORM, ONE_CLICK, Api
 from processes import Failed, run
 from session import Row, Session
 from writing import Clicks
 
 # Numbers of x86-64.
-READ, WRITE, POLL, PWRITE, WRITEV, EPOLL = 0, 1, 7, 18, 20, 232
+READ, WRITE, POLL, PWRITE, WRITEV, YIELD, EPOLL = 0, 1, 7, 18, 20, 24, 232
 BELL_BYTES = 8
 SEGMENT_BYTES = 4_096
 LINE = re.compile(r"\s*(\S+)\s+(\d+)\s+([\d.]+):\s+raw_syscalls:sys_(\w+): NR (\d+) (.*)")
@@ -80,15 +87,47 @@ def clicks(seen: list[Call]) -> Iterator[list[float]]:
                 ends = []
 
 
+def processor_share(node: cluster.Node, rate: int, seconds: int) -> float:
+    """Cores that a node uses while clicks come at random moments, so many a second."""
+    def spent() -> int:
+        return sum(int((task / "schedstat").read_text().split()[0])
+                   for task in Path(f"/proc/{node.pid}/task").iterdir())
+
+    links = Api(node).links([cluster.address() for _ in range(rate * seconds)])
+    connection, dice = http.client.HTTPConnection(*cluster.split(node.http)), random.Random(1)
+    before, begun = spent(), time.monotonic()
+    due = begun
+    for link in links:
+        due += dice.expovariate(rate)
+        time.sleep(max(0, due - time.monotonic()))
+        answer = cluster.exchange(
+            connection, "POST", "/u/" + link["token"], ONE_CLICK, {"Content-Type": FORM})
+        assert answer.status == 200, answer
+    connection.close()
+    return (spent() - before) / 1e9 / (time.monotonic() - begun)
+
+
 def handover_rows(session: Session) -> list[Row]:
-    """t: the parts of a click over one connection, on one node."""
+    """t: the parts of a click over one connection, on one node: asleep between them, and awake."""
+    return [dataclasses.replace(row, name=f"{how}: {row.name}")
+            for how, flags in (("asleep", ["--busy-wait-us", "0"]), ("awake", []))
+            for row in part_rows(session, flags)]
+
+
+def part_rows(session: Session, flags: list[str]) -> list[Row]:
+    """The parts on a node with these flags, and what clicks cost it."""
     trace = session.dir / "clicks.perf"
-    with session.node("--loops", "1") as node:
+    with session.node("--loops", "1", *flags) as node:
+        costs = [Row("t", f"processor at {rate:,} clicks a second",
+                     f"{processor_share(node, rate, 4):.2f} cores") for rate in (100, 1_000)]
         driver = Clicks(session, node)
         untraced = driver.run(1).mean
         perf = subprocess.Popen([
             "perf", "record", "-q", "-m", "4096", "-o", trace, "-p", str(node.pid),
-            "-e", "raw_syscalls:sys_enter,raw_syscalls:sys_exit"])
+            # Without the looks of a thread that stays awake, which find nothing.
+            "-e", "raw_syscalls:sys_enter", "--filter", f"id != {YIELD} && id != {POLL}",
+            "-e", "raw_syscalls:sys_exit",
+            "--filter", f"id != {YIELD} && (id != {POLL} || ret > 0)"])
         try:
             traced = driver.run(1).mean
         finally:
@@ -105,4 +144,4 @@ def handover_rows(session: Session) -> list[Row]:
             figures={"mean": fmean(micros), "median": median(micros)})
         for name, micros in parts]
     whole = f"mean {traced * 1e3:.0f} us; {untraced * 1e3:.0f} without perf"
-    return [*rows, Row("t", "as the client sees it, with loopback and its own work", whole)]
+    return [*rows, Row("t", "as the client sees it, with loopback and its own work", whole), *costs]

@@ -1,5 +1,6 @@
 // A log of sent mail is read whole or complained of; no row is guessed or left out.
 
+import Suppression
 import Testing
 
 @testable import Client
@@ -71,6 +72,30 @@ import Testing
             #expect(try read("to,sent\nada@example.com,\(text)\n").log.faultsCount == 1)
         }
         for zone in ["", "Europe/Berlin", "+25:00"] { #expect(SentLog(zone: zone) == nil) }
+    }
+
+    @Test("whatever is changed in a log, it reads alike in any pieces", arguments: 0..<4)
+    func mangled(seed: UInt64) throws {
+        var dice = SplitMix(seed: seed)
+        let rows = [
+            "J\r\nto;cc;sent\r\n\"A <a@b.c>\";\"x\ny\";1.7.2026 10:00 +02\r\nd@e.f;;1795241199\n",
+            "{\"to\":[\"a@b.c\",{\"email\":\"d@e.f\"}],\"time\":1795241199.5}\n{\"to\":\"g@h.i\"}\n",
+        ]
+        for round in 0..<150 {
+            var letters = Array(rows[round % 2].unicodeScalars)
+            for _ in 0..<3 {
+                let other = "\"\r\n;,@9.:{[\0é".unicodeScalars.randomElement(using: &dice) ?? " "
+                letters[Int.random(in: letters.indices, using: &dice)] = other
+            }
+            let text = String(String.UnicodeScalarView(letters))
+            let said = [1, 999].map { size in
+                do {
+                    let (log, messages) = try read(text, by: size)
+                    return "\(log.faults) \(messages)"
+                } catch { return "\(error)" }
+            }
+            #expect(said[0] == said[1], "\(text.debugDescription)")
+        }
     }
 
     @Test("a row that cannot be read is told, and a log without columns is none")
