@@ -16,9 +16,8 @@ TABLE = """
     CREATE TABLE optout (
         person bigint, topic int, since timestamptz DEFAULT now(), PRIMARY KEY (person, topic))"""
 
-# The goals were set for three processes beside a synchronous standby, a slower reference.
-GOAL_64 = ">= 3 (beside a standby)"
-GOAL_1 = "<= 1.3 (beside a standby)"
+GOAL_64 = ">= 3"
+GOAL_1 = "<= 1.0"
 
 
 class Clicks:
@@ -90,7 +89,7 @@ def click_rows(session):
             session.rounds, session.say)
         rows.append(paired(
             "c", f"one-click POST, 1 connection, mean latency, {beside}", measured, "ms",
-            GOAL_1, lambda ratio: ratio <= 1.3))
+            GOAL_1, lambda ratio: ratio <= 1.0))
     return rows
 
 
