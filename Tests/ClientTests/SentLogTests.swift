@@ -79,7 +79,7 @@ import Testing
         var dice = SplitMix(seed: seed)
         let rows = [
             "J\r\nto;cc;sent\r\n\"A <a@b.c>\";\"x\ny\";1.7.2026 10:00 +02\r\nd@e.f;;1795241199\n",
-            "{\"to\":[\"a@b.c\",{\"email\":\"d@e.f\"}],\"time\":1795241199.5}\n{\"to\":\"g@h.i\"}\n",
+            "{\"to\":[\"a@b.c\",{\"email\":\"d@e.f\"}],\"time\":1795241199.5}\n{\"to\":\"g@h\"}\n",
         ]
         for round in 0..<150 {
             var letters = Array(rows[round % 2].unicodeScalars)
