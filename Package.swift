@@ -74,9 +74,21 @@ let package = Package(
             swiftSettings: strict
         ),
         .target(
+            name: "Cipher",
+            dependencies: [.product(name: "Crypto", package: "swift-crypto")],
+            swiftSettings: strict
+        ),
+        .testTarget(
+            name: "CipherTests",
+            dependencies: [
+                "Cipher", "Suppression", .product(name: "Crypto", package: "swift-crypto"),
+            ],
+            swiftSettings: strict
+        ),
+        .target(
             name: "Token",
             dependencies: [
-                "CCertificate", "CZlib", "Suppression",
+                "CCertificate", "Cipher", "CZlib", "Suppression",
                 .product(name: "Crypto", package: "swift-crypto"),
             ],
             swiftSettings: strict
@@ -208,7 +220,7 @@ let package = Package(
         .target(
             name: "Servers",
             dependencies: [
-                "EventLoop", "Wire", "Suppression", "CLLHTTP",
+                "Cipher", "EventLoop", "Wire", "Suppression", "CLLHTTP",
                 .product(name: "Crypto", package: "swift-crypto"),
             ],
             path: "Runtime/Servers",

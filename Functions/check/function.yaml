@@ -4,7 +4,7 @@ name: check
 version: 1.0.0
 abi: 1
 kind: check
-isolation: reset           # the host restores the image; batches of one tenant may use `warm`
+isolation: reset           # the host puts its memory back before each call
 limits:
   artifact_bytes: 8192
   memory_pages: 1

@@ -43,8 +43,15 @@ public enum Clock {
 
     /// Milliseconds since 1970 UTC; may step in either direction.
     public static func wallMilliseconds() -> UInt64 {
-        Witness.wall.look(kernelNanoseconds(), lost)
-        return UInt64(wallNanoseconds()) / 1_000_000
+        UInt64(Witness.wall.look(kernelNanoseconds(), lost)) / 1_000_000
+    }
+
+    /// Both clocks, for the price of one look at each witness.
+    public static func both() -> (bootNanos: UInt64, wallMillis: UInt64) {
+        let boot = kernelNanoseconds()
+        Witness.counter?.look(boot, lost)
+        let wall = Witness.wall.look(boot, lost)
+        return (boot + lostNanoseconds, UInt64(wall) / 1_000_000)
     }
 
     static func wallNanoseconds() -> Int64 {

@@ -14,8 +14,9 @@
 // that woke it, and on a machine with few cores it has just taken the sender's. That was 7 % of a
 // node loop's time at 64 connections (perf).
 //
-// `Wake` is `@unchecked Sendable`: any thread may write to an eventfd, and the lock orders that
-// before its end.
+// `Wake` is `@unchecked Sendable`: any thread may write to an eventfd, which is closed only once
+// nobody has the bell any more. No lock is held while it rings: the thread that it wakes often
+// takes the ringer's core, and every other ringer would wait for both.
 
 internal import CUV
 internal import Glibc
@@ -26,7 +27,7 @@ public import Synchronization
 public final class Wake: HandleOwner, @unchecked Sendable {
     private let cell: UnsafeMutablePointer<uv_poll_t>
     private let bell: Int32
-    private let isOpen = Mutex(true)
+    private let isOpen = Atomic(true)
 
     /// Hangs the bell on a loop; on that loop's thread.
     public init(loop: Loop) throws(LoopError) {
@@ -53,21 +54,15 @@ public final class Wake: HandleOwner, @unchecked Sendable {
     /// - Returns: false once closed, and then nothing was touched.
     @discardableResult
     public func send() -> Bool {
-        isOpen.withLock { isOpen in
-            guard isOpen else { return false }
-            let code = eventfd_write(bell, 1)  // fails only when 2^64 - 1 rings are waiting
-            precondition(code == 0, "a bell can be rung")
-            return true
-        }
+        guard isOpen.load(ordering: .acquiring) else { return false }
+        let code = eventfd_write(bell, 1)  // fails only when 2^64 - 1 rings are waiting
+        precondition(code == 0, "a bell can be rung")
+        return true
     }
 
     /// Takes the bell down; on the loop's thread.
     public func close() {
-        isOpen.withLock { isOpen in
-            guard isOpen else { return }
-            isOpen = false
-            unsafe cell.closeHandle()
-        }
+        if isOpen.exchange(false, ordering: .releasing) { unsafe cell.closeHandle() }
     }
 
     /// Waking was all; the turn follows the I/O callbacks.
@@ -76,8 +71,11 @@ public final class Wake: HandleOwner, @unchecked Sendable {
         unsafe eventfd_read(bell, &rings)  // EAGAIN would mean that it is silent already
     }
 
-    /// No callback comes any more, and nobody rings: the number may be another file's now.
-    func handleClosed() { Glibc.close(bell) }
+    /// Somebody may be ringing still.
+    func handleClosed() {}
+
+    /// Nobody rings: the number may be another file's now.
+    deinit { Glibc.close(bell) }
 }
 
 /// A bounded box of messages for one loop, filled from any thread.

@@ -63,16 +63,20 @@ final class Witness: Sendable {
     /// - Parameters:
     ///   - boot: CLOCK_BOOTTIME, read just now.
     ///   - lost: what all clocks have found.
-    func look(_ boot: UInt64, _ lost: borrowing Atomic<UInt64>) {
-        let ahead = nanoseconds() &- Int64(boot)
+    /// - Returns: what this clock has read.
+    @discardableResult
+    func look(_ boot: UInt64, _ lost: borrowing Atomic<UInt64>) -> Int64 {
+        let reading = nanoseconds()
+        let ahead = reading &- Int64(boot)
         let gap = ahead &- aheadNanos.load(ordering: .acquiring)
-        guard gap.magnitude > UInt64(driftNanos / 4) else { return }
+        guard gap.magnitude > UInt64(driftNanos / 4) else { return reading }
         standstill.withLock { standstill in
             // A thread that had to wait between its two readings has seen nothing.
             guard let ahead = Witness.together(nanoseconds) else { return }
             lost.add(standstill.read(aheadNanos: ahead), ordering: .relaxed)
             aheadNanos.store(ahead, ordering: .releasing)
         }
+        return reading
     }
 
     /// How far it is ahead, by readings within 50 us of each other; nil on a machine too busy.

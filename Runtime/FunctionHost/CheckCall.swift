@@ -26,44 +26,36 @@ public struct CheckCall: Sendable {
 
     /// Starts anew.
     public mutating func begin() {
+        guard count > 0 else { return }
         count = 0
         request.removeLast(request.count - Abi.requestHeaderBytes)
     }
 
     /// Adds one item; the caller asks `isFull` first.
     public mutating func append(_ item: CheckItem) {
-        append(UInt64(item.scope.stream.raw) | UInt64(item.scope.topic.raw) << 32)
-        append(item.recipient.high)
-        append(item.recipient.low)
-        append(UInt64(item.streamClass.rawValue))
+        request.append(atMost: 32) { out in
+            out.put(littleEndian: item.scope.stream.raw)
+            out.put(littleEndian: item.scope.topic.raw)
+            out.put(littleEndian: item.recipient.high)
+            out.put(littleEndian: item.recipient.low)
+            out.put(littleEndian: UInt64(item.streamClass.rawValue))
+        }
         count += 1
-    }
-
-    private mutating func append(_ word: UInt64) {
-        unsafe withUnsafeBytes(of: word.littleEndian) { unsafe request.append(contentsOf: $0) }
     }
 
     /// Asks about all items.
     ///
-    /// - Parameters:
-    ///   - isBatch: several of one tenant at once share an instance, `warm`.
-    ///   - nowMillis: wall clock, milliseconds since 1970.
+    /// - Parameter nowMillis: wall clock, milliseconds since 1970.
     /// - Throws: whatever went wrong; none of the answers counts then.
     public mutating func ask(
         _ guest: Guest,
         tenant: TenantID,
-        isBatch: Bool,
         nowMillis: UInt64
     ) throws(CallFailure) {
         Abi.writeCheckHeader(count: count, nowMillis: nowMillis, into: &request)
         let isolation = guest.version.spec.isolation
         do throws(CallFailure) {
-            try guest.call(
-                request,
-                isBatch && isolation == .reset ? .warm : isolation,
-                tenant: tenant.raw,
-                into: &response
-            )
+            try guest.call(request, isolation, tenant: tenant.raw, into: &response)
             guard CheckCall.isWhole(response, count: count) else { throw .badResponse }
             mayCount = guest.version.spec.stateMinutes > 0
         } catch {

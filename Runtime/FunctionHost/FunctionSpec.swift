@@ -172,7 +172,7 @@ struct CallLimits: Sendable {
         hostCalls = spec.hostCalls
         logBytes = spec.logBytes
         deadlineNanos = UInt64(spec.deadlineMillis) * 1_000_000
-        // One more: the tick that is under way is not a whole one.
+        // About the deadline; processor time is counted from then on, so no call ends early.
         deadlineTicks = UInt64(spec.deadlineMillis) / Limits.tickMillis + 1
     }
 }

@@ -50,8 +50,7 @@ import FunctionKit
     ///
     /// - Parameters:
     ///   - request: of the version's kind, encoded.
-    ///   - isolation: the version's own, or `warm` for a batch of checks; a version made for
-    ///     `strict` is called so whatever stands here.
+    ///   - isolation: the version's own; one made for `strict` is called so whatever stands here.
     ///   - tenant: whose request it is; `warm` shares nothing between two. 0: nobody knows, and
     ///     the next such request may be somebody else's, so it shares with none.
     ///   - response: replaced by the answer; undefined after a failure.

@@ -6,8 +6,7 @@
 
 import CWasmtime
 
-/// What a memory held, without its zeros, which are nearly all of it: writing them takes half the
-/// time of copying them, and leaves the processor's cache to others.
+/// What a memory held, without its zeros, which are nearly all of it and mostly still there.
 struct MemoryImage {
     private static let blockBytes = 256
 
@@ -84,7 +83,7 @@ struct MemoryImage {
     /// Puts back a copy; an instance of the same module, so of the same size.
     func restore(_ image: MemoryImage) {
         precondition(image.bytesCount == bytesCount, "one module has one size")
-        unsafe base.update(repeating: 0, count: bytesCount)
+        unsafe quell_clear_memory(base, bytesCount)
         for (place, bytes) in image.parts {
             unsafe (base + place).update(from: bytes, count: bytes.count)
         }

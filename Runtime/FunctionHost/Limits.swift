@@ -29,16 +29,17 @@ enum Limits {
     static let narrowReservationBytes: UInt64 = 16_777_216
     /// Bytes behind a slot that trap; wasmtime's own default.
     static let guardBytes: UInt64 = 33_554_432
-    /// Milliseconds between epochs while there are calls: a deadline is this exact.
-    static let tickMillis: UInt64 = 1
+    /// Milliseconds between epochs while there are calls: a deadline is this exact. A thread that
+    /// wakes every millisecond cost the loops 4 % of their checks.
+    static let tickMillis: UInt64 = 4
     /// Milliseconds between looks while there are none; the first call after a rest may run this
     /// much longer.
     static let idleTickMillis: UInt64 = 10
     /// Ticks without a call after which the ticker rests: twenty times the longest deadline.
-    static let busyTicksCount = 1_000
+    static let busyTicksCount = 250
     /// Ticks that a call may go on past its deadline while it waits for the processor: a second, in
     /// which a thread that can run at all has run.
-    static let deadlineExtensionsCount = 1_000
+    static let deadlineExtensionsCount = 250
     /// Milliseconds of the longest deadline that a function may have; a loop stands still for it.
     static let deadlineMillis = 50
     /// Seconds of processor time of a compiling child: 80 KB take 0.1 s.

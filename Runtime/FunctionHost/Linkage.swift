@@ -55,7 +55,7 @@ import Glibc
         )
     }
 
-    /// Asked when the deadline has passed on the wall clock: whether the guest may go on.
+    /// Asked at each tick from about the deadline on: whether the guest may go on.
     ///
     /// A loop that the kernel kept waiting has used none of it, and must not deny mail for that. So
     /// the first time starts a count of processor time, and the guest ends once it has really run

@@ -47,7 +47,9 @@ public final class Tally: Sendable {
     public func answered(nanoseconds: UInt64, to sender: UInt64) {
         begun.wrappingAdd(1, ordering: .relaxed)
         nanos.wrappingAdd(nanoseconds, ordering: .relaxed)
-        guard !hasMoreSenders.load(ordering: .relaxed) else { return }
+        guard !hasMoreSenders.load(ordering: .relaxed),
+            firstSender.load(ordering: .relaxed) != sender
+        else { return }
         let first = firstSender.compareExchange(
             expected: 0,
             desired: sender,

@@ -58,21 +58,50 @@ struct KnownBan: Sendable {
     let name: String
 }
 
-/// A legal sender with everything that its requests need.
-struct KnownTenant: Sendable {
+/// What the registers say of a legal sender, while they are read.
+struct TenantParts: Sendable {
     let id: TenantID
     let name: [UInt8]
     let isDeleted: Bool
     let digester: Digester
     var ring: TokenKeyRing
     var streams: NameTable<KnownStream> = NameTable()
-    /// What functions may use for it, by name.
     var secrets: [String: [UInt8]] = [:]
-    /// The link secrets of which it has a key that was not retired by itself.
     var linkSecretIDs: Set<UInt64> = []
-    /// How its pages look; nil for as they come.
     var look: PageLook?
     var retention: [Reason: Retention] = [:]
+}
+
+/// A legal sender with everything that its requests need.
+///
+/// A class: as a value it is 400 bytes and ten references, copied several times a request.
+final class KnownTenant: Sendable {
+    let id: TenantID
+    let name: [UInt8]
+    let isDeleted: Bool
+    let digester: Digester
+    let ring: TokenKeyRing
+    let streams: NameTable<KnownStream>
+    /// What functions may use for it, by name.
+    let secrets: [String: [UInt8]]
+    /// The link secrets of which it has a key that was not retired by itself.
+    let linkSecretIDs: Set<UInt64>
+    /// How its pages look; nil for as they come.
+    let look: PageLook?
+    let retention: [Reason: Retention]
+
+    init(_ parts: TenantParts) {
+        id = parts.id
+        name = parts.name
+        isDeleted = parts.isDeleted
+        digester = parts.digester
+        ring = parts.ring
+        streams = parts.streams
+        secrets = parts.secrets
+        linkSecretIDs = parts.linkSecretIDs
+        look = parts.look
+        retention = parts.retention
+    }
 
     /// The words for a scope, `*` for a wildcard; nil for an id that no register names.
     func words(of scope: Scope) -> (stream: [UInt8], topic: [UInt8])? {
@@ -192,7 +221,7 @@ final class Catalog: Sendable {
         self.secret = secret
         signers = signatories.roster?.admins
         linkSecrets = builder.linkSecrets
-        tenants = builder.tenants
+        tenants = builder.tenants.mapValues(KnownTenant.init)
         keys = builder.keys
         admins = builder.admins
         voters = builder.voters
@@ -282,7 +311,7 @@ struct CatalogBuilder {
     var linkSecrets: [KnownLinkSecret] = []
     var sleepingAdmins: [[UInt8]] = []
     var backupMillis: UInt64?
-    var tenants: [TenantID: KnownTenant] = [:]
+    var tenants: [TenantID: TenantParts] = [:]
     var keys: [UInt64: KnownKey] = [:]
     var admins: [[UInt8]] = []
     var voters: VoterSet?
@@ -380,7 +409,7 @@ struct CatalogBuilder {
         case .tenant(let id, let name, let sealed):
             let opened = try secret.open(sealed, for: .pepper, register: register.name)
             guard let pepper = Pepper(opened) else { throw .malformed }
-            tenants[id] = KnownTenant(
+            tenants[id] = TenantParts(
                 id: id,
                 name: Array(name.utf8),
                 isDeleted: register.final,

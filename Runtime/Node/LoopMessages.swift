@@ -38,6 +38,12 @@ struct Caller: Hashable, Sendable {
     var part: UInt32 = 0
     /// The answer names nodes: those that hold a write, or all that keep marks.
     var asksForNodes = false
+
+    /// These tell nearly all callers apart.
+    func hash(into hasher: inout Hasher) {
+        hasher.combine(exchange)
+        hasher.combine(part)
+    }
 }
 
 /// To a serving loop.

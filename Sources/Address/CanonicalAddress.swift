@@ -37,6 +37,16 @@ public struct CanonicalAddress: ~Copyable {
     /// Whole 64-byte blocks that the padded message fills.
     var blockCount: Int { (CanonicalAddress.tagBytes + count + 9 + 63) / 64 }
 
+    /// One of them.
+    @inline(__always)
+    func words(ofBlock number: Int) -> SIMD16<UInt32> {
+        // Any bytes are words, and the load looks at its bounds.
+        unsafe block.span.bytes.unsafeLoadUnaligned(
+            fromByteOffset: 64 * number,
+            as: SIMD16<UInt32>.self
+        )
+    }
+
     /// Reads an address as a caller spelled it; strips blanks around it and one pair of `<>`.
     ///
     /// A plain ASCII address allocates nothing.

@@ -27,7 +27,7 @@ public struct Pepper: Equatable, Sendable {
 }
 
 /// Digests the recipients of one tenant under one of its peppers.
-public struct Digester: Sendable {
+public final class Digester: Sendable {
     private let inner: SHA256_CTX
     private let outer: SHA256_CTX
 
@@ -51,13 +51,18 @@ public struct Digester: Sendable {
         precondition(address.count > 0)
         var state = SHA256_CTX()
         state.h = inner.h
-        let count = address.blockCount
-        unsafe withUnsafeBytes(of: address.block) { bytes in
-            guard let start = unsafe bytes.baseAddress?.assumingMemoryBound(to: UInt8.self)
-            else { return }
-            for i in 0..<count { unsafe SHA256_Transform(&state, start + 64 * i) }
+        for at in 0..<address.blockCount { compress(address.words(ofBlock: at), into: &state) }
+        return recipient(outerBlock: outerBlock(state))
+    }
+
+    /// Replaces the one block of each address by the block of its outer hash.
+    func compressInner(_ blocks: inout MutableSpan<SIMD16<UInt32>>) {
+        var state = SHA256_CTX()
+        for at in blocks.indices {
+            state.h = inner.h
+            compress(blocks[at], into: &state)
+            blocks[at] = outerBlock(state)
         }
-        return unsafe finish(unsafeBitCast(state.h, to: SIMD8<UInt32>.self))
     }
 
     /// The id of a request, from the API key's hash and the value of `Idempotency-Key` (DESIGN 4).
@@ -127,19 +132,30 @@ public struct Digester: Sendable {
         return Sha256.leading64(Sha256.finish(&last), &cursor)
     }
 
-    /// The outer hash over the inner state's 32 bytes, whose padding never changes.
-    private func finish(_ words: SIMD8<UInt32>) -> Recipient {
+    /// What the outer hash compresses: the inner state's 32 bytes, whose padding never changes.
+    @inline(__always)
+    private func outerBlock(_ state: borrowing SHA256_CTX) -> SIMD16<UInt32> {
+        let words = unsafe unsafeBitCast(state.h, to: SIMD8<UInt32>.self)
         let swapped = words &<< 24 | (words & 0xFF00) &<< 8 | words &>> 8 & 0xFF00 | words &>> 24
         // 0x80, zeros, and the 768 bits of key block and digest; words of a little-endian machine.
-        let block = SIMD16(lowHalf: swapped, highHalf: SIMD8(0x80, 0, 0, 0, 0, 0, 0, 0x3_0000))
+        return SIMD16(lowHalf: swapped, highHalf: SIMD8(0x80, 0, 0, 0, 0, 0, 0, 0x3_0000))
+    }
+
+    @inline(__always)
+    func recipient(outerBlock block: SIMD16<UInt32>) -> Recipient {
         var last = SHA256_CTX()
         last.h = outer.h
-        unsafe withUnsafeBytes(of: block) { bytes in
-            unsafe SHA256_Transform(&last, bytes.baseAddress?.assumingMemoryBound(to: UInt8.self))
-        }
+        compress(block, into: &last)
         return Recipient(
             high: UInt64(last.h.0) << 32 | UInt64(last.h.1),
             low: UInt64(last.h.2) << 32 | UInt64(last.h.3)
         )
+    }
+
+    @inline(__always)
+    private func compress(_ block: SIMD16<UInt32>, into state: inout SHA256_CTX) {
+        unsafe withUnsafeBytes(of: block) { bytes in
+            unsafe SHA256_Transform(&state, bytes.baseAddress?.assumingMemoryBound(to: UInt8.self))
+        }
     }
 }

@@ -257,6 +257,7 @@ extension ByteCursor {
         let count = Int(try u32(bytes))
         guard count > 0, count <= Limits.changesPerMessageCount else { throw .malformed }
         var changes: [Change] = []
+        changes.reserveCapacity(count)
         for _ in 0..<count { changes.append(try change(bytes)) }
         return changes
     }

@@ -201,8 +201,9 @@ extension Abi {
         nowMillis: UInt64,
         into out: inout [UInt8]
     ) {
-        for i in 0..<8 { out[8 + i] = UInt8(truncatingIfNeeded: nowMillis >> UInt64(8 * i)) }
-        for i in 0..<4 { out[44 + i] = UInt8(truncatingIfNeeded: count >> (8 * i)) }
+        var header = out.mutableSpan
+        for i in 0..<8 { header[8 + i] = UInt8(truncatingIfNeeded: nowMillis >> UInt64(8 * i)) }
+        for i in 0..<4 { header[44 + i] = UInt8(truncatingIfNeeded: count >> (8 * i)) }
     }
 
     /// The header of a batch without items.

@@ -14,9 +14,12 @@ struct AbiCursor {
 
     mutating func number(_ bytes: Span<UInt8>, _ width: Int) throws(AbiError) -> UInt64 {
         guard offset >= 0, end - offset >= width else { throw .malformed }
+        defer { offset += width }
+        if bytes.count - offset >= 8 {
+            return AbiCursor.word(bytes, offset) & (UInt64.max &>> UInt64(64 - 8 * width))
+        }
         var value: UInt64 = 0
-        for i in 0..<width { value |= UInt64(bytes[offset + i]) << UInt64(8 * i) }
-        offset += width
+        for i in 0..<width { value |= UInt64(bytes[offset + i]) &<< UInt64(8 * i) }
         return value
     }
 
@@ -48,9 +51,10 @@ struct AbiCursor {
 
     /// Eight bytes of a header whose length was looked at before.
     static func word(_ bytes: Span<UInt8>, _ offset: Int) -> UInt64 {
-        var value: UInt64 = 0
-        for i in 0..<8 { value |= UInt64(bytes[offset + i]) << UInt64(8 * i) }
-        return value
+        // Any bytes are a number, and the load looks at its bounds.
+        unsafe UInt64(
+            littleEndian: bytes.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self)
+        )
     }
 }
 

@@ -32,6 +32,8 @@ public enum Intent: Equatable, Sendable {
         hasChoices: Bool = false
     ) -> Intent {
         guard method == .post else { return .page }
+        // What mailbox providers send is one-click under any content type.
+        if body.equals("List-Unsubscribe=One-Click") { return .oneClick }
         guard let form = read(body, contentType) else { return ofUnread(body) }
         if form.isOneClick { return .oneClick }
         if let token = form.value(of: "undo") { return .undo(token: token) }

@@ -294,26 +294,33 @@ struct Checkpoint {
         _ transaction: borrowing WriteTransaction,
         _ toggles: inout MarkToggles
     ) throws(StorageError) -> Bool {
-        switch try transaction.read(key, in: table, into: &buffer) {
-        case .damaged: return false
-        case .absent:
-            try put(mark, under: key, in: table, transaction, &toggles)
+        // Most keys are written once, and then one way down the tree is enough.
+        encode(mark, under: key)
+        if try transaction.putIfAbsent(record, in: table) {
+            toggles.add(record.bytes.span, count: record.bytes.count - 8)
             passage = (Mark(), mark, !deniesForEver(record.bytes, behind: record.keyCount))
-        case .intact:
-            guard let stored = decodedMark(buffer) else { return false }
-            var merged = stored
-            merged.merge(mark)
-            passage = (stored, merged, nil)
-            guard merged != stored else { return true }
-            toggles.add(buffer.bytes.span, count: buffer.bytes.count)
-            try put(merged, under: key, in: table, transaction, &toggles)
-            if deniesForEver(buffer.bytes, behind: buffer.keyCount),
-                !deniesForEver(record.bytes, behind: record.keyCount)
-            {
-                passage.asks = true
-            }
+            return true
+        }
+        guard try transaction.read(key, in: table, into: &buffer) == .intact,
+            let stored = decodedMark(buffer)
+        else { return false }
+        var merged = stored
+        merged.merge(mark)
+        passage = (stored, merged, nil)
+        guard merged != stored else { return true }
+        toggles.add(buffer.bytes.span, count: buffer.bytes.count)
+        try put(merged, under: key, in: table, transaction, &toggles)
+        if deniesForEver(buffer.bytes, behind: buffer.keyCount),
+            !deniesForEver(record.bytes, behind: record.keyCount)
+        {
+            passage.asks = true
         }
         return true
+    }
+
+    private mutating func encode(_ mark: Mark, under key: [UInt8]) {
+        record.begin { $0.append(contentsOf: key) }
+        record.seal { mark.encode(into: &$0) }
     }
 
     private func deniesForEver(_ bytes: [UInt8], behind keyCount: Int) -> Bool {
@@ -327,8 +334,7 @@ struct Checkpoint {
         _ transaction: borrowing WriteTransaction,
         _ toggles: inout MarkToggles
     ) throws(StorageError) {
-        record.begin { $0.append(contentsOf: key) }
-        record.seal { mark.encode(into: &$0) }
+        encode(mark, under: key)
         try transaction.put(record, in: table)
         toggles.add(record.bytes.span, count: record.bytes.count - 8)
     }

@@ -19,6 +19,8 @@ final class Handover: Sendable {
         var changes: [LoggedChange] = []
         var bytes = 0
         var since: UInt64 = 0
+        /// Some were pulled or repaired: whoever brings more of those waits for their merge.
+        var hasNotes = false
         /// Until when changes may gather after the last merge, unless many do.
         var restUntil: UInt64 = 0
         var committedThrough: UInt64
@@ -130,6 +132,7 @@ final class Handover: Sendable {
 
     /// Hands over what that commit stored.
     func add(_ group: [LoggedChange], bytes: Int) {
+        let hasNotes = group.contains { $0.change.isNote }
         let rings = work.withLock { work -> Bool in
             if work.isBehind { return false }
             let before = work.changes.count
@@ -142,8 +145,10 @@ final class Handover: Sendable {
             if before == 0 { work.since = monotonicNanoseconds() }
             work.changes.append(contentsOf: group)
             work.bytes += bytes
+            let isFirstNote = hasNotes && !work.hasNotes
+            work.hasNotes = hasNotes || before > 0 && work.hasNotes
             let eager = Limits.checkpointEagerCount
-            return before == 0 || (before < eager && work.changes.count >= eager)
+            return before == 0 || isFirstNote || (before < eager && work.changes.count >= eager)
         }
         if rings { bell.ring() }
     }
@@ -225,7 +230,9 @@ final class Handover: Sendable {
             let urgent = work.isUrgent && (hasWork || watermark >= work.committedThrough)
             if !hasWork, work.deadline != nil { return .end }
             guard hasWork || urgent else { return work.rest(millis: -1) }
-            let due = max(work.since + lingerNanoseconds, work.restUntil)
+            let isRush = work.changes.count >= Limits.checkpointRushCount && !work.hasNotes
+            let linger = lingerNanoseconds * (isRush ? Limits.checkpointRushFactor : 1)
+            let due = max(work.since + linger, work.restUntil)
             let isEager = work.changes.count >= Limits.checkpointEagerCount
             if !urgent, !work.isBehind, !isEager, work.deadline == nil, now < due {
                 return work.rest(millis: Int32(clamping: (due - now) / 1_000_000 + 1))

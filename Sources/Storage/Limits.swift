@@ -38,6 +38,11 @@ extension Limits {
     /// Milliseconds for which the checkpointer lets changes gather: it shares the disk with the log
     /// writer, and one commit a change would double the latency of every acknowledgment.
     public static let checkpointLingerMillis: UInt64 = 100
+    /// Changes that gather in that time in a rush: 5,000 a second.
+    static let checkpointRushCount = 512
+    /// How much longer they gather then. Each merge flushes twice and writes the branches of five
+    /// tables, however few it merges; a second of a rush is far below `checkpointEagerCount`.
+    static let checkpointRushFactor: UInt64 = 10
     /// How much longer than it worked the checkpointer lets changes gather after a merge. Random
     /// keys dirty about a page each, so small merges write most; at 7,500 opt-outs a second, merges
     /// of 512 on three voters took a third of all their processor time (perf, 64 connections).
@@ -132,6 +137,9 @@ extension Limits {
     static let printsThreadsCount = 4
     /// Prints by which asking for a line goes before writing it: 16 misses of the cache at once.
     static let printsAheadCount = 16
+    /// Prints that wait for one 256th of a filter: 8 MiB for all, and six for each page of memory
+    /// among 100 M marks. No power of two, or all parts would begin in the same lines of the cache.
+    static let printsGatheredCount = 4_104
     /// Rows of prints whose pages the disk is asked for at once.
     static let printsAskedCount = 512
     /// From this size on a block is mapped by itself, and ends when it is freed.

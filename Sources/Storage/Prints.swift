@@ -161,7 +161,7 @@ extension Snapshot {
     ) throws(StorageError) -> Bool {
         let walk = try cursor(tables.prints)
         let scout = try cursor(tables.prints)
-        var prints: [Print] = []
+        var prints = PrintsByPlace(filter, count: rows.count * Limits.printsRowCount)
         for row in rows {
             if (row - rows.lowerBound) % Limits.printsAskedCount == 0 {
                 _ = try scout.seek(rowKey(row), askDisk)
@@ -170,18 +170,19 @@ extension Snapshot {
                 }
             }
             let count = min(seal.printsCount - row * Limits.printsRowCount, Limits.printsRowCount)
-            prints.removeAll(keepingCapacity: true)
+            var isWhole = false
             func take(_ key: Span<UInt8>, _ value: Span<UInt8>) {
                 let bytes = count * MemoryLayout<Print>.size
                 guard key.count == 8, key.word(at: 0) == UInt64(row), value.count == bytes + 8,
                     value.word(at: bytes) == SipHash.checksum.hash(key, then: value, count: bytes)
                 else { return }
-                for at in stride(from: 0, to: bytes, by: 8) { prints.append(value.word(at: at)) }
+                prints.add(value.extracting(first: bytes))
+                isWhole = true
             }
             _ = try row == rows.lowerBound ? walk.seek(rowKey(row), take) : walk.next(take)
-            guard prints.count == count else { return false }
-            filter.insert(prints)
+            guard isWhole else { return false }
         }
+        prints.finish()
         return true
     }
 }

@@ -234,7 +234,7 @@ public final class RecipientFilter: Sendable {
     }
 
     /// Makes many marks known, each line being fetched while those before it are written.
-    func insert(_ prints: [Print]) {
+    func insert(_ prints: Span<Print>) {
         var freshCount = 0
         let ahead = Limits.printsAheadCount
         for at in 0..<(prints.count + ahead) {

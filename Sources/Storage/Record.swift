@@ -45,9 +45,10 @@ struct Unsealed {
     mutating func open(key: Span<UInt8>, value: Span<UInt8>) throws(DecodeError) {
         bytes.removeAll(keepingCapacity: true)
         guard value.count >= 8 else { throw .corrupt }
-        bytes.reserveCapacity(key.count + value.count)
-        for i in key.indices { bytes.append(key[i]) }
-        for i in 0..<(value.count - 8) { bytes.append(value[i]) }
+        bytes.append(atMost: key.count + value.count) { out in
+            out.put(key)
+            out.put(value.extracting(droppingLast: 8))
+        }
         keyCount = key.count
         var tail = ByteCursor(at: value.count - 8)
         guard try tail.u64(value) == SipHash.checksum.hash(bytes.span) else { throw .corrupt }

@@ -86,7 +86,7 @@ struct MarkScan {
     ) throws(StorageError) -> Bool {
         ids.removeAll(keepingCapacity: true)
         prints.removeAll(keepingCapacity: true)
-        defer { filter?.insert(prints) }
+        defer { filter?.insert(prints.span) }
         let cursor = try snapshot.cursor(table)
         var count = 0
         var found: Bool

@@ -56,11 +56,13 @@ internal import Suppression
         try check(store(record, in: table, appending ? UInt32(MDB_APPEND) : 0), "mdb_put")
     }
 
-    /// Stores a sealed record, unless something lies under its key already.
-    func putIfAbsent(_ record: borrowing Record, in table: Table) throws(StorageError) {
+    /// Stores a sealed record, unless something lies under its key already: then false.
+    @discardableResult
+    func putIfAbsent(_ record: borrowing Record, in table: Table) throws(StorageError) -> Bool {
         let code = store(record, in: table, UInt32(MDB_NOOVERWRITE))
-        if code == MDB_KEYEXIST { return }
+        if code == MDB_KEYEXIST { return false }
         try check(code, "mdb_put")
+        return true
     }
 
     private func store(_ record: borrowing Record, in table: Table, _ flags: UInt32) -> Int32 {

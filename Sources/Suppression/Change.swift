@@ -58,21 +58,42 @@ public struct Change: Equatable, Sendable {
         case opaque(kind: UInt8, [UInt8])
     }
 
+    /// Never changed, so all copies share it. A change is kept by the Core, the log, the feed, each
+    /// overlay and each link; as a value of 190 bytes its copies took a tenth of a click's time.
+    @usableFromInline
+    final class Parts: Sendable {
+        @usableFromInline let dot: Dot
+        @usableFromInline let time: HybridTime
+        @usableFromInline let request: RequestStamp?
+        @usableFromInline let body: Body
+
+        init(dot: Dot, time: HybridTime, request: RequestStamp?, body: Body) {
+            self.dot = dot
+            self.time = time
+            self.request = request
+            self.body = body
+        }
+    }
+
+    @usableFromInline let parts: Parts
+
     /// The write's identity.
-    public let dot: Dot
+    @inlinable public var dot: Dot { parts.dot }
     /// When the origin minted it.
-    public let time: HybridTime
+    @inlinable public var time: HybridTime { parts.time }
     /// The caller's idempotency key, when one was given.
-    public let request: RequestStamp?
+    @inlinable public var request: RequestStamp? { parts.request }
     /// What it does.
-    public let body: Body
+    @inlinable public var body: Body { parts.body }
 
     /// Puts a change together.
     public init(dot: Dot, time: HybridTime, request: RequestStamp? = nil, body: Body) {
-        self.dot = dot
-        self.time = time
-        self.request = request
-        self.body = body
+        parts = Parts(dot: dot, time: time, request: request, body: body)
+    }
+
+    /// Whether all parts are equal.
+    public static func == (a: Change, b: Change) -> Bool {
+        a.dot == b.dot && a.time == b.time && a.request == b.request && a.body == b.body
     }
 
     /// A node's note to itself: no dot, no time.
@@ -192,9 +213,11 @@ public struct Change: Equatable, Sendable {
         switch body {
         case .suppress(let key, let suppression):
             key.encode(into: &out)
-            out.append(suppression.source.raw)
-            out.append(bigEndian: suppression.evidence)
-            out.append(bigEndian: suppression.expiresSeconds)
+            out.append(atMost: 17) { out in
+                out.put(byte: suppression.source.raw)
+                out.put(bigEndian: suppression.evidence)
+                out.put(bigEndian: suppression.expiresSeconds)
+            }
         case .consent(let key, let dots, let evidence):
             key.encode(into: &out)
             out.append(bigEndian: UInt16(dots.count))
@@ -229,8 +252,9 @@ public struct Change: Equatable, Sendable {
         var cursor = ByteCursor()
         guard try cursor.u8(bytes) == Change.version else { throw .malformed }
         let kind = try cursor.u8(bytes)
-        dot = try Dot(bytes, at: &cursor)
-        time = HybridTime(raw: try cursor.u64(bytes))
+        let dot = try Dot(bytes, at: &cursor)
+        let time = HybridTime(raw: try cursor.u64(bytes))
+        let request: RequestStamp?
         switch try cursor.u8(bytes) {
         case 0: request = nil
         case 1:
@@ -238,7 +262,8 @@ public struct Change: Equatable, Sendable {
             request = RequestStamp(id: id, body: try cursor.u64(bytes))
         default: throw .malformed
         }
-        body = try Change.body(of: kind, dot: dot, time: time, bytes, at: &cursor)
+        let body = try Change.body(of: kind, dot: dot, time: time, bytes, at: &cursor)
+        self.init(dot: dot, time: time, request: request, body: body)
         guard cursor.offset == bytes.count else { throw .malformed }
         guard !isNote || (dot == .none && request == nil) else { throw .malformed }
     }

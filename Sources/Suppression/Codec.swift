@@ -34,17 +34,17 @@ public struct ByteCursor {
 
     /// Reads two bytes, big-endian.
     public mutating func u16(_ bytes: Span<UInt8>) throws(DecodeError) -> UInt16 {
-        UInt16(truncatingIfNeeded: try number(bytes, width: 2))
+        try number(bytes)
     }
 
     /// Reads four bytes, big-endian.
     public mutating func u32(_ bytes: Span<UInt8>) throws(DecodeError) -> UInt32 {
-        UInt32(truncatingIfNeeded: try number(bytes, width: 4))
+        try number(bytes)
     }
 
     /// Reads eight bytes, big-endian.
     public mutating func u64(_ bytes: Span<UInt8>) throws(DecodeError) -> UInt64 {
-        try number(bytes, width: 8)
+        try number(bytes)
     }
 
     /// Reads a 16-bit length, checked against `limit`, and that many bytes.
@@ -63,11 +63,10 @@ public struct ByteCursor {
         of bytes: Span<UInt8>
     ) throws(DecodeError) -> [UInt8] {
         guard count >= 0, count <= remaining(bytes) else { throw .truncated }
-        var copy: [UInt8] = []
-        copy.reserveCapacity(count)
-        for i in offset..<(offset + count) { copy.append(bytes[i]) }
-        offset += count
-        return copy
+        defer { offset += count }
+        return unsafe bytes.extracting(offset..<(offset + count)).withUnsafeBufferPointer {
+            unsafe Array($0)
+        }
     }
 
     /// Passes over the next `count` bytes.
@@ -76,27 +75,25 @@ public struct ByteCursor {
         offset += count
     }
 
-    private mutating func number(
-        _ bytes: Span<UInt8>,
-        width: Int
-    ) throws(DecodeError) -> UInt64 {
+    @inline(__always)
+    private mutating func number<Number: FixedWidthInteger & BitwiseCopyable>(
+        _ bytes: Span<UInt8>
+    ) throws(DecodeError) -> Number {
+        let width = MemoryLayout<Number>.size
         guard remaining(bytes) >= width else { throw .truncated }
-        var value: UInt64 = 0
-        for i in offset..<(offset + width) { value = value << 8 | UInt64(bytes[i]) }
-        offset += width
-        return value
+        defer { offset += width }
+        // Any bytes are a number, and the load looks at its bounds.
+        return unsafe Number(
+            bigEndian: bytes.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: Number.self)
+        )
     }
 }
 
 extension [UInt8] {
     /// Appends a number big-endian, all of its bytes.
     @inlinable
-    public mutating func append<N: FixedWidthInteger>(bigEndian value: N) {
-        var shift = N.bitWidth - 8
-        while shift >= 0 {
-            append(UInt8(truncatingIfNeeded: value >> N(shift)))
-            shift -= 8
-        }
+    public mutating func append(bigEndian value: some FixedWidthInteger & BitwiseCopyable) {
+        append(atMost: MemoryLayout.size(ofValue: value)) { $0.put(bigEndian: value) }
     }
 
     /// Appends a 16-bit length and the bytes.

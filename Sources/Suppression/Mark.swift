@@ -157,6 +157,10 @@ public struct Mark: Equatable, Sendable {
 
     /// Pointwise maximum of both maps, then the canonical form.
     public mutating func merge(_ other: Mark) {
+        guard !isEmpty else {
+            self = other
+            return
+        }
         for suppression in other.suppressions { add(suppression) }
         for dot in other.covered { cover(dot) }
     }

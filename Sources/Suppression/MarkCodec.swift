@@ -35,6 +35,10 @@ extension Mark {
         guard suppressionCount <= Limits.markOriginsCount,
             coveredCount <= Limits.markOriginsCount
         else { throw .malformed }
+        if suppressionCount == 1, coveredCount == 0 {
+            self = Mark(try SuppressingDot(bytes, at: &cursor))
+            return
+        }
         var entries = Mark()
         for _ in 0..<suppressionCount {
             entries.merge(Mark(try SuppressingDot(bytes, at: &cursor)))
@@ -67,12 +71,9 @@ extension Mark {
     /// - Throws: `.corrupt` when the checksum fails; the caller must read that as suppressed.
     public init(unsealing value: Span<UInt8>, under key: Span<UInt8>) throws(DecodeError) {
         guard value.count > 8 else { throw .corrupt }
-        var joined: [UInt8] = []
-        joined.reserveCapacity(key.count + value.count)
-        for i in key.indices { joined.append(key[i]) }
-        for i in 0..<(value.count - 8) { joined.append(value[i]) }
+        let checksum = SipHash.checksum.hash(key, then: value, count: value.count - 8)
         var tail = ByteCursor(at: value.count - 8)
-        guard try tail.u64(value) == SipHash.checksum.hash(joined.span) else { throw .corrupt }
+        guard try tail.u64(value) == checksum else { throw .corrupt }
         var cursor = ByteCursor()
         try self.init(value, at: &cursor)
         guard cursor.offset == value.count - 8 else { throw .malformed }
@@ -108,11 +109,13 @@ extension Mark {
 extension SuppressingDot {
     func encodePayload(into out: inout [UInt8]) {
         guard kind == SuppressingDot.currentKind else { return out.append(field: opaque) }
-        out.append(bigEndian: UInt16(Mark.payloadBytes))
-        out.append(bigEndian: time.raw)
-        out.append(source.raw)
-        out.append(bigEndian: evidence)
-        out.append(bigEndian: expiresSeconds)
+        out.append(atMost: 2 + Mark.payloadBytes) { out in
+            out.put(bigEndian: UInt16(Mark.payloadBytes))
+            out.put(bigEndian: time.raw)
+            out.put(byte: source.raw)
+            out.put(bigEndian: evidence)
+            out.put(bigEndian: expiresSeconds)
+        }
     }
 
     /// Reads kind, dot and payload.
@@ -141,9 +144,11 @@ extension Dot {
 
     /// Appends node, epoch and sequence.
     public func encode(into out: inout [UInt8]) {
-        out.append(bigEndian: origin.node.raw)
-        out.append(bigEndian: origin.epoch.raw)
-        out.append(bigEndian: sequence)
+        out.append(atMost: Dot.encodedBytes) { out in
+            out.put(bigEndian: origin.node.raw)
+            out.put(bigEndian: origin.epoch.raw)
+            out.put(bigEndian: sequence)
+        }
     }
 
     /// Reads node, epoch and sequence.

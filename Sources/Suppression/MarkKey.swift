@@ -48,23 +48,31 @@ public struct MarkKey: Hashable, Comparable, Sendable {
     /// Appends the 33 bytes.
     public func encode(into out: inout [UInt8]) {
         person.encode(into: &out)
-        out.append(bigEndian: scope.stream.raw)
-        out.append(bigEndian: scope.topic.raw)
-        out.append(reason.raw)
+        out.append(atMost: MarkKey.encodedBytes - MarkKey.personBytes) { out in
+            out.put(bigEndian: scope.stream.raw)
+            out.put(bigEndian: scope.topic.raw)
+            out.put(byte: reason.raw)
+        }
     }
 
     /// Orders as the encoded bytes do.
+    @inlinable
     public static func < (a: MarkKey, b: MarkKey) -> Bool {
-        (a.person, a.scope, a.reason) < (b.person, b.scope, b.reason)
+        // Nearly always the first word of the digest decides.
+        let (one, other) = (a.person.recipient.high, b.person.recipient.high)
+        if a.person.tenant.raw == b.person.tenant.raw, one != other { return one < other }
+        return (a.person, a.scope, a.reason) < (b.person, b.scope, b.reason)
     }
 }
 
 extension Person {
     /// Appends the 24 bytes that start each of the person's keys.
     public func encode(into out: inout [UInt8]) {
-        out.append(bigEndian: tenant.raw)
-        out.append(bigEndian: recipient.high)
-        out.append(bigEndian: recipient.low)
+        out.append(atMost: MarkKey.personBytes) { out in
+            out.put(bigEndian: tenant.raw)
+            out.put(bigEndian: recipient.high)
+            out.put(bigEndian: recipient.low)
+        }
     }
 }
 

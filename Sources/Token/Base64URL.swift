@@ -4,6 +4,8 @@
 // byte are refused, so that every change of any character of a token makes it fail, and so that
 // nobody can make a second token out of a first one to slip past a log or a cache.
 
+import Suppression
+
 enum Base64URL {
     private static let alphabet = Array(
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_".utf8
@@ -30,22 +32,25 @@ enum Base64URL {
     static func decode(_ text: Span<UInt8>, limit: Int = Limits.tokenCharacters) -> [UInt8]? {
         guard text.count % 4 != 1, text.count <= limit else { return nil }
         var out: [UInt8] = []
-        out.reserveCapacity(text.count * 3 / 4)
-        var pending: UInt32 = 0
-        var bits: UInt32 = 0
         var seen: UInt8 = 0
+        var rest: UInt32 = 0
         let table = values
-        for i in 0..<text.count {
-            let value = table[Int(text[i])]
-            seen |= value
-            pending = pending << 6 | UInt32(value)
-            bits += 6
-            if bits >= 8 {
-                bits -= 8
-                out.append(UInt8(truncatingIfNeeded: pending >> bits))
+        precondition(table.count == 256)
+        out.append(atMost: text.count * 3 / 4) { out in
+            for first in stride(from: 0, to: text.count, by: 4) {
+                let count = min(4, text.count - first)
+                var group: UInt32 = 0
+                for at in 0..<4 {
+                    let value = at < count ? table[Int(text[first + at])] : 0
+                    seen |= value
+                    group = group << 6 | UInt32(value & 63)
+                }
+                out.put(byte: UInt8(truncatingIfNeeded: group >> 16))
+                if count > 2 { out.put(byte: UInt8(truncatingIfNeeded: group >> 8)) }
+                if count > 3 { out.put(byte: UInt8(truncatingIfNeeded: group)) }
+                rest = group & (count == 4 ? 0 : count == 3 ? 0xFF : 0xFFFF)
             }
         }
-        let rest = pending & (1 << bits - 1)
         return rest == 0 && seen < 64 ? out : nil
     }
 

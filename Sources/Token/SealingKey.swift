@@ -12,19 +12,15 @@
 // instead. ChaCha20-Poly1305 rather than AES-GCM: the same cost for 25 bytes, no tables, no
 // hardware to rely on.
 
+internal import Cipher
 internal import Crypto
 import Suppression
-
-#if canImport(FoundationEssentials)
-    // Crypto's sealed boxes hand out `Data`; it goes no further than this file.
-    private import FoundationEssentials
-#endif
 
 struct SealingKey: Sendable {
     static let nonceBytes = 12
     static let overheadBytes = 28
 
-    private let key: SymmetricKey
+    private let key: CipherKey
     private let nonceKey: SymmetricKey
 
     /// Derives both keys of a purpose.
@@ -34,7 +30,7 @@ struct SealingKey: Sendable {
     ///   - context: what the key belongs to, such as tenant and key id; fixed width per purpose.
     ///   - purpose: names the use; no two uses share one.
     init(master: [UInt8], context: [UInt8], purpose: String) {
-        key = SealingKey.derive(master, context, purpose)
+        key = CipherKey(SealingKey.derive(master, context, purpose))
         nonceKey = SealingKey.derive(master, context, "\(purpose)-iv")
     }
 
@@ -76,28 +72,23 @@ struct SealingKey: Sendable {
     }
 
     private func seal(_ plain: [UInt8], header: [UInt8], nonce: [UInt8]) -> [UInt8] {
-        do {
-            let box = try ChaChaPoly.seal(
-                plain,
-                using: key,
-                nonce: ChaChaPoly.Nonce(data: nonce),
-                authenticating: header
-            )
-            return Array(box.combined)
-        } catch {
-            preconditionFailure("sealing fails only for keys and nonces of a wrong size: \(error)")
-        }
+        var sealed = nonce
+        key.seal(plain.span, header: header.span, nonce: nonce.span, onto: &sealed)
+        return sealed
     }
 
     /// Opens what either way of sealing made.
     func open(_ sealed: [UInt8], header: [UInt8]) throws(TokenError) -> [UInt8] {
+        try open(sealed.span, header: header.span)
+    }
+
+    /// The same where they lie.
+    func open(_ sealed: Span<UInt8>, header: Span<UInt8>) throws(TokenError) -> [UInt8] {
         guard sealed.count >= SealingKey.overheadBytes else { throw .malformed }
-        do {
-            let box = try ChaChaPoly.SealedBox(combined: sealed)
-            return Array(try ChaChaPoly.open(box, using: key, authenticating: header))
-        } catch {
-            throw .forged
-        }
+        let nonce = sealed.extracting(first: SealingKey.nonceBytes)
+        let rest = sealed.extracting(droppingFirst: SealingKey.nonceBytes)
+        guard let plain = key.open(rest, header: header, nonce: nonce) else { throw .forged }
+        return plain
     }
 }
 
@@ -111,6 +102,11 @@ func randomBytes(_ count: Int) -> [UInt8] {
 ///
 /// Lengths are public here: hashes of 32 bytes.
 public func constantTimeEqual(_ a: [UInt8], _ b: [UInt8]) -> Bool {
+    constantTimeEqual(a.span, b.span)
+}
+
+/// The same of bytes that lie somewhere.
+public func constantTimeEqual(_ a: Span<UInt8>, _ b: Span<UInt8>) -> Bool {
     guard a.count == b.count else { return false }
     var difference: UInt8 = 0
     for i in 0..<a.count { difference |= a[i] ^ b[i] }

@@ -141,8 +141,11 @@ public struct TokenKeyRing: Sendable {
 
     /// What one of those keys has sealed.
     private func openLink(_ bytes: [UInt8], id: UInt32) throws(TokenError) -> [UInt8] {
-        let sealed = Array(bytes[LinkToken.headerBytes...])
-        let header = Array(bytes[..<LinkToken.headerBytes])
+        let sealed = bytes.span.extracting(droppingFirst: LinkToken.headerBytes)
+        let header = bytes.span.extracting(first: LinkToken.headerBytes)
+        for at in keys.indices where keys[at].id == id {
+            return try keys[at].link.open(sealed, header: header)
+        }
         var fault = TokenError.forged
         for key in try linkKeys(id) {
             do { return try key.link.open(sealed, header: header) } catch { fault = error }

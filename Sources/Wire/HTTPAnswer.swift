@@ -12,6 +12,8 @@
 // Values may come from functions and strangers, so control bytes in them become blanks, and no
 // value can begin a second field.
 
+internal import Suppression
+
 /// Builds one response. Calls out of the order above are programmer errors and trap.
 public struct HTTPAnswer {
     private enum Stage { case empty, fields, body, complete, streaming }
@@ -74,19 +76,19 @@ public struct HTTPAnswer {
 
     /// Writes a field whose value is known at compile time.
     public mutating func field(_ name: StaticString, _ value: StaticString) {
-        fieldName(name)
-        put(value)
-        put("\r\n")
+        precondition(stage == .fields, "fields stand between status and body")
+        output.append(atMost: name.utf8CodeUnitCount + value.utf8CodeUnitCount + 4) { out in
+            out.put(name)
+            out.put(": ")
+            out.put(value)
+            out.put("\r\n")
+        }
     }
 
     /// Writes a field; control bytes in the value become blanks.
     public mutating func field(_ name: StaticString, _ value: Span<UInt8>) {
         fieldName(name)
-        for index in value.indices {
-            let byte = value[index]
-            output.append(byte < 0x20 || byte == 0x7F ? 0x20 : byte)
-        }
-        put("\r\n")
+        put(value: value)
     }
 
     /// Writes a field; control bytes in the value become blanks.
@@ -99,11 +101,7 @@ public struct HTTPAnswer {
         precondition(stage == .fields, "fields stand between status and body")
         put(name)
         put(": ")
-        for index in value.indices {
-            let byte = value[index]
-            output.append(byte < 0x20 || byte == 0x7F ? 0x20 : byte)
-        }
-        put("\r\n")
+        put(value: value)
     }
 
     /// Completes with a body.
@@ -119,10 +117,13 @@ public struct HTTPAnswer {
     }
 
     private mutating func send(_ body: Span<UInt8>) {
-        fieldName("Content-Length")
-        put(number: body.count)
-        put("\r\n\r\n")
-        if !isHead, !isBodiless { put(body) }
+        let sent = isHead || isBodiless ? 0 : body.count
+        output.append(atMost: 40 + sent) { out in
+            out.put("Content-Length: ")
+            out.put(digitsOf: UInt64(body.count))
+            out.put("\r\n\r\n")
+            out.put(body.extracting(first: sent))
+        }
         stage = .complete
     }
 
@@ -253,8 +254,19 @@ public struct HTTPAnswer {
         put(": ")
     }
 
+    /// The rest of a field's line.
+    private mutating func put(value: Span<UInt8>) {
+        output.append(atMost: value.count + 2) { out in
+            for index in value.indices {
+                let byte = value[index]
+                out.put(byte: byte < 0x20 || byte == 0x7F ? 0x20 : byte)
+            }
+            out.put("\r\n")
+        }
+    }
+
     private mutating func put(_ text: StaticString) {
-        text.withUTF8Buffer { unsafe output.append(contentsOf: $0) }
+        output.append(atMost: text.utf8CodeUnitCount) { $0.put(text) }
     }
 
     private mutating func put(_ bytes: Span<UInt8>) {

@@ -13,6 +13,8 @@
 // Text that is not UTF-8 becomes U+FFFD, one for each maximal broken piece (Unicode 16, 3.9, table
 // 3-8), because an answer with a wrong letter can be read and an answer that is not JSON cannot.
 
+internal import Suppression
+
 /// Appends one JSON text to a buffer.
 ///
 /// See RFC 8259. At most `depthLimit` levels deep.
@@ -267,11 +269,11 @@ extension JSONWriter {
                 if isKey { bytes.append(UInt8(ascii: ":")) }
                 return
             }
-            bytes.append(addingCapacity: word.count + 3) { out in
-                out.append(UInt8(ascii: "\""))
-                for at in word.indices { out.append(word[at]) }
-                out.append(UInt8(ascii: "\""))
-                if isKey { out.append(UInt8(ascii: ":")) }
+            bytes.append(atMost: word.count + 3) { out in
+                out.put(byte: UInt8(ascii: "\""))
+                out.put(word)
+                out.put(byte: UInt8(ascii: "\""))
+                if isKey { out.put(byte: UInt8(ascii: ":")) }
             }
         }
     }
@@ -333,6 +335,16 @@ extension UInt8 {
     /// ASCII that a JSON string holds as it is.
     fileprivate var isPlainInJSON: Bool {
         self >= 0x20 && self < 0x80 && self != UInt8(ascii: "\"") && self != UInt8(ascii: "\\")
+    }
+}
+
+extension Span<UInt8> {
+    /// Whether a JSON string holds all of these bytes as they are.
+    public var isPlainInJSON: Bool {
+        // Without an early end, so that the compiler looks at many at once.
+        var others: UInt8 = 0
+        for at in indices { others |= self[at].isPlainInJSON ? 0 : 1 }
+        return others == 0
     }
 }
 

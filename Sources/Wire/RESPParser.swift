@@ -129,6 +129,20 @@ public struct RESPParser: Sendable {
     private static func number(
         _ input: Span<UInt8>, _ at: inout Int, atMost limit: Int
     ) -> Number {
+        // Nearly every length has one digit or two.
+        if at + 4 <= input.count {
+            let word = unsafe input.bytes.unsafeLoadUnaligned(fromByteOffset: at, as: UInt32.self)
+            let four = Int(word.littleEndian)
+            let (high, low) = ((four & 0xFF) ^ 0x30, (four >> 8 & 0xFF) ^ 0x30)
+            if four >> 8 & 0xFFFF == 0x0A0D, high <= min(9, limit) {
+                at += 3
+                return .value(high)
+            }
+            if four >> 16 == 0x0A0D, high >= 1, high <= 9, low <= 9, 10 * high + low <= limit {
+                at += 4
+                return .value(10 * high + low)
+            }
+        }
         let first = at
         var value = 0
         while at < input.count {

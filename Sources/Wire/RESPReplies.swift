@@ -9,6 +9,8 @@
 // n. A client pairs replies with commands by their order alone, so one too many or too few would
 // give every later answer to the wrong question; here it is a trap instead.
 
+public import Suppression
+
 /// Writes replies in order. Writing more than is owed is a programmer error and traps.
 public struct RESPReplies {
     private var output: [UInt8]
@@ -82,16 +84,20 @@ public struct RESPReplies {
     /// Writes an integer.
     public mutating func integer(_ value: Int) {
         settle()
-        if value == 0 || value == 1 {
-            return output.append(addingCapacity: 4) { out in
-                out.append(0x3A)
-                out.append(0x30 + UInt8(value))
-                out.append(0x0D)
-                out.append(0x0A)
-            }
-        }
         output.append(0x3A)
         put(number: value)
+    }
+
+    /// Writes one integer for each decision: 0 for `allow`, else 1.
+    public mutating func integers(against decisions: Span<Decision>) {
+        precondition(owed >= decisions.count, "more replies than commands")
+        owed -= decisions.count
+        output.append(atMost: 4 * decisions.count) { out in
+            for at in decisions.indices {
+                // `:0` or `:1`, CR, LF
+                out.put(bigEndian: UInt32(0x3A30_0D0A) | (decisions[at] == .allow ? 0 : 1 << 16))
+            }
+        }
     }
 
     /// Writes a bulk string.
@@ -106,10 +112,13 @@ public struct RESPReplies {
     /// Writes a bulk string.
     public mutating func bulk(_ text: StaticString) {
         settle()
-        output.append(0x24)
-        put(number: text.utf8CodeUnitCount)
-        put(text)
-        endLine()
+        output.append(atMost: 25 + text.utf8CodeUnitCount) { out in
+            out.put("$")
+            out.put(digitsOf: UInt64(text.utf8CodeUnitCount))
+            out.put("\r\n")
+            out.put(text)
+            out.put("\r\n")
+        }
     }
 
     /// Writes a bulk string.
@@ -156,12 +165,8 @@ public struct RESPReplies {
         text.withUTF8Buffer { unsafe output.append(contentsOf: $0) }
     }
 
-    /// Digits and their line end; one digit, the answer to every single check, is the short way.
+    /// Digits and their line end.
     private mutating func put(number: Int) {
-        if number >= 0, number < 10 {
-            output.append(0x30 + UInt8(number))
-            return endLine()
-        }
         if number < 0 { output.append(0x2D) }
         output.append(digitsOf: UInt64(number.magnitude))
         endLine()

@@ -6,6 +6,8 @@
 // last (H. Hinnant, "chrono-Compatible Low-Level Date Algorithms"). Years outside 1970...9999 do
 // not exist here: four digits are all the format has, and Quell knows no time before its epoch.
 
+public import Suppression
+
 /// RFC 3339 times.
 public enum Timestamp {
     /// The last millisecond of the year 9999, where the format ends.
@@ -17,6 +19,11 @@ public enum Timestamp {
     ///
     /// - Parameter millis: milliseconds since 1970; later than `latestMillis` is written as that.
     public static func append(millis: UInt64, to bytes: inout [UInt8]) {
+        bytes.append(atMost: 24) { put(millis: millis, into: &$0) }
+    }
+
+    /// The same into room that is there.
+    public static func put(millis: UInt64, into out: inout ByteWriter) {
         let moment = min(millis, latestMillis)
         let date = civil(day: Int(moment / dayMillis))
         let rest = Int(moment % dayMillis)
@@ -27,14 +34,12 @@ public enum Timestamp {
         // Behind each two digits: nothing, `-`, `-`, `T`, `:`, `:`, `.`, and the last digit.
         let last = 0x30 + UInt8(rest % 10)
         let behind: InlineArray<8, UInt8> = [0, 0x2D, 0x2D, 0x54, 0x3A, 0x3A, 0x2E, last]
-        bytes.append(addingCapacity: 24) { out in
-            for at in parts.indices {
-                out.append(0x30 + UInt8(parts[at] / 10))
-                out.append(0x30 + UInt8(parts[at] % 10))
-                if at > 0 { out.append(behind[at]) }
-            }
-            out.append(UInt8(ascii: "Z"))
+        for at in parts.indices {
+            let part = UInt8(truncatingIfNeeded: parts[at])
+            out.put(bigEndian: 0x3030 | UInt16(part / 10) << 8 | UInt16(part % 10))
+            if at > 0 { out.put(byte: behind[at]) }
         }
+        out.put("Z")
     }
 
     /// The same as a string.

@@ -9,7 +9,10 @@ import Foundation
 
 struct ImportPieces: ~Copyable {
     /// A round ends at so many times the rows before it; it rewrites the pages of all of them.
-    private static let roundFactor: Int = 16
+    ///
+    /// Nothing is sent while a round is read, which is five times as fast as a node merges: with a
+    /// larger factor the node would rest longer than it has worked.
+    private static let roundFactor: Int = 5
 
     private var reader: ListReader
     private let doors: Target.Doors

@@ -37,6 +37,24 @@ import Testing
         }
     }
 
+    @Test("a run gives each its own digest, short and long ones mixed, and again when reused")
+    func run() throws {
+        let digester = Digester(try pepper(3))
+        var address = CanonicalAddress()
+        var run = DigestRun()
+        var found: [Recipient] = []
+        for counts in [[1, 49, 50, 2, 64, 64, 48], [], [60, 3]] {
+            var expected: [Recipient] = []
+            for count in counts {
+                try address.read(Array((String(repeating: "a", count: count) + "@b.c").utf8).span)
+                expected.append(digester.recipient(of: address))
+                run.append(address, for: digester)
+            }
+            run.finish(with: digester, into: &found)
+            #expect(found == expected)
+        }
+    }
+
     @Test("another pepper or address gives another recipient; another spelling does not")
     func distinguishes() throws {
         var address = CanonicalAddress()

@@ -1,5 +1,6 @@
 """Row z: a hundred million people through `quell import`, and the starts behind that."""
 
+import math
 import os
 import subprocess
 import time
@@ -32,13 +33,15 @@ def import_rows(session: Session, node: cluster.Node, marks: int) -> list[Row]:
     child = subprocess.Popen(
         [cluster.BINARY, "import", path, "--cluster", node.cluster.file, "--stream", "marketing",
          "--topic", "news"], env={**os.environ, "TMPDIR": str(session.dir)})
-    rows, most = [], 0
+    rows, most, lowest = [], 0, (math.inf, 0.0)
     try:
         for step in STEPS:
             while (count := metrics(node)["quell_state_marks_count"]) < step * marks:
                 if child.poll():
                     raise Failed(f"the import ended {child.returncode}")
                 most = max(most, anonymous_bytes(node.pid))
+                if rows:
+                    lowest = min(lowest, (count / (time.monotonic() - begun), count))
                 time.sleep(0.2)
             seconds = time.monotonic() - begun
             rows.append(Row(
@@ -54,6 +57,9 @@ def import_rows(session: Session, node: cluster.Node, marks: int) -> list[Row]:
         path.unlink()
     settle(node)
     taken = blocks_bytes(node.data / "state.mdb")
+    rows.append(Row(
+        "z", "the lowest rate so far at any moment between these",
+        f"{lowest[0]:,.0f} rows/s, at {lowest[1]:,.0f}"))
     return [*rows, Row(
         "z", "anonymous memory at most, and at rest; state.mdb",
         f"{most / 1e6:,.0f} MB, {anonymous_bytes(node.pid) / 1e6:,.0f} MB; {taken / 1e9:.1f} GB")]

@@ -91,6 +91,19 @@ def test_plus(api, plus):
         assert api.decision(reader.replace("+", "-")) == "allow"
 
 
+def test_a_plus_that_may_be_a_blank(fresh):
+    """Before a first letter it is read both ways, at a cache node too: whoever said stop wins."""
+    cluster = fresh(caches=1)
+    plussed, blanked, nobody = address(), address(), address()
+    Api(cluster.node).suppress("+" + plussed)
+    Api(cluster.node).suppress(blanked)
+    for node in (cluster.node, *cluster.caches):
+        for reader, decision in ((plussed, "deny"), (blanked, "deny"), (nobody, "allow")):
+            path = f"/v1/check?stream=marketing&topic=news&address=+{reader}"
+            assert Api(node).ok("GET", path)["results"][0]["decision"] == decision
+        assert Api(node).decision(plussed) == "allow"
+
+
 def test_every_address_has_its_result(api):
     """Each repeated `address` gets a result of its own, in order, with the address as asked."""
     readers = [address() for _ in range(150)]

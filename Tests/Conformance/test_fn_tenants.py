@@ -8,8 +8,9 @@ import socket
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+import redis
 
-from api import problem
+from api import Api, problem
 from cluster import Cluster, address, call, eventually, exchange, quell, split
 from fn import LATER, admin, deploy, edit, fn, get, greet, shipped
 
@@ -58,6 +59,27 @@ def test_a_warm_function_remembers_one_tenant_at_a_time(one, tmp_path):
     assert counts(None, 3) == "111"
     assert counts("no-key-at-all", 2) == "11"
     assert counts(theirs, 2) == "12"
+
+
+@pytest.mark.parametrize("isolation, later", [("reset", "allow"), ("warm", "deny")])
+def test_what_a_check_keeps_is_the_same_at_every_door(fresh, tmp_path, isolation, later):
+    """It allows the first person that its memory knows of: alone, in a batch and over RESP."""
+    cluster = fresh("--loops", "1")
+    folder = shipped("check", tmp_path)
+    edit(folder, "function.yaml", "isolation: reset", f"isolation: {isolation}")
+    edit(folder, "Sources/Check.swift", "public import FunctionKit",
+         "public import FunctionKit\nnonisolated(unsafe) var count = 0")
+    edit(folder, "Sources/Check.swift", "-> Decision { .allow }",
+         f"-> Decision {{\n if {LATER} {{ unsafe count += 1 }}\n"
+         "return unsafe count > 1 ? .deny : .allow }")
+    deploy(cluster, folder)
+    api = Api(cluster.node)
+    api.check(address())
+    with redis.Redis(*split(cluster.node.resp), password=cluster.api_key) as client:
+        for _ in range(2):
+            assert api.decision(address()) == later
+            assert [r["decision"] for r in api.check_many([address()] * 2)] == [later, "deny"]
+            assert client.sismember("marketing:news", address()) == (later == "deny")
 
 
 def from_elsewhere(cluster, source):

@@ -188,7 +188,7 @@ private let spec = FunctionSpec(
             call.append(item)
             call.append(item)
             do throws(CallFailure) {
-                try call.ask(guest, tenant: TenantID(raw: 1), isBatch: true, nowMillis: 5)
+                try call.ask(guest, tenant: TenantID(raw: 1), nowMillis: 5)
                 #expect([call.decision(0), call.decision(1)] == expected)
             } catch { #expect(expected == nil && error == .badResponse) }
         }

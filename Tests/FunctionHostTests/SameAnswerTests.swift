@@ -103,7 +103,7 @@ import UnsubscribeFunction
         for count in [1, 2, 511, 512, 3] {
             call.begin()
             for item in items.prefix(count) { call.append(item) }
-            try call.ask(guest, tenant: TenantID(raw: 1), isBatch: true, nowMillis: 1_234)
+            try call.ask(guest, tenant: TenantID(raw: 1), nowMillis: 1_234)
             #expect(call.encoded == (try Abi.encode(Array(items.prefix(count)), nowMillis: 1_234)))
             let answers = (0..<count).map(call.decision)
             #expect(answers == items.prefix(count).map { Check.decide($0, nowMillis: 1_234) })
@@ -125,7 +125,7 @@ import UnsubscribeFunction
                 )
             }
             do throws(CallFailure) {
-                try call.ask(guest, tenant: TenantID(raw: 1), isBatch: false, nowMillis: 1)
+                try call.ask(guest, tenant: TenantID(raw: 1), nowMillis: 1)
                 return call
             } catch {
                 #expect(error == .badResponse)

@@ -30,6 +30,25 @@ import Testing
         #expect(handover.takeFreezes() == 0)
     }
 
+    @Test("in a rush changes gather ten times as long, unless somebody waits or they are many")
+    func rush() throws {
+        let handover = try Handover(committedThrough: 0, lingerMillis: 60_000)
+        var taken: [LoggedChange] = []
+        func minutes(after more: Int) -> Int? {
+            handover.add(Array(repeating: write(1)[0], count: more), bytes: 1)
+            guard case .sleep(let millis) = handover.next(at: 0, into: &taken) else { return nil }
+            return (Int(millis) + 30_000) / 60_000
+        }
+        #expect(minutes(after: Suppression.Limits.checkpointRushCount - 1) == 1)
+        #expect(minutes(after: 1) == 10)
+        handover.add([LoggedChange(sequence: 2, change: .note(.holds(HeldSet())))], bytes: 1)
+        #expect(minutes(after: 1) == 1, "a pull waits for its merge")
+        handover.hurry()
+        #expect(minutes(after: 1) == nil)
+        #expect(minutes(after: Suppression.Limits.checkpointRushCount) == 10)
+        #expect(minutes(after: Suppression.Limits.checkpointEagerCount) == nil)
+    }
+
     @Test("a merge that failed answers nobody; the next one does")
     func freezeAndFailure() throws {
         let handover = try Handover(committedThrough: 0, lingerMillis: 60_000)

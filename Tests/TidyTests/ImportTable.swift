@@ -17,7 +17,8 @@ enum ImportTable {
         "Sources/FunctionKit": ["Suppression"],
         "Sources/Cluster": ["Suppression", "Wire"],
         "Sources/Address": ["Suppression", "CUnicode", "CDigest", "Glibc"],
-        "Sources/Token": ["Suppression", "CCertificate", "CZlib", "Crypto", "Foundation"],
+        "Sources/Cipher": ["Crypto", "CCryptoBoringSSL"],
+        "Sources/Token": ["Suppression", "CCertificate", "Cipher", "CZlib", "Crypto", "Foundation"],
         "Sources/Storage": platform.union(["Suppression", "CLMDB", "Foundation"]),
         "Sources/Client": platform.union([
             "Suppression", "Address", "Lists", "Wire", "CLLHTTP", "CTLS", "Foundation",
@@ -25,7 +26,7 @@ enum ImportTable {
         "Sources/QuellClient": ["Client", "Foundation", "Synchronization"],
         "Runtime/EventLoop": platform.union(["CUV"]),
         "Runtime/Servers": platform.union([
-            "EventLoop", "Wire", "Suppression", "CLLHTTP", "Crypto", "Foundation",
+            "EventLoop", "Wire", "Suppression", "CLLHTTP", "Cipher", "Crypto", "Foundation",
         ]),
         "Runtime/FunctionHost": platform.union([
             "FunctionKit", "CWasmtime", "Crypto", "Foundation",

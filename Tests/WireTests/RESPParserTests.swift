@@ -202,3 +202,21 @@ func array(_ words: String...) -> String {
         #expect(RESPName(RESPWord(0, 5), in: host.span) == .crossProtocol)
     }
 }
+
+@Test("a length of one or two characters is read alike, at once or byte by byte")
+func shortLengths() {
+    let characters = ["", "/", "0", "1", "9", ":", " ", "-", "\r", "\n", "a"]
+    for first in characters {
+        for second in characters {
+            let length = first + second
+            let filling = String(repeating: "x", count: max(0, Int(length) ?? 1))
+            for text in ["*1\r\n$\(length)\r\n\(filling)\r\n", "*\(length)\r\n$1\r\nx\r\n"] {
+                for bounds in [RESPBounds.member, .stranger] {
+                    let slow = Look(text, bounds, cuts: Array(1..<text.utf8.count))
+                    let whole = Look(text, bounds)
+                    #expect(whole.found == slow.found && whole.commands == slow.commands)
+                }
+            }
+        }
+    }
+}

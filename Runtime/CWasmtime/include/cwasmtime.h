@@ -211,6 +211,9 @@ QUELL_WASMTIME(QUELL_DECLARE)
  * NULL when all is well, else a text that names what is wrong. */
 const char *quell_wasmtime_open(const char *path);
 
+/* Makes zeros of a guest's memory, whose bytes are a multiple of 512. */
+void quell_clear_memory(uint8_t *memory, size_t bytes);
+
 #ifdef __cplusplus
 }
 #endif

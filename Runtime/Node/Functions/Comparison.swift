@@ -18,7 +18,7 @@ enum Comparison {
     /// A request to /f/NAME/.
     case direct(Request, DirectReply, DirectCaller)
     /// Checks of one call, and the word on each.
-    case checks(CheckCall, [Decision], tenant: TenantID, nowMillis: UInt64, isBatch: Bool)
+    case checks(CheckCall, [Decision], tenant: TenantID, nowMillis: UInt64)
 }
 
 /// The questions of one turn.
@@ -71,9 +71,9 @@ struct Comparisons {
             }
             guard let other else { return }
             tally.compared((reply.response, reply.effects), (other.response, other.effects))
-        case .checks(var call, let words, let tenant, let nowMillis, let isBatch):
+        case .checks(var call, let words, let tenant, let nowMillis):
             let isAnswered: Void? = shadow.answer(sender) { guest throws(CallFailure) in
-                try call.ask(guest, tenant: tenant, isBatch: isBatch, nowMillis: nowMillis)
+                try call.ask(guest, tenant: tenant, nowMillis: nowMillis)
             }
             guard isAnswered != nil else { return }
             var (differing, loosened) = (0, 0)

@@ -34,6 +34,8 @@ final class LoopFunctions {
     private var allowed: (prefixes: [String], routes: [(name: [UInt8], routes: [FunctionRoute])])?
     private var buffer: [UInt8] = []
     private var lanes = CheckLanes()
+    /// Room for a run of one.
+    private var single: (queries: [Query?], decisions: [Decision]) = ([nil], [.deny])
     /// When the deployed `check` wants to be asked again about messages of the last run, in
     /// milliseconds since 1970, by their places.
     private(set) var postponed: [Int: UInt64] = [:]
@@ -86,12 +88,14 @@ final class LoopFunctions {
         from peer: @autoclosure () -> PeerKey?,
         isPreferences: Bool
     ) -> (Response, Context) {
+        guard let served = isPreferences ? preferences : unsubscribe, served.hasVersion else {
+            return builtIn(request, isPreferences: isPreferences)
+        }
         // Sticky by recipient; without a valid link there is none, and nothing to try.
         let subject = request.claims?.person.recipient.low
-        let served = isPreferences ? preferences : unsubscribe
         let sender = request.claims.map { Sender(person: $0.person) } ?? Sender(peer: peer())
         let given = given(request, served, subject, sender, isPreferences: isPreferences)
-        if let subject, let shadow = served?.shadow(for: subject) {
+        if let subject, let shadow = served.shadow(for: subject) {
             let (response, context) = given
             _ = comparisons.append(shadow, sender, .link(request, response, context.effects))
         }
@@ -100,16 +104,20 @@ final class LoopFunctions {
 
     private func given(
         _ request: Request,
-        _ served: ServedFunction?,
+        _ served: ServedFunction,
         _ subject: UInt64?,
         _ sender: Sender,
         isPreferences: Bool
     ) -> (Response, Context) {
-        let canary = subject.flatMap { served?.canary(for: $0) }
+        let canary = subject.flatMap { served.canary(for: $0) }
         let ask = { (guest: Guest) throws(CallFailure) in try guest.answer(request, &self.buffer) }
-        if let answer = served?.answer(sender, canary: canary, ask) {
+        if let answer = served.answer(sender, canary: canary, ask) {
             return (answer.response, answer.context)
         }
+        return builtIn(request, isPreferences: isPreferences)
+    }
+
+    private func builtIn(_ request: Request, isPreferences: Bool) -> (Response, Context) {
         var context = Context()
         let response =
             isPreferences
@@ -292,32 +300,50 @@ final class LoopFunctions {
         _ verdicts: inout ArraySlice<(Verdict, isValid: Bool)>
     ) {
         if !postponed.isEmpty { postponed = [:] }
-        if let checking, !lacksCheck, checking.isBuiltIn { return }
+        if let checking, !checking.isLacking, checking.isBuiltIn { return }
         var decisions = verdicts.map(\.0.decision)
-        if let checking, !lacksCheck {
-            lanes.run(
-                checking,
-                queries,
-                tenant,
-                by: sender,
-                now: now,
-                allowsOnly: false,
-                &decisions,
-                &counted,
-                &postponed,
-                &comparisons
-            )
-        } else {
-            // A malformed address is denied already.
-            withhold(&decisions, now: now)
-        }
+        ask(queries, tenant, by: sender, now: now, &decisions)
         for (index, place) in verdicts.indices.enumerated() {
-            guard decisions[index] != verdicts[place].0.decision else { continue }
-            verdicts[place].0 = Verdict(
-                decision: decisions[index],
-                notBeforeMillis: postponed[index]
-            )
+            follow(decisions[index], at: index, &verdicts[place].0)
         }
+    }
+
+    /// The same for one verdict; allocates nothing.
+    func tighten(_ query: Query, by sender: Sender, now: Instant, _ verdict: inout Verdict) {
+        if !postponed.isEmpty { postponed = [:] }
+        if let checking, !checking.isLacking, checking.isBuiltIn { return }
+        single.queries[0] = query
+        single.decisions[0] = verdict.decision
+        ask(single.queries, query.person.tenant, by: sender, now: now, &single.decisions)
+        follow(single.decisions[0], at: 0, &verdict)
+    }
+
+    private func ask(
+        _ queries: [Query?],
+        _ tenant: TenantID,
+        by sender: Sender,
+        now: Instant,
+        _ decisions: inout [Decision]
+    ) {
+        // A malformed address is denied already.
+        guard let checking, !checking.isLacking else { return withhold(&decisions, now: now) }
+        lanes.run(
+            checking,
+            queries,
+            tenant,
+            by: sender,
+            now: now,
+            allowsOnly: false,
+            &decisions,
+            &counted,
+            &postponed,
+            &comparisons
+        )
+    }
+
+    private func follow(_ decision: Decision, at index: Int, _ verdict: inout Verdict) {
+        guard decision != verdict.decision else { return }
+        verdict = Verdict(decision: decision, notBeforeMillis: postponed[index])
     }
 }
 

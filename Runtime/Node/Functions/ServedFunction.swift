@@ -32,7 +32,7 @@ final class ServedVersion {
         _ body: (Guest) throws(CallFailure) -> Answer
     ) -> Answer? {
         let tally = guest.version.tally
-        let started = Clock.bootNanoseconds()
+        let started = Clock.kernelNanoseconds()
         accuser = nil
         guard breaker.permits(sender.number, now: started) else {
             tally.failed(.breakerOpen)
@@ -40,13 +40,13 @@ final class ServedVersion {
         }
         do throws(CallFailure) {
             let answer = try body(guest)
-            let now = Clock.bootNanoseconds()
+            let now = Clock.kernelNanoseconds()
             tally.answered(nanoseconds: now - started, to: sender.number)
             breaker.succeeded(sender.number, now: now)
             return answer
         } catch {
             tally.failed(error)
-            breaker.failed(sender.number, now: Clock.bootNanoseconds())
+            breaker.failed(sender.number, now: Clock.kernelNanoseconds())
             // A node without room for an instance says nothing about the version.
             if error != .unavailable { accuser = sender }
             return nil
@@ -60,7 +60,7 @@ final class ServedVersion {
         accuser = nil
         let tally = guest.version.tally
         let isOnlyOne = !tally.answersOthers(than: sender)
-        if breaker.condemns(sender, isOnlyOne: isOnlyOne, now: Clock.bootNanoseconds()) {
+        if breaker.condemns(sender, isOnlyOne: isOnlyOne, now: Clock.kernelNanoseconds()) {
             tally.opened()
         }
     }
@@ -102,6 +102,8 @@ final class ServedFunction {
     let trial: ServedTrial?
     /// Whether nothing is deployed or on trial. What is built in adds nothing to the marks' word.
     var isBuiltIn: Bool { serving == nil && trial == nil }
+    /// Whether any version could be asked: one that serves, is tried, or served before.
+    let hasVersion: Bool
     /// Made when it is needed first.
     private var before: ServedVersion?
 
@@ -122,6 +124,7 @@ final class ServedFunction {
                 )
             }
         }
+        hasVersion = serving != nil || trial != nil || state.lastGood != nil
     }
 
     /// Whether a version should serve that this node has not, or that this loop has no room for.

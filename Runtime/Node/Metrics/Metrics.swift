@@ -136,9 +136,9 @@ public final class LoopMetrics: Sendable {
     init() {}
 
     func count(_ counts: DecisionCounts) {
-        allowed.add(counts.allowed)
-        denied.add(counts.denied)
-        unknown.add(counts.unknown)
+        if counts.allowed > 0 { allowed.add(counts.allowed) }
+        if counts.denied > 0 { denied.add(counts.denied) }
+        if counts.unknown > 0 { unknown.add(counts.unknown) }
     }
 }
 

@@ -18,7 +18,11 @@ struct EarlyConsent {
 extension NodeLoop {
     /// Whether a write names what is not held here yet, and there is room for it to wait.
     func isEarly(_ drafts: [Draft]) -> Bool {
-        early.count < Limits.earlyConsentsCount && !core.hasObserved(drafts)
+        // Only a consent names anything, and asking the Core copies it.
+        for case .consent in drafts {
+            return early.count < Limits.earlyConsentsCount && !core.hasObserved(drafts)
+        }
+        return false
     }
 
     /// Requests a write once all that it names is held, or the time is over.

@@ -254,7 +254,8 @@ final class NodeLoop: Turn {
 
     /// The two clocks, read now.
     func now() -> Instant {
-        Instant(bootNanos: Clock.bootNanoseconds(), wallMillis: Clock.wallMilliseconds())
+        let (bootNanos, wallMillis) = Clock.both()
+        return Instant(bootNanos: bootNanos, wallMillis: wallMillis)
     }
 
     private func take(_ message: NodeMessage) {
@@ -378,6 +379,7 @@ final class NodeLoop: Turn {
         switch effect {
         case .persist(let sequence, let change):
             if batch.isEmpty { batchFirst = sequence }
+            keeper.expect(change)
             let kept = filed(catalog.kept(change))
             batch.append(kept)
             enterFeed(sequence, kept)

@@ -45,7 +45,7 @@ struct KnownPeer {
 
 /// All links of this node; the node loop's own.
 final class PeerDoor: PeerService {
-    private struct Linked {
+    private final class Linked {
         let id: PeerLinkID
         let identity: PeerIdentity
         /// The protocol that both ends speak.
@@ -57,8 +57,14 @@ final class PeerDoor: PeerService {
         var receipts: [DotRange] = []
         var generation: UInt64 = 0
 
+        init(id: PeerLinkID, identity: PeerIdentity, version: UInt16) {
+            self.id = id
+            self.identity = identity
+            self.version = version
+        }
+
         /// Adds to what waits; false when that must go first.
-        mutating func keep(_ more: [Change]) -> Bool {
+        func keep(_ more: [Change]) -> Bool {
             let bytes = more.reduce(0) { $0 + $1.approximateBytes }
             guard receipts.isEmpty,
                 changes.count + more.count <= Cluster.Limits.changesPerMessageCount,
@@ -70,7 +76,7 @@ final class PeerDoor: PeerService {
         }
 
         /// As the other one; receipts of two generations are two messages.
-        mutating func keep(_ more: [DotRange], _ generation: UInt64) -> Bool {
+        func keep(_ more: [DotRange], _ generation: UInt64) -> Bool {
             guard changes.isEmpty, receipts.isEmpty || generation == self.generation,
                 receipts.count + more.count <= Cluster.Limits.rangesPerMessageCount
             else { return false }
@@ -80,12 +86,12 @@ final class PeerDoor: PeerService {
         }
 
         /// Starts anew, with as much as the Core puts into one message.
-        mutating func begin(_ more: [Change]) {
+        func begin(_ more: [Change]) {
             changes = more
             changesBytes = more.reduce(0) { $0 + $1.approximateBytes }
         }
 
-        mutating func begin(_ more: [DotRange], _ generation: UInt64) {
+        func begin(_ more: [DotRange], _ generation: UInt64) {
             receipts = more
             self.generation = generation
         }
@@ -289,12 +295,13 @@ final class PeerDoor: PeerService {
     private func sendPending(to node: NodeID) {
         guard let linked = links[node] else { return }
         if !linked.changes.isEmpty {
-            links[node]?.changes = []
-            links[node]?.changesBytes = 0
-            write(.changes(linked.changes), to: linked)
+            let changes = linked.changes
+            (linked.changes, linked.changesBytes) = ([], 0)
+            write(.changes(changes), to: linked)
         } else if !linked.receipts.isEmpty {
-            links[node]?.receipts = []
-            write(.receipts(generation: linked.generation, linked.receipts), to: linked)
+            let receipts = linked.receipts
+            linked.receipts = []
+            write(.receipts(generation: linked.generation, receipts), to: linked)
         }
     }
 

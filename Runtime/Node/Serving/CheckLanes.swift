@@ -22,6 +22,7 @@ private struct CheckLane {
     var indices: [Int] = []
 
     mutating func begin() {
+        guard !indices.isEmpty else { return }
         call.begin()
         indices.removeAll(keepingCapacity: true)
     }
@@ -37,7 +38,6 @@ private struct CheckRun {
     let tenant: TenantID
     let sender: Sender
     let nowMillis: UInt64
-    let isBatch: Bool
 }
 
 /// The lanes of one loop, kept from run to run for their room.
@@ -70,12 +70,7 @@ struct CheckLanes {
         _ postponed: inout [Int: UInt64],
         _ comparisons: inout Comparisons
     ) {
-        let run = CheckRun(
-            tenant: tenant,
-            sender: sender,
-            nowMillis: now.wallMillis,
-            isBatch: allowsOnly || queries.count > 1
-        )
+        let run = CheckRun(tenant: tenant, sender: sender, nowMillis: now.wallMillis)
         begin()
         for index in queries.indices {
             guard let query = queries[index], !allowsOnly || decisions[index] == .allow
@@ -102,8 +97,8 @@ struct CheckLanes {
     private mutating func begin() {
         main.begin()
         side.begin()
-        words.removeAll(keepingCapacity: true)
-        places.removeAll(keepingCapacity: true)
+        if !words.isEmpty { words.removeAll(keepingCapacity: true) }
+        if !places.isEmpty { places.removeAll(keepingCapacity: true) }
     }
 
     private mutating func settle(
@@ -116,17 +111,17 @@ struct CheckLanes {
         _ comparisons: inout Comparisons
     ) {
         if let serving = checking.serving, !main.indices.isEmpty,
-            serve(&main, serving, run, &decisions, &counted, &postponed)
+            Self.serve(&main, serving, run, &decisions, &counted, &postponed)
         {
             for place in places { words.append(main.call.decision(place)) }
         }
         if let trial = checking.trial, !side.indices.isEmpty {
             if !trial.isCanary {
                 compare(trial.version, run, &comparisons)
-            } else if isAnswered(&side, trial.version, run) {
-                follow(side, trial.version, run, &decisions, &counted, &postponed)
+            } else if Self.isAnswered(&side, trial.version, run) {
+                Self.follow(side, trial.version, run, &decisions, &counted, &postponed)
             } else if let serving = checking.serving {
-                _ = serve(&side, serving, run, &decisions, &counted, &postponed)
+                _ = Self.serve(&side, serving, run, &decisions, &counted, &postponed)
             } else {
                 for index in side.indices {
                     guard let query = queries[index] else { continue }
@@ -139,7 +134,9 @@ struct CheckLanes {
     }
 
     /// Lets what serves decide; false where it has no answer, and nobody may be written to then.
-    private func serve(
+    ///
+    /// Static, as the next two: a method would get a copy of both lanes, and so of their buffers.
+    private static func serve(
         _ lane: inout CheckLane,
         _ serving: ServedVersion,
         _ run: CheckRun,
@@ -161,18 +158,13 @@ struct CheckLanes {
         return true
     }
 
-    private func isAnswered(
+    private static func isAnswered(
         _ lane: inout CheckLane,
         _ version: ServedVersion,
         _ run: CheckRun
     ) -> Bool {
         let answer: Void? = version.answer(run.sender) { guest throws(CallFailure) in
-            try lane.call.ask(
-                guest,
-                tenant: run.tenant,
-                isBatch: run.isBatch,
-                nowMillis: run.nowMillis
-            )
+            try lane.call.ask(guest, tenant: run.tenant, nowMillis: run.nowMillis)
         }
         // Digests and ids: there is nothing bad in a question that its sender could have chosen.
         if answer == nil { version.blame() }
@@ -180,7 +172,7 @@ struct CheckLanes {
     }
 
     /// Takes over a version's words, and counts those that the host does not follow.
-    private func follow(
+    private static func follow(
         _ lane: borrowing CheckLane,
         _ version: ServedVersion,
         _ run: CheckRun,
@@ -226,8 +218,7 @@ struct CheckLanes {
             side.call,
             words,
             tenant: run.tenant,
-            nowMillis: run.nowMillis,
-            isBatch: run.isBatch
+            nowMillis: run.nowMillis
         )
         // Its room has gone with it.
         if comparisons.append(shadow, run.sender, question) { side.call = CheckCall() }

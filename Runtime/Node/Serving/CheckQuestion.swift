@@ -15,9 +15,14 @@ import FunctionKit
 import Suppression
 import Wire
 
+/// An address as it is answered, and another that its spelling may stand for.
+typealias OtherReading = (address: [UInt8], other: [UInt8])
+
 /// The parts of a question, as they are found.
 struct CheckQuestion {
     private(set) var addresses: [[UInt8]] = []
+    /// What else some of them may have meant; it must not be written to either.
+    private(set) var readings: [OtherReading] = []
     /// Not empty.
     private(set) var message: [UInt8]?
     /// The answer is signed as well.
@@ -35,6 +40,7 @@ struct CheckQuestion {
             let value = fields.value(place)
             if fields.isNamed(place, "address") {
                 addresses.append(value)
+                if let whole = fields.withPluses(place) { readings.append((value, whole)) }
             } else if try !take(value, where: { fields.isNamed(place, $0) }) {
                 others.append((fields.name(place), value))
             }

@@ -43,9 +43,10 @@ extension ServingLoop {
         var verdicts: [(Verdict, isValid: Bool)] = []
         verdicts.reserveCapacity(addresses.count)
         let caller = Caller(door: .http, exchange: exchange)
-        let sender = Sender(key: key)
+        let sender = asker.sender
         let judged = judge(
             addresses[...],
+            readings: question.readings,
             scope,
             streamClass,
             tenant,
@@ -103,6 +104,7 @@ extension ServingLoop {
     /// node has nobody to count with, so it does not know.
     func judge(
         _ addresses: ArraySlice<[UInt8]>,
+        readings: [OtherReading] = [],
         _ scope: Scope,
         _ streamClass: StreamClass,
         _ tenant: KnownTenant,
@@ -115,6 +117,12 @@ extension ServingLoop {
         var queries: [Query?] = []
         queries.reserveCapacity(addresses.count)
         let first = verdicts.count
+        func query(about recipient: Recipient) -> Query {
+            Query(Person(tenant: tenant.id, recipient: recipient), (scope, streamClass))
+        }
+        func verdict(_ query: Query) -> Verdict {
+            cache?.verdict(query, now: asked) ?? view.verdict(query, now: asked)
+        }
         cache?.begin(caller)
         for address in addresses {
             guard let recipient = recipient(address.span, tenant) else {
@@ -122,18 +130,14 @@ extension ServingLoop {
                 queries.append(nil)
                 continue
             }
-            let query = Query(
-                person: Person(tenant: tenant.id, recipient: recipient),
-                stream: scope.stream,
-                topic: scope.topic,
-                streamClass: streamClass
-            )
-            if let cache {
-                verdicts.append((cache.verdict(query, now: asked), true))
-            } else {
-                verdicts.append((view.verdict(query, now: asked), true))
+            let own = query(about: recipient)
+            var found = verdict(own)
+            for reading in readings where reading.address == address && found.decision == .allow {
+                guard let other = self.recipient(reading.other.span, tenant) else { continue }
+                found = verdict(query(about: other))
             }
-            queries.append(query)
+            verdicts.append((found, true))
+            queries.append(own)
         }
         if let cache, cache.asks(for: caller) {
             verdicts.removeSubrange(first...)

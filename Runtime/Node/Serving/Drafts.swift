@@ -68,7 +68,9 @@ extension KnownTenant {
 
 extension Reason {
     /// When a mark of now ends if nobody says otherwise, in seconds since 1970; 0 for never.
-    func end(nowSeconds: UInt64) -> UInt64 { defaultLifeSeconds.map { nowSeconds + $0 } ?? 0 }
+    func end(nowSeconds: @autoclosure () -> UInt64) -> UInt64 {
+        defaultLifeSeconds.map { nowSeconds() + $0 } ?? 0
+    }
 
     /// Reads the `until` of a mark of this reason.
     ///

@@ -56,6 +56,7 @@ final class CheckJob: Job {
     var lastTurn: UInt64 = 0
     var tenant: TenantID { key.tenant }
     private let addresses: [[UInt8]]
+    private let readings: [OtherReading]
     private let message: [UInt8]?
     private let record: CheckRecord?
     private let key: KnownKey
@@ -75,6 +76,7 @@ final class CheckJob: Job {
     ) {
         self.exchange = exchange
         addresses = question.addresses
+        readings = question.readings
         message = question.message
         record = question.record
         self.key = key
@@ -113,6 +115,7 @@ extension CheckJob {
         let caller = Caller(door: .http, exchange: exchange)
         let judged = loop.judge(
             piece,
+            readings: readings,
             scope,
             streamClass,
             tenant,

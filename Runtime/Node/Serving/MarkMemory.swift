@@ -111,6 +111,11 @@ final class MarkKeeper {
     /// Whether imports should wait.
     var isNearlyFull: Bool { memory.filter.isNearlyFull }
 
+    /// Fetches the line of the filter that a single opt-out will be written to.
+    func expect(_ change: Change) {
+        if change.markCount == 1 { memory.filter.prefetch(change.markKey(0).person.recipient) }
+    }
+
     /// Makes a committed change known, before any loop hears of it.
     func insert(_ change: Change) {
         let asks = change.asksMarks

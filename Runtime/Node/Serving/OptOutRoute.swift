@@ -113,8 +113,8 @@ extension ServingLoop {
             isPreferences: isPreferences
         )
         var keys = staged(own, context, claims.person, tenant)
-        let drafts =
-            drafts(naming: keys.map { ($0, claims.ref) }, tenant) + keys.map { draft($0, source) }
+        var drafts = claims.ref.isEmpty ? [] : drafts(naming: keys.map { ($0, claims.ref) }, tenant)
+        for key in keys { drafts.append(draft(key, source)) }
         // An undo names marks by the places of their drafts.
         while keys.count < drafts.count { keys.insert(keys[0], at: 0) }
         send(
@@ -156,7 +156,7 @@ extension ServingLoop {
     ) -> [MarkKey] {
         var keys: [MarkKey] = []
         let added = context.overflowed ? [] : context.effects
-        for case .suppress(let scope, let reason) in own + added {
+        for case .suppress(let scope, let reason) in added.isEmpty ? own : own + added {
             let heard = tenant.heard(reason, in: scope)
             let key = MarkKey(person: person, scope: scope, reason: heard)
             if !keys.contains(key), keys.count < Cluster.Limits.changesPerWriteCount - 1 {
@@ -263,7 +263,7 @@ extension ServingLoop {
         return Request(
             method: method,
             // Never the token: what a function says may be stored where a link must not be.
-            path: Array("/u/".utf8),
+            path: [0x2F, 0x75, 0x2F],  // `/u/`
             body: call.body.count <= FunctionKit.Limits.formBytes ? call.body : [],
             contentType: call.contentType,
             acceptLanguage: Array(

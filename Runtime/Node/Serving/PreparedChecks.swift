@@ -1,6 +1,6 @@
 // A run of pipelined checks, in three passes over all of it:
 //
-//     prepare   every address becomes a digest, and its line of the filter is asked for
+//     prepare   the addresses become digests, and their lines of the filter are asked for
 //     decide    the lines are near by now: View.decide, one call for the run
 //     answer    replies in the order of the commands
 //
@@ -39,6 +39,10 @@ struct PreparedChecks: ~Copyable {
     /// Replies that are owed.
     var commandsCount: Int { commands.count }
     private var address = CanonicalAddress()
+    private var digests = DigestRun()
+    private var recipients: [Recipient] = []
+    /// Of each check: what it asks about, and which digest is its own; nil for a malformed address.
+    private var asked: [(place: Place, digest: Int)?] = []
     private var placeName: [UInt8] = []
     private var lastPlace: Place?
 
@@ -51,28 +55,43 @@ struct PreparedChecks: ~Copyable {
         _ tenant: KnownTenant,
         _ memory: MarkMemory
     ) {
-        checks.removeAll(keepingCapacity: true)
+        asked.removeAll(keepingCapacity: true)
         commands.removeAll(keepingCapacity: true)
         lastPlace = nil  // the catalog may have changed since the run before
         for command in batch.commands {
-            let first = checks.count
+            let first = asked.count
             var refusal: RESPDenied?
             var asksWhen = false
             do {
-                asksWhen = try prepare(command, batch.words, bytes, tenant, memory.filter)
+                asksWhen = try prepare(command, batch.words, bytes, tenant)
             } catch {
                 refusal = error
                 // Nobody hears about its first keys, so no cap may count them.
-                checks.removeSubrange(first...)
+                asked.removeSubrange(first...)
             }
             commands.append(
                 Command(
                     name: command.name,
-                    checks: first..<checks.count,
+                    checks: first..<asked.count,
                     refusal: refusal,
                     asksWhen: asksWhen
                 )
             )
+        }
+        digest(tenant, memory.filter)
+    }
+
+    /// Makes the checks of what was asked.
+    private mutating func digest(_ tenant: KnownTenant, _ filter: RecipientFilter) {
+        digests.finish(with: tenant.digester, into: &recipients)
+        checks.removeAll(keepingCapacity: true)
+        for one in asked {
+            guard let (place, digest) = one else {
+                checks.append(nil)
+                continue
+            }
+            filter.prefetch(recipients[digest])
+            checks.append(Query(Person(tenant: tenant.id, recipient: recipients[digest]), place))
         }
     }
 
@@ -81,8 +100,7 @@ struct PreparedChecks: ~Copyable {
         _ command: RESPCommand,
         _ words: [RESPWord],
         _ bytes: Span<UInt8>,
-        _ tenant: KnownTenant,
-        _ filter: RecipientFilter
+        _ tenant: KnownTenant
     ) throws(RESPDenied) -> Bool {
         switch command.name {
         case .get, .mget, .exists:
@@ -93,7 +111,7 @@ struct PreparedChecks: ~Copyable {
                 else { throw .keyName }
                 asksWhen = key.asksWhen
                 let place = try place(key.stream, key.topic, bytes, tenant)
-                add(bytes.extracting(key.address.range), place, tenant, filter)
+                add(bytes.extracting(key.address.range), place, tenant)
             }
             return asksWhen ?? false
         default:
@@ -107,29 +125,16 @@ struct PreparedChecks: ~Copyable {
                 place = try self.place(name.stream, name.topic, bytes, tenant)
             }
             for at in command.words.dropFirst() {
-                add(bytes.extracting(words[at].range), place, tenant, filter)
+                add(bytes.extracting(words[at].range), place, tenant)
             }
             return false
         }
     }
 
-    private mutating func add(
-        _ text: Span<UInt8>,
-        _ place: Place,
-        _ tenant: KnownTenant,
-        _ filter: RecipientFilter
-    ) {
-        do { try address.read(text) } catch { return checks.append(nil) }
-        let recipient = tenant.digester.recipient(of: address)
-        filter.prefetch(recipient)
-        checks.append(
-            Query(
-                person: Person(tenant: tenant.id, recipient: recipient),
-                stream: place.scope.stream,
-                topic: place.scope.topic,
-                streamClass: place.streamClass
-            )
-        )
+    private mutating func add(_ text: Span<UInt8>, _ place: Place, _ tenant: KnownTenant) {
+        do { try address.read(text) } catch { return asked.append(nil) }
+        asked.append((place, digests.count))
+        digests.append(address, for: tenant.digester)
     }
 
     /// Stream and topic by name; a run mostly names one set, so the last is remembered.
@@ -186,6 +191,14 @@ struct PreparedChecks: ~Copyable {
         into replies: inout RESPReplies
     ) -> DecisionCounts {
         var counts = DecisionCounts()
+        // A run of `SISMEMBER` alone has one reply a check, and all of one length.
+        if commands.allSatisfy({ $0.name == .sismember && $0.refusal == nil }),
+            !decisions.contains(.unknown)
+        {
+            for decision in decisions { counts.add(decision) }
+            replies.integers(against: decisions.span)
+            return counts
+        }
         for command in commands {
             if let refusal = command.refusal {
                 replies.error(refusal.text)
@@ -218,7 +231,19 @@ struct PreparedChecks: ~Copyable {
             return replies.error(RESPDenied.stale.text)
         }
         if command.name == .smismember { replies.array(command.checks.count) }
-        for at in command.checks { replies.integer(decisions[at] == .allow ? 0 : 1) }
+        replies.integers(against: decisions.span.extracting(command.checks))
+    }
+}
+
+extension Query {
+    /// Asks about a person at a place.
+    init(_ person: Person, _ place: KnownTenant.Place) {
+        self.init(
+            person: person,
+            stream: place.scope.stream,
+            topic: place.scope.topic,
+            streamClass: place.streamClass
+        )
     }
 }
 
@@ -231,10 +256,9 @@ struct DecisionCounts {
     var total: UInt64 { allowed + denied + unknown }
 
     mutating func add(_ decision: Decision) {
-        switch decision {
-        case .allow: allowed += 1
-        case .deny: denied += 1
-        case .unknown: unknown += 1
-        }
+        // Without a branch, which would be guessed wrong for every other person.
+        allowed &+= decision == .allow ? 1 : 0
+        denied &+= decision == .deny ? 1 : 0
+        unknown &+= decision == .unknown ? 1 : 0
     }
 }

@@ -119,6 +119,7 @@ extension ServingLoop: HTTPService {
         exchange: Exchange,
         into answer: inout HTTPAnswer
     ) -> Disposition {
+        if let plain = plainCheck(head, bytes, exchange, into: &answer) { return plain }
         do {
             let (route, asker) = try admitted(head, bytes)
             let call = Call(head, bytes)

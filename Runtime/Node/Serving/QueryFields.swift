@@ -9,7 +9,8 @@
 //
 // A `+` in an address is a plus. HTML forms write blanks so, but no address that can be reached
 // holds a blank, and many hold a plus, which few programs think of writing as `%2B`. Only before a
-// letter that begins the address it is the blank that a program did not trim.
+// letter that begins the address it is the blank that a program did not trim; a check asks
+// about both readings.
 
 import FunctionKit
 import Suppression
@@ -77,6 +78,15 @@ struct QueryFields {
         let isBlank = first < place.value.upperBound && text[first].isLetter
         let start = isBlank ? first : place.value.lowerBound
         return decoded(start..<place.value.upperBound, plusIsSpace: false)
+    }
+
+    /// An address with the pluses that `value` has read as blanks; nil where it has read none so.
+    func withPluses(_ place: Place) -> [UInt8]? {
+        guard !place.value.isEmpty, text[place.value.lowerBound] == UInt8(ascii: "+") else {
+            return nil
+        }
+        let whole = decoded(place.value, plusIsSpace: false)
+        return whole == value(place) ? nil : whole
     }
 
     private func decoded(_ place: Range<Int>, plusIsSpace: Bool) -> [UInt8] {

@@ -42,14 +42,14 @@ struct PendingWrite {
 }
 
 /// An API key as it was presented, and what it opens under the present catalog.
-///
-/// A class: as a value it is 400 bytes and ten references, copied several times a request.
 final class RecognisedKey {
     let text: [UInt8]
     let tenant: KnownTenant
     let key: KnownKey
+    let sender: Sender
 
     init(text: [UInt8], tenant: KnownTenant, key: KnownKey) {
+        sender = Sender(key: key)
         self.text = text
         self.tenant = tenant
         self.key = key
@@ -86,6 +86,7 @@ final class ServingLoop: Turn {
     var catalog: Catalog
     var scratch = CanonicalAddress()
     var prepared = PreparedChecks()
+    var plain: PlainChecks
     let functions: LoopFunctions
     /// To what functions keep.
     let state: StateDoor
@@ -136,6 +137,7 @@ final class ServingLoop: Turn {
         self.functions = functions
         cache = config.isCache ? LoopCache(loop: index, node, door.metrics, config) : nil
         self.state = state
+        plain = PlainChecks(node: config.name)
         self.desk = desk
         view = View(
             reader: reader,
@@ -220,6 +222,7 @@ final class ServingLoop: Turn {
         case .catalog(let newer):
             catalog = newer
             recognised.removeAll()
+            plain.forget()
             invalidateAll()
         case .acknowledged(let caller, let durability, let dots, let undoable):
             complete(caller) { answer, started in
@@ -474,9 +477,7 @@ final class ServingLoop: Turn {
 
     /// The two clocks, read now.
     func now() -> Instant {
-        Instant(
-            bootNanos: Clock.bootNanoseconds(),
-            wallMillis: Clock.wallMilliseconds()
-        )
+        let (bootNanos, wallMillis) = Clock.both()
+        return Instant(bootNanos: bootNanos, wallMillis: wallMillis)
     }
 }

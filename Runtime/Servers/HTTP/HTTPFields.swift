@@ -112,11 +112,9 @@ struct HTTPFields {
             guard isSame(input, authority, head.host) else { return .hostMismatch }
             guard path < target.upperBound, input[path] == 0x2F else { return .targetInvalid }
         }
-        var query: Int?
-        for index in path..<target.upperBound {
-            if input[index] == 0x23 { return .targetInvalid }  // "#" never reaches a server
-            if query == nil, input[index] == 0x3F { query = index }
-        }
+        let rest = input.extracting(path..<target.upperBound)
+        guard rest.offset(of: 0x23) == nil else { return .targetInvalid }  // "#" is never sent
+        let query = rest.offset(of: 0x3F).map { path + $0 }
         head.path = HTTPRange(path, query ?? target.upperBound)
         if let query { head.query = HTTPRange(query + 1, target.upperBound) }
         return nil

@@ -63,10 +63,16 @@ struct HeadScanner {
         var next = position
         switch place {
         case .value:
+            next = input.endOfWords(from: next, atLeast: 0x20)
             while next < input.count, input[next] >= 0x20, input[next] != 0x7F { next += 1 }
             position = next
             return overBlock()
+        case .name:
+            while next < input.count, input[next] > 0x3A, input[next] < 0x7F { next += 1 }
+            position = next
+            return overBlock()
         case .line:
+            next = input.endOfWords(from: next, atLeast: 0x21)
             while next < input.count, input[next] > 0x20, input[next] < 0x7F { next += 1 }
             position = next
             return position - start > Limits.requestLineBytes ? .requestLine : nil
@@ -145,5 +151,22 @@ struct HeadScanner {
         case 0x80...0xFF: .malformed
         default: .controlByte
         }
+    }
+}
+
+extension Span<UInt8> {
+    /// Passes eight bytes at a time while all of them are from `least` to 0x7E.
+    @inline(__always)
+    fileprivate func endOfWords(from first: Int, atLeast least: UInt8) -> Int {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        var next = first
+        while next + 8 <= count {
+            let word = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: next, as: UInt64.self)
+            // The lowest byte that is outside gets its top bit: by a borrow, a carry, or as it is.
+            guard ((word &- ones &* UInt64(least)) | (word &+ ones) | word) & (ones << 7) == 0
+            else { break }
+            next += 8
+        }
+        return next
     }
 }

@@ -1,0 +1,88 @@
+// ChaCha20-Poly1305 (RFC 8439) on bytes where they lie, by the BoringSSL inside swift-crypto.
+//
+// Crypto's `ChaChaPoly` calls the same two functions, behind generic wrappers and copies into
+// `Data` that cost four times the cipher for a link or a small frame. Tests compare the two
+// (Docs/decisions/0036-what-a-request-costs.md).
+
+internal import CCryptoBoringSSL
+public import Crypto
+
+/// One key; any thread may use it.
+public struct CipherKey: Sendable {
+    /// Bytes that sealing adds.
+    public static let tagBytes: Int = 16
+
+    private let key: SymmetricKey
+
+    /// Takes a key of 256 bits.
+    public init(_ key: SymmetricKey) {
+        precondition(key.bitCount == 256)
+        self.key = key
+    }
+
+    /// Appends ciphertext and tag.
+    ///
+    /// The header is authenticated and not contained. A nonce has 12 bytes, and must never seal
+    /// two different texts.
+    public func seal(
+        _ plain: Span<UInt8>,
+        header: Span<UInt8>,
+        nonce: Span<UInt8>,
+        onto output: inout [UInt8]
+    ) {
+        let isSealed: Bool = run(sealing: true, plain, header, nonce, onto: &output)
+        precondition(isSealed, "sealing fails only for a nonce of another size")
+    }
+
+    /// The plain bytes; nil if a single bit of header, nonce or sealed bytes is another.
+    public func open(_ sealed: Span<UInt8>, header: Span<UInt8>, nonce: Span<UInt8>) -> [UInt8]? {
+        var plain: [UInt8] = []
+        return run(sealing: false, sealed, header, nonce, onto: &plain) ? plain : nil
+    }
+
+    private func run(
+        sealing: Bool,
+        _ input: Span<UInt8>,
+        _ header: Span<UInt8>,
+        _ nonce: Span<UInt8>,
+        onto output: inout [UInt8]
+    ) -> Bool {
+        var context: EVP_AEAD_CTX = unsafe EVP_AEAD_CTX()
+        let isKeyed: Int32 = unsafe key.withUnsafeBytes { key in
+            let bytes = unsafe key.baseAddress?.assumingMemoryBound(to: UInt8.self)
+            let cipher = unsafe CCryptoBoringSSL_EVP_aead_chacha20_poly1305()
+            let tag: Int = CipherKey.tagBytes
+            return unsafe CCryptoBoringSSL_EVP_AEAD_CTX_init(&context, cipher, bytes, 32, tag, nil)
+        }
+        precondition(isKeyed == 1, "a key of 256 bits is taken")
+        defer { unsafe CCryptoBoringSSL_EVP_AEAD_CTX_cleanup(&context) }
+        let call =
+            unsafe sealing ? CCryptoBoringSSL_EVP_AEAD_CTX_seal : CCryptoBoringSSL_EVP_AEAD_CTX_open
+        var code: Int32 = 0
+        output.append(addingCapacity: input.count + CipherKey.tagBytes) { added in
+            unsafe added.withUnsafeMutableBufferPointer { room, written in
+                unsafe input.withUnsafeBufferPointer { input in
+                    unsafe header.withUnsafeBufferPointer { header in
+                        unsafe nonce.withUnsafeBufferPointer { nonce in
+                            // A failure writes 0 bytes, and zeros where it had begun.
+                            code = unsafe call(
+                                &context,
+                                room.baseAddress,
+                                &written,
+                                room.count,
+                                nonce.baseAddress,
+                                nonce.count,
+                                input.baseAddress,
+                                input.count,
+                                header.baseAddress,
+                                header.count
+                            )
+                        }
+                    }
+                }
+            }
+        }
+        if code != 1 { CCryptoBoringSSL_ERR_clear_error() }
+        return code == 1
+    }
+}
