@@ -40,9 +40,9 @@ extension Limits {
     public static let checkpointLingerMillis: UInt64 = 100
     /// Changes that gather in that time in a rush: 5,000 a second.
     static let checkpointRushCount = 512
-    /// How much longer they gather then. Each merge flushes twice and writes the branches of five
-    /// tables, however few it merges; a second of a rush is far below `checkpointEagerCount`.
-    static let checkpointRushFactor: UInt64 = 10
+    /// How much longer they gather then: `checkpointRestMillis`, or until they are
+    /// `checkpointEagerCount`. A merge rewrites most leaves of a small tree, however few it merges.
+    static let checkpointRushFactor: UInt64 = 20
     /// How much longer than it worked the checkpointer lets changes gather after a merge. Random
     /// keys dirty about a page each, so small merges write most; at 7,500 opt-outs a second, merges
     /// of 512 on three voters took a third of all their processor time (perf, 64 connections).

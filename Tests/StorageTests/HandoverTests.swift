@@ -30,7 +30,7 @@ import Testing
         #expect(handover.takeFreezes() == 0)
     }
 
-    @Test("in a rush changes gather ten times as long, unless somebody waits or they are many")
+    @Test("in a rush changes gather 20 times as long, unless somebody waits or they are many")
     func rush() throws {
         let handover = try Handover(committedThrough: 0, lingerMillis: 60_000)
         var taken: [LoggedChange] = []
@@ -40,12 +40,12 @@ import Testing
             return (Int(millis) + 30_000) / 60_000
         }
         #expect(minutes(after: Suppression.Limits.checkpointRushCount - 1) == 1)
-        #expect(minutes(after: 1) == 10)
+        #expect(minutes(after: 1) == 20)
         handover.add([LoggedChange(sequence: 2, change: .note(.holds(HeldSet())))], bytes: 1)
         #expect(minutes(after: 1) == 1, "a pull waits for its merge")
         handover.hurry()
         #expect(minutes(after: 1) == nil)
-        #expect(minutes(after: Suppression.Limits.checkpointRushCount) == 10)
+        #expect(minutes(after: Suppression.Limits.checkpointRushCount) == 20)
         #expect(minutes(after: Suppression.Limits.checkpointEagerCount) == nil)
     }
 
