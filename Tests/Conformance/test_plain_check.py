@@ -82,7 +82,9 @@ def test_tenants_with_the_same_names(lone):
     verb(lone, "stream", "add", "marketing", "--tenant", "other")
     verb(lone, "topic", "add", "news", "--stream", "marketing", "--tenant", "other")
     key = verb(lone, "key", "add", "all", "--scopes", "check,suppress", "--tenant", "other")
-    ours, theirs, person = Api(lone.node), Api(lone.node, key.split()[0]), address()
-    theirs.suppress(person)
-    for _ in range(3):
-        assert (ours.decision(person), theirs.decision(person)) == ("allow", "deny")
+    people = {Api(lone.node): address(), Api(lone.node, key.split()[0]): address()}
+    for api, person in people.items():
+        api.suppress(person)
+    for person in people.values():
+        for api, own in people.items():
+            assert api.decision(person) == ("deny" if person == own else "allow")
