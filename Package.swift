@@ -73,9 +73,10 @@ let package = Package(
             ],
             swiftSettings: strict
         ),
+        .target(name: "CCipher", dependencies: [.product(name: "Crypto", package: "swift-crypto")]),
         .target(
             name: "Cipher",
-            dependencies: [.product(name: "Crypto", package: "swift-crypto")],
+            dependencies: ["CCipher", .product(name: "Crypto", package: "swift-crypto")],
             swiftSettings: strict
         ),
         .testTarget(

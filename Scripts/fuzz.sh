@@ -37,15 +37,14 @@ build() {
     done
     local objects=() parts=(Suppression Cluster Wire Lists CGMime Mail Address FunctionKit
         FunctionHost CWasmtime Token EventLoop Servers Storage CLLHTTP Crypto CryptoBoringWrapper
-        Cipher CCryptoBoringSSL CCryptoBoringSSLShims CXKCP CXKCPShims)
+        Cipher CCipher CCryptoBoringSSL CCryptoBoringSSLShims CXKCP CXKCPShims)
     for module in "${parts[@]}"; do
         [[ -d $built/$module.build ]] || continue
         mapfile -t -O "${#objects[@]}" objects < <(find "$built/$module.build" -name '*.o')
     done
     local maps=() map
     for map in Sources/*/module.modulemap Runtime/*/module.modulemap \
-        "$scratch"/checkouts/swift-crypto/Sources/CCryptoBoringSSL/include/module.modulemap \
-        "$built"/{CGMime,CLLHTTP,CWasmtime}.build/module.modulemap; do
+        "$built"/{CCipher,CGMime,CLLHTTP,CWasmtime}.build/module.modulemap; do
         [[ -f $map ]] && maps+=(-Xcc "-fmodule-map-file=$map")
     done
     swiftc -O -swift-version 6 -parse-as-library -sanitize=fuzzer -I "$built/Modules" \

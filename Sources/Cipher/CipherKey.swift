@@ -4,7 +4,7 @@
 // `Data` that cost four times the cipher for a link or a small frame. Tests compare the two
 // (Docs/decisions/0036-what-a-request-costs.md).
 
-internal import CCryptoBoringSSL
+internal import CCipher
 public import Crypto
 
 /// One key; any thread may use it.
@@ -47,42 +47,31 @@ public struct CipherKey: Sendable {
         _ nonce: Span<UInt8>,
         onto output: inout [UInt8]
     ) -> Bool {
-        var context: EVP_AEAD_CTX = unsafe EVP_AEAD_CTX()
-        let isKeyed: Int32 = unsafe key.withUnsafeBytes { key in
-            let bytes = unsafe key.baseAddress?.assumingMemoryBound(to: UInt8.self)
-            let cipher = unsafe CCryptoBoringSSL_EVP_aead_chacha20_poly1305()
-            let tag: Int = CipherKey.tagBytes
-            return unsafe CCryptoBoringSSL_EVP_AEAD_CTX_init(&context, cipher, bytes, 32, tag, nil)
-        }
-        precondition(isKeyed == 1, "a key of 256 bits is taken")
-        defer { unsafe CCryptoBoringSSL_EVP_AEAD_CTX_cleanup(&context) }
-        let call =
-            unsafe sealing ? CCryptoBoringSSL_EVP_AEAD_CTX_seal : CCryptoBoringSSL_EVP_AEAD_CTX_open
-        var code: Int32 = 0
+        var isDone: Bool = false
         output.append(addingCapacity: input.count + CipherKey.tagBytes) { added in
             unsafe added.withUnsafeMutableBufferPointer { room, written in
                 unsafe input.withUnsafeBufferPointer { input in
                     unsafe header.withUnsafeBufferPointer { header in
                         unsafe nonce.withUnsafeBufferPointer { nonce in
-                            // A failure writes 0 bytes, and zeros where it had begun.
-                            code = unsafe call(
-                                &context,
-                                room.baseAddress,
-                                &written,
-                                room.count,
-                                nonce.baseAddress,
-                                nonce.count,
-                                input.baseAddress,
-                                input.count,
-                                header.baseAddress,
-                                header.count
-                            )
+                            isDone = unsafe key.withUnsafeBytes { key in
+                                unsafe quell_cipher_run(
+                                    sealing,
+                                    key.baseAddress,
+                                    input.baseAddress,
+                                    input.count,
+                                    header.baseAddress,
+                                    header.count,
+                                    nonce.baseAddress,
+                                    nonce.count,
+                                    room.baseAddress,
+                                    &written
+                                )
+                            }
                         }
                     }
                 }
             }
         }
-        if code != 1 { CCryptoBoringSSL_ERR_clear_error() }
-        return code == 1
+        return isDone
     }
 }

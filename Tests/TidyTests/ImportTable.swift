@@ -17,7 +17,7 @@ enum ImportTable {
         "Sources/FunctionKit": ["Suppression"],
         "Sources/Cluster": ["Suppression", "Wire"],
         "Sources/Address": ["Suppression", "CUnicode", "CDigest", "Glibc"],
-        "Sources/Cipher": ["Crypto", "CCryptoBoringSSL"],
+        "Sources/Cipher": ["Crypto", "CCipher"],
         "Sources/Token": ["Suppression", "CCertificate", "Cipher", "CZlib", "Crypto", "Foundation"],
         "Sources/Storage": platform.union(["Suppression", "CLMDB", "Foundation"]),
         "Sources/Client": platform.union([

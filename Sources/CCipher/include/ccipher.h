@@ -1,0 +1,12 @@
+/* ChaCha20-Poly1305 of the BoringSSL inside swift-crypto. Its own headers stay in cipher.c: they
+ * name the same types as those of libcrypto, and no Swift module may see both.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Seals or opens under a key of 32 bytes; `out` has room for the input and 16 bytes more.
+ * False, and 0 bytes written, for what does not open and for a nonce that has not 12 bytes. */
+bool quell_cipher_run(bool seals, const void *key, const uint8_t *input, size_t input_bytes,
+                      const uint8_t *header, size_t header_bytes, const uint8_t *nonce,
+                      size_t nonce_bytes, uint8_t *out, size_t *written);
