@@ -183,9 +183,10 @@ def test_a_late_joiner_withholds_until_it_has_the_check(three, tmp_path):
         def has_it():
             try:
                 seen.add(Api(node).decision(address()))
+                # Either port may open first.
+                one = function(node, "check")
             except (OSError, AssertionError):
                 return False
-            one = function(node, "check")
             return one and one["digest"] == done["digest"]
 
         eventually(has_it, "the check on n3", seconds=30, every=0.02)
