@@ -1,5 +1,5 @@
 /* LMDB 0.9.24 (Debian liblmdb-dev), the five calls of Linux that the Glibc module leaves out, the
-   flag that it hides, and the one instruction that Swift cannot say. Storage is the only importer.
+   flag that it hides, and the few instructions that Swift cannot say. Storage is the only importer.
  */
 #include <fcntl.h>
 #include <linux/stat.h>
@@ -18,6 +18,17 @@ static const int quell_o_direct = __O_DIRECT;
 
 /* Asks for a cache line, and goes on. */
 static inline void quell_prefetch(const void *line) { __builtin_prefetch(line); }
+
+/* A bit for each of the 16 words of an aligned cache line whose bits under `mask` are `wanted`.
+   Others may write meanwhile: each word is read whole, and calls read in their order. */
+static inline uint16_t quell_words_like(const void *line, uint32_t mask, uint32_t wanted) {
+    typedef uint32_t words __attribute__((ext_vector_type(16), may_alias));
+    typedef _Bool bits __attribute__((ext_vector_type(16)));
+    bits found = __builtin_convertvector((*(const volatile words *)line & mask) == wanted, bits);
+    uint16_t number;
+    memcpy(&number, &found, sizeof number);
+    return number;
+}
 
 static inline int quell_note_snapshot(const char *line, void *found) {
     size_t length = strlen(line);

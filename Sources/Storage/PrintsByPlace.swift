@@ -13,7 +13,7 @@ struct PrintsByPlace {
     private let room: Int
     /// The parts one after the other, in one block that goes back to the system.
     private var prints: [Print]
-    private var counts: [Int] = Array(repeating: 0, count: 256)
+    private var counts: InlineArray<256, Int> = InlineArray(repeating: 0)
 
     /// For about so many prints.
     init(_ filter: RecipientFilter, count: Int) {
@@ -24,23 +24,28 @@ struct PrintsByPlace {
 
     /// Takes the prints of a row as they lie on the disk.
     mutating func add(_ row: Span<UInt8>) {
+        let (filter, room): (RecipientFilter, Int) = (filter, room)
+        var counts: InlineArray<256, Int> = counts
+        // As a span: an array would ask for each print whether it is shared.
+        var prints: MutableSpan<Print> = self.prints.mutableSpan
         for at in stride(from: 0, to: row.count, by: MemoryLayout<Print>.size) {
             let print: Print = row.word(at: at)
             let part: Int = Int(print >> 56)
             prints[part * room + counts[part]] = print
             counts[part] += 1
-            if counts[part] == room { insert(part) }
+            guard counts[part] == room else { continue }
+            filter.insert(prints.span.extracting((part * room)..<(part * room + room)))
+            counts[part] = 0
         }
+        self.counts = counts
     }
 
     /// Inserts what is still held.
     mutating func finish() {
-        for part in counts.indices { insert(part) }
-    }
-
-    private mutating func insert(_ part: Int) {
         let held: [Print] = prints
-        filter.insert(held.span.extracting((part * room)..<(part * room + counts[part])))
-        counts[part] = 0
+        for part in counts.indices {
+            filter.insert(held.span.extracting((part * room)..<(part * room + counts[part])))
+            counts[part] = 0
+        }
     }
 }

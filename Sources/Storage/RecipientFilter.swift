@@ -145,7 +145,12 @@ public final class RecipientFilter: Sendable {
 
     @inline(__always)
     private func probe(_ query: Query, for wanted: Fingerprint.Wanted) -> FilterAnswer {
-        let answer = walk(from: firstLine(query.person.recipient)) { slot in wanted.match(slot) }
+        let answer = walk(from: firstLine(query.person.recipient)) { line in
+            let mask = Fingerprint.hashMask | wanted.needsClass
+            return slots(of: line, under: mask, are: wanted.topic | wanted.needsClass)
+                | slots(of: line, under: mask, are: wanted.stream | wanted.needsClass)
+                | slots(of: line, under: mask, are: wanted.tenant | wanted.needsClass)
+        }
         // A table that could not take everything knows nothing of what it does not have.
         if answer == .absent, overflowed.load(ordering: .acquiring) { return .ask }
         return answer
@@ -155,8 +160,8 @@ public final class RecipientFilter: Sendable {
     public func hasSeen(_ person: Person, _ scope: Scope) -> Bool {
         if overflowed.load(ordering: .acquiring) { return true }
         let hash = Fingerprint.hash(person, scope)
-        let answer = walk(from: firstLine(person.recipient)) { slot in
-            slot & Fingerprint.hashMask == hash ? .denied : .absent
+        let answer = walk(from: firstLine(person.recipient)) { line in
+            slots(of: line, under: Fingerprint.hashMask, are: hash)
         }
         return answer != .absent
     }
@@ -165,33 +170,29 @@ public final class RecipientFilter: Sendable {
     public func hasSeen(_ key: MarkKey) -> Bool {
         if overflowed.load(ordering: .acquiring) { return true }
         let wanted = Fingerprint.of(key, at: key.scope)
-        let answer = walk(from: firstLine(key.person.recipient)) { slot in
-            slot & ~Fingerprint.askBit == wanted ? .denied : .absent
+        let answer = walk(from: firstLine(key.person.recipient)) { line in
+            slots(of: line, under: ~Fingerprint.askBit, are: wanted)
         }
         return answer != .absent
     }
 
-    /// Asks `judge` about each taken slot until it denies or a line has room.
+    /// Asks which slots of each line are meant, until one of them denies or a line has room.
     @inline(__always)
-    private func walk(from first: UInt64, _ judge: (UInt32) -> FilterAnswer) -> FilterAnswer {
+    private func walk(from first: UInt64, _ meant: (UInt64) -> UInt16) -> FilterAnswer {
         var line = first
-        var answer = FilterAnswer.absent
+        var (denying, asking): (UInt16, UInt16) = (0, 0)
         for _ in 0..<lineCount {
-            let slots = unsafe slots(of: line)
-            for i in 0..<Limits.filterSlotsCount {
-                // Relaxed is enough: whoever must see a mark has synchronised with its writer by
-                // the lease, the acknowledgment or the mailbox that told of it.
-                let slot = unsafe slots[i].load(ordering: .relaxed)
-                if slot == 0 { return answer }
-                switch judge(slot) {
-                case .absent: break
-                case .denied: return .denied
-                case .ask: answer = .ask
-                }
-            }
+            // No ordering is needed: whoever must see a mark has synchronised with its writer by
+            // the lease, the acknowledgment or the mailbox that told of it.
+            let found = meant(line)
+            let asks = slots(of: line, under: Fingerprint.askBit, are: Fingerprint.askBit)
+            denying |= found & ~asks
+            asking |= found & asks
+            let last = unsafe slots(of: line)[Limits.filterSlotsCount - 1].load(ordering: .relaxed)
+            if last == 0 || denying != 0 { break }
             line = line + 1 == lineCount ? 0 : line + 1
         }
-        return answer
+        return denying != 0 ? .denied : asking != 0 ? .ask : .absent
     }
 
     // MARK: writing
@@ -253,7 +254,10 @@ public final class RecipientFilter: Sendable {
         var line = firstLine(place: print >> 32)
         for _ in 0..<lineCount {
             let slots = unsafe slots(of: line)
-            var i = 0
+            // Free ones first: whatever was taken before them is then among those compared.
+            let free = self.slots(of: line, under: .max, are: 0)
+            let same = self.slots(of: line, under: ~Fingerprint.askBit, are: wanted)
+            var i = (free | same).trailingZeroBitCount
             while i < Limits.filterSlotsCount {
                 let slot = unsafe slots[i].load(ordering: .relaxed)
                 if slot == 0 {
@@ -293,6 +297,13 @@ public final class RecipientFilter: Sendable {
     @inline(__always)
     private func firstLine(place: UInt64) -> UInt64 {
         (place << 32).multipliedFullWidth(by: lineCount).high
+    }
+
+    /// A bit for each such slot of a line; slot by slot, the processor would guess wrong where the
+    /// line ends.
+    @inline(__always)
+    private func slots(of line: UInt64, under mask: UInt32, are wanted: UInt32) -> UInt16 {
+        unsafe quell_words_like(slots(of: line), mask, wanted)
     }
 
     @inline(__always)
@@ -348,10 +359,10 @@ enum Fingerprint {
 
     /// The three fingerprints that concern a message.
     struct Wanted {
-        private let topic: UInt32
-        private let stream: UInt32
-        private let tenant: UInt32
-        private let needsClass: UInt32
+        let topic: UInt32
+        let stream: UInt32
+        let tenant: UInt32
+        let needsClass: UInt32
 
         init(_ query: Query) {
             topic = hash(query.person, Scope(stream: query.stream, topic: query.topic))
@@ -366,14 +377,6 @@ enum Fingerprint {
             stream = topic
             tenant = hash(query.person, .tenant)
             needsClass = query.streamClass == .marketing ? 0 : classBit
-        }
-
-        @inline(__always)
-        func match(_ slot: UInt32) -> FilterAnswer {
-            let hash = slot & hashMask
-            guard hash == topic || hash == stream || hash == tenant else { return .absent }
-            guard slot & needsClass == needsClass else { return .absent }
-            return slot & askBit == 0 ? .denied : .ask
         }
     }
 }

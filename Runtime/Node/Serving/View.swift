@@ -189,11 +189,11 @@ struct View: Judge, ~Copyable {
                 decisions.append(.deny)
                 continue
             }
-            switch memory.filter.probe(query) {
-            case .denied: decisions.append(.deny)
-            case .absent: decisions.append(known)
-            case .ask: decisions.append(asked(query, memory, now: now).decision)
-            }
+            // One branch, which is seldom taken: who is denied cannot be guessed.
+            let answer = memory.filter.probe(query)
+            var decision = answer == .absent ? known : .deny
+            if answer == .ask { decision = asked(query, memory, now: now).decision }
+            decisions.append(decision)
         }
     }
 
