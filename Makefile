@@ -76,4 +76,4 @@ format:
 	@/usr/bin/python3 Scripts/rewrap.py $$(git ls-files '*.swift')
 
 clean:
-	@rm -rf .build .build-faults .build-fuzz .build-sim
+	@rm -rf .build .build-faults .build-fuzz .build-sim .build-tests

@@ -11,6 +11,12 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("InternalImportsByDefault"),
 ]
 
+/// For Suppression, where Scripts/test.sh asks: the tests spend more time in no other module.
+/// A trap keeps its message. Optimising the other modules takes as long as it saves.
+let optimised: [SwiftSetting] =
+    Context.environment["QUELL_OPTIMISED"] == nil
+    ? [] : [.unsafeFlags(["-O", "-assert-config", "Debug"])]
+
 // Who builds says the commit: Scripts/build.sh does, plain `swift build` says `working-tree`.
 let commit = Context.environment["QUELL_COMMIT"] ?? ""
 
@@ -49,7 +55,7 @@ let package = Package(
         .target(name: "CLLHTTP", path: "Runtime/CLLHTTP"),
         .target(name: "CConsole", path: "Runtime/CConsole", exclude: ["page"]),
         .target(name: "CWasmtime", path: "Runtime/CWasmtime", exclude: ["requirements.txt"]),
-        .target(name: "Suppression", swiftSettings: strict),
+        .target(name: "Suppression", swiftSettings: strict + optimised),
         .target(
             name: "Storage",
             dependencies: ["Suppression", "CLMDB"],

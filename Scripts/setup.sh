@@ -18,7 +18,7 @@ tests=(curl redis-tools python3 python3-pytest python3-h11 python3-redis python3
     python3-cryptography shellcheck systemd debootstrap prometheus-alertmanager
     php-cli php-curl node-redis libjackson2-databind-java postfix swaks redis-server nats-server
     chromium chromium-driver python3-selenium rustc libstd-rust-dev-wasm32 lld-14 kcat
-    python3-botocore python3-dkim opendkim golang-go)
+    python3-botocore python3-dkim opendkim golang-go lmdb-utils)
 # What `make bench` measures beside Quell.
 references=(postgresql-15 serf linux-perf)
 

@@ -4,7 +4,8 @@
 # Most black-box tests wait: for a lease to end, for a node to be missed. Compilers never do. So the
 # Swift tests are built and run beside three runs of pytest: one for Tests/Live and two that share
 # Tests/Conformance file by file (Tests/dealt.py), with the help of the first once that has ended.
-# Whatever measures or loads the machine (marked `alone`) comes after them, by itself.
+# Whatever measures or loads the machine (marked `alone`) comes after them, by itself. The release
+# build leaves a core idle for minutes, so the Swift tests are built beside it, in .build-tests.
 #
 # The runners write their results as JUnit XML, because exit codes and printed totals have holes: a
 # runner that crashed, or ran nothing, must count as a failure (Scripts/tally.py does that sum).
@@ -22,13 +23,21 @@ stop() {
 swift_tests() {
     # Whoever waits for an answer goes first.
     renice -n 5 $BASHPID >/dev/null
-    swift build --build-tests -debug-info-format none >"$results/build.log" 2>&1 || {
+    export QUELL_OPTIMISED=yes
+    swift build --scratch-path .build-tests --build-tests -debug-info-format none -Xcc -g0 \
+        >"$results/build.log" 2>&1 || {
         cat "$results/build.log"
         return 1
     }
+    ln -sfn ../.build/wasmtime .build-tests/wasmtime
+    # Some of them run the functions of the release build.
+    until [[ -e $results/built ]]; do
+        kill -0 $$ 2>/dev/null || return 1
+        sleep 1
+    done
     timeout --foreground --signal INT --kill-after 20 1800 \
-        swift test --skip-build --disable-xctest --xunit-output "$results/swift.xml" \
-        >"$results/swift.log" 2>&1
+        swift test --scratch-path .build-tests --skip-build --disable-xctest \
+        --xunit-output "$results/swift.xml" >"$results/swift.log" 2>&1
     local status=$?
     [[ $status -eq 0 ]] || grep -vE '^(◇|✔|➜)' "$results/swift.log"
     return $status
@@ -40,9 +49,8 @@ black_box() {
 }
 
 Scripts/setup.sh || stop 'set-up failed'
-Scripts/build.sh || stop 'the release build failed'
-/usr/bin/python3 Scripts/lint.py "$results/lint.xml"
-lint_status=$?
+# Once, or both builds would write Package.resolved.
+swift package resolve >"$results/resolve.log" 2>&1 || stop "$(cat "$results/resolve.log")"
 
 # Each part is a process group of its own, and an end by Ctrl-C reaches each as if it were alone:
 # pytest then stops its nodes.
@@ -52,11 +60,23 @@ end_parts() {
     wait
     exit 130
 }
-trap end_parts INT TERM
+trap end_parts HUP INT TERM
 
-echo 'test: Swift tests (debug build), Tests/Conformance and Tests/Live side by side'
 swift_tests >"$results/swift.out" 2>&1 &
 swift=$!
+Scripts/build.sh &
+wait $! || {
+    kill -- "-$swift" 2>/dev/null
+    wait $swift 2>/dev/null
+    stop 'the release build failed'
+}
+touch "$results/built"
+/usr/bin/python3 Scripts/lint.py "$results/lint.xml" &
+wait $!
+lint_status=$?
+
+echo 'test: Swift tests, Tests/Conformance and Tests/Live side by side'
+export QUELL_TEST_WORKER=$PWD/.build-tests/debug/worker
 mkdir "$results/deal"
 beside=(-m 'not alone' --deal="$results/deal")
 black_box live "${beside[@]}" Tests/Live Tests/Conformance >"$results/live.out" 2>&1 &

@@ -20,7 +20,7 @@ static const int quell_o_direct = __O_DIRECT;
 static inline void quell_prefetch(const void *line) { __builtin_prefetch(line); }
 
 /* A bit for each of the 16 words of an aligned cache line whose bits under `mask` are `wanted`.
-   Others may write meanwhile: each word is read whole, and calls read in their order. */
+   Others may write meanwhile: each word is read whole, and never older than in the call before. */
 static inline uint16_t quell_words_like(const void *line, uint32_t mask, uint32_t wanted) {
     typedef uint32_t words __attribute__((ext_vector_type(16), may_alias));
     typedef _Bool bits __attribute__((ext_vector_type(16)));

@@ -13,7 +13,7 @@ from cluster import ROOT
 JARS = ":".join(f"/usr/share/java/jackson-{part}.jar" for part in (
     "core", "annotations", "databind"))
 # `swift build --build-tests` makes it; another package would build all of this one anew.
-WORKER = ROOT / ".build" / "debug" / "worker"
+WORKER = Path(os.environ.get("QUELL_TEST_WORKER", ROOT / ".build" / "debug" / "worker"))
 TOOLS = {"python": sys.executable, "swift": str(WORKER), "js": "node", "java": "javac", "go": "go",
          "php": "php"}
 # Where Debian has them; its own Node looks there by itself.

@@ -25,7 +25,7 @@ def installed(prefix, *arguments, cwd):
     home.mkdir(exist_ok=True)
     return subprocess.run(
         [prefix / "bin" / "quell", *arguments], cwd=cwd, capture_output=True, text=True,
-        timeout=120, stdin=subprocess.DEVNULL, env={"HOME": str(home), "PATH": os.environ["PATH"]})
+        timeout=300, stdin=subprocess.DEVNULL, env={"HOME": str(home), "PATH": os.environ["PATH"]})
 
 
 def test_the_kit_ships_beside_the_binary(prefix, tmp_path):

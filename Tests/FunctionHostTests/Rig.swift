@@ -13,7 +13,8 @@ enum Rig {
     static let root = URL(filePath: #filePath).deletingLastPathComponent()
         .deletingLastPathComponent().deletingLastPathComponent()
     /// Beside the test runner lies the program that it was built with.
-    static let program = root.path() + ".build/debug/quell"
+    static let program = URL(filePath: "/proc/self/exe").resolvingSymlinksInPath()
+        .deletingLastPathComponent().appending(path: "quell").path()
     private static let made = Result { () throws(LoadError) in
         guard let library = EngineLibrary.find(executable: program, override: nil) else {
             throw .engine("no engine; run Scripts/setup.sh")
