@@ -8,6 +8,7 @@
 #include <stdint.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
@@ -18,6 +19,9 @@ static const int quell_o_direct = __O_DIRECT;
 
 /* Asks for a cache line, and goes on. */
 static inline void quell_prefetch(const void *line) { __builtin_prefetch(line); }
+
+/* The same, into the second level of the cache, which waits for more lines at once. */
+static inline void quell_prefetch_many(const void *line) { __builtin_prefetch(line, 0, 2); }
 
 /* A bit for each of the 16 words of an aligned cache line whose bits under `mask` are `wanted`.
    Others may write meanwhile: each word is read whole, and never older than in the call before. */
@@ -41,6 +45,23 @@ static inline int quell_note_snapshot(const char *line, void *found) {
 static inline int quell_has_snapshots(MDB_env *environment) {
     int found = 0;
     return mdb_reader_list(environment, quell_note_snapshot, &found) < 0 || found;
+}
+
+/* Gives madvise(2) for the whole map of a reader, if the table has a key. LMDB does not tell where
+   the map lies, but a key lies in a page of it, and a page begins with its number. */
+static inline void quell_advise_map(MDB_txn *reader, MDB_dbi table, int advice) {
+    MDB_cursor *cursor;
+    MDB_val key, value;
+    MDB_stat about;
+    MDB_envinfo map;
+    if (mdb_stat(reader, table, &about) != 0 || about.ms_psize != (unsigned)getpagesize()) return;
+    if (mdb_env_info(mdb_txn_env(reader), &map) != 0) return;
+    if (mdb_cursor_open(reader, table, &cursor) != 0) return;
+    if (mdb_cursor_get(cursor, &key, &value, MDB_FIRST) == 0) {
+        uintptr_t page = (uintptr_t)key.mv_data / about.ms_psize * about.ms_psize;
+        madvise((void *)(page - *(const size_t *)page * about.ms_psize), map.me_mapsize, advice);
+    }
+    mdb_cursor_close(cursor);
 }
 
 /* Which file this is: its inode and, where the file system knows it, when that was made; 0 or -1.

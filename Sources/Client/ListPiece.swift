@@ -261,11 +261,12 @@ extension [UInt8] {
             default: break
             }
         }
-        if !isPlain { append(0x22) }
+        guard !isPlain else { return append(atMost: field.count) { $0.put(field) } }
+        append(0x22)
         for i in field.indices {
             if field[i] == 0x22 { append(0x22) }
             append(field[i])
         }
-        if !isPlain { append(0x22) }
+        append(0x22)
     }
 }

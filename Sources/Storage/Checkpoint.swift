@@ -29,8 +29,10 @@ struct Checkpoint {
     private let wallMillis: @Sendable () -> UInt64
     var record = Record()
     var buffer = Unsealed()
-    /// For tests: marks or index entries of a run in one transaction.
+    /// For tests: leaves of marks, or rows of another table, in one transaction.
     var sliceCount = Limits.runSliceCount
+    /// For tests: prints that gather before they are sorted.
+    var newestPrintsCount = Limits.printsNewestCount
 
     /// What all marks amount to, by digest and sketch.
     var tally: MarkTally
@@ -97,7 +99,7 @@ struct Checkpoint {
                 order.append(Place(key: key, at: Int32(at), nth: Int32(nth)))
             }
         }
-        order.sort { $0.key < $1.key }
+        order.sortByKey { $0.key }
         let refs = references(changes)
         let most = max(changes.count, order.count, refs.count)
         let isRun = most > Limits.checkpointChangesCount
@@ -119,18 +121,10 @@ struct Checkpoint {
         var rest = order[...]
         while !rest.isEmpty {
             if stops() { return false }
-            var slice = rest.prefix(sliceCount)
-            // All changes of one key in one slice, or its stored mark would be read twice.
-            while slice.endIndex < rest.endIndex,
-                rest[slice.endIndex].key == rest[slice.endIndex - 1].key
-            {
-                slice = rest[slice.startIndex...slice.endIndex]
-            }
-            rest = rest[slice.endIndex...]
             var damage = self.damage
             var toggles = tally.toggles
             let transaction = try WriteTransaction(environment)
-            try mergeMarks(changes, slice, transaction, &damage, &toggles)
+            rest = try mergeMarks(changes, rest, sliceCount, transaction, &damage, &toggles)
             try write(toggles, transaction)
             try writeHistoryFrom(transaction)
             try transaction.commit()
@@ -163,7 +157,9 @@ struct Checkpoint {
         let transaction = try WriteTransaction(environment)
         if let (order, refs) = batch {
             for ref in refs { try keep(ref, transaction) }
-            try mergeMarks(changes, order[...], transaction, &damage, &toggles)
+            let leaves = Limits.checkpointChangesCount
+            let rest = try mergeMarks(changes, order[...], leaves, transaction, &damage, &toggles)
+            precondition(rest.isEmpty, "no mark takes more than a leaf")
             try mergeIndex(changes, transaction)
             try write(toggles, transaction)
         }
@@ -235,20 +231,27 @@ struct Checkpoint {
         if let written = tally.written(after: toggles) {
             try transaction.set(written, in: tables.meta)
         }
-        try transaction.keep(toggles.prints, tables)
+        try transaction.keep(toggles.prints, newestMost: newestPrintsCount, tables)
     }
 
+    /// Merges the marks that about so many leaves take, each with all its changes; returns the
+    /// rest.
     private mutating func mergeMarks(
         _ changes: ArraySlice<LoggedChange>,
         _ order: ArraySlice<Place>,
+        _ leaves: Int,
         _ transaction: borrowing WriteTransaction,
         _ damage: inout Damage,
         _ toggles: inout MarkToggles
-    ) throws(StorageError) {
+    ) throws(StorageError) -> ArraySlice<Place> {
         var at = order.startIndex
         var encoded: [UInt8] = []
-        while at < order.endIndex {
+        var room = SliceRoom(leaves: leaves)
+        let cursor = try transaction.cursor(tables.marks)
+        while at < order.endIndex, !room.isUsedUp {
             let key = order[at].key
+            var address: UInt?
+            defer { room.take(at: address) }
             let first = at
             var mark = Mark()
             while at < order.endIndex, order[at].key == key {
@@ -257,11 +260,12 @@ struct Checkpoint {
             }
             encoded.removeAll(keepingCapacity: true)
             key.encode(into: &encoded)
-            if try !merge(mark, under: encoded, in: tables.marks, transaction, &toggles) {
+            if try !merge(mark, under: encoded, at: cursor, transaction, &toggles) {
                 damage.marks += 1
                 // Damaged as well? Then what arrives now is all that can still be kept.
                 var apart = MarkToggles()
-                if try !merge(mark, under: encoded, in: tables.aside, transaction, &apart) {
+                let aside = try transaction.cursor(tables.aside)
+                if try !merge(mark, under: encoded, at: aside, transaction, &apart) {
                     try put(mark, under: encoded, in: tables.aside, transaction, &apart)
                 }
                 continue
@@ -274,7 +278,10 @@ struct Checkpoint {
             }
             // The first opt-out of a person is its own history.
             let isAlone = at - first == 1 && !changes[Int(order[first].at)].change.isNote
-            if isAlone, passage.before.isEmpty { continue }
+            if isAlone, passage.before.isEmpty {
+                if key.reason != .erasure { address = cursor.address }
+                continue
+            }
             let happened = MarkPassage(
                 key: key,
                 before: passage.before,
@@ -284,19 +291,21 @@ struct Checkpoint {
             try keepPast(happened, transaction)
             hasLearned = hasLearned || happened.hasLearned
         }
+        return order[at...]
     }
 
     /// Merges into one stored mark; false when that is damaged, which leaves it untouched.
     private mutating func merge(
         _ mark: Mark,
         under key: [UInt8],
-        in table: Table,
+        at cursor: borrowing Cursor,
         _ transaction: borrowing WriteTransaction,
         _ toggles: inout MarkToggles
     ) throws(StorageError) -> Bool {
+        let table = cursor.table
         // Most keys are written once, and then one way down the tree is enough.
         encode(mark, under: key)
-        if try transaction.putIfAbsent(record, in: table) {
+        if try cursor.putIfAbsent(record) {
             toggles.add(record.bytes.span, count: record.bytes.count - 8)
             passage = (Mark(), mark, !deniesForEver(record.bytes, behind: record.keyCount))
             return true

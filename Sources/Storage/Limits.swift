@@ -26,10 +26,12 @@ extension Limits {
     /// Changes that the checkpointer gathers from the log for one run when it is behind (DESIGN 5:
     /// at least 500 k): among 10 M marks a run of 2,048 writes a page a mark, this one half a page.
     static let runChangesCount = 524_288
-    /// Marks or index entries of a run in one transaction. LMDB keeps the memory of all pages that
-    /// one transaction ever dirtied: if no two marks share a page, 4,096 leaves are 16 MB, and 128
-    /// commits a run cost less than its writing.
+    /// Leaves of marks, or index entries, of a run in one transaction. LMDB keeps the memory of all
+    /// pages that one transaction ever dirtied: 4,096 leaves are 16 MB, and 128 commits a run at
+    /// most cost less than its writing.
     static let runSliceCount = 4_096
+    /// Bytes by which a new mark lies below the one before in its leaf, at most: one takes 90.
+    static let neighbourMarkBytes: UInt = 256
     /// Changes that make the checkpointer start without waiting out its linger or rest: 1.6 s of
     /// 20,000 opt-outs a second, a quarter of a full overlay; as many again may come while they are
     /// merged on a busy machine before API writes stop at half. Random keys dirty a page each, so
@@ -129,19 +131,16 @@ extension Limits {
     static let scanPageCount = 65_536
     /// Prints in a row of their table: with its checksum and LMDB's header they fill one page.
     static let printsRowCount = 509
-    /// Prints that are read in the time that one mark takes.
+    /// Prints that are read in the time that one mark takes; a shelf of them is read whole.
     static let printsPerMarkCount = 8
-    /// Prints in one transaction where a start writes them anew: 8 MiB.
-    static let printsAnewCount = 1 << 20
+    /// Prints that gather before they are sorted onto their shelves, about eight rows for each.
+    /// That transaction needs 8 MiB more of memory and of the disk.
+    static let printsNewestCount = 1 << 20
     /// Threads that fill a start's filter: each waits for memory, and four take all that it gives.
     static let printsThreadsCount = 4
-    /// Prints by which asking for a line goes before writing it: 16 misses of the cache at once.
-    static let printsAheadCount = 16
-    /// Prints that wait for one 256th of a filter: 8 MiB for all, and six for each page of memory
-    /// among 100 M marks. No power of two, or all parts would begin in the same lines of the cache.
-    static let printsGatheredCount = 4_104
-    /// Rows of prints whose pages the disk is asked for at once.
-    static let printsAskedCount = 512
+    /// Prints by which asking for a line goes before writing it: what the second level of the cache
+    /// fetches at once.
+    static let printsAheadCount = 64
     /// From this size on a block is mapped by itself, and ends when it is freed.
     static let mappedBlockBytes: Int32 = 2 << 20
     /// Marks whose past is looked at in one transaction, for what has expired.

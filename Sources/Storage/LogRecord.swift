@@ -8,6 +8,7 @@
 // key follows the one before. A hole therefore means that someone took records away (DESIGN 5).
 
 internal import CLMDB
+internal import Glibc
 internal import Suppression
 
 extension Record {
@@ -144,6 +145,12 @@ struct LogPage {
     /// Keys in a table.
     func count(_ table: Table) throws(StorageError) -> Int {
         try unsafe entryCount(table, of: raw)
+    }
+
+    /// Whether a page that is read from the disk brings its neighbours along, for all readers of
+    /// the file; advice, and none without a key in the table.
+    func readAhead(_ isWanted: Bool, _ table: Table) {
+        unsafe quell_advise_map(raw, table.dbi, isWanted ? MADV_NORMAL : MADV_RANDOM)
     }
 }
 

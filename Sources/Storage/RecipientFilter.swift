@@ -210,12 +210,35 @@ public final class RecipientFilter: Sendable {
     /// Slots that a mark takes with `insertForAll`.
     public static var slotsForAll: Int { 3 }
 
-    /// Makes a mark known to questions about any mail of its stream and of its tenant as well.
-    public func insertForAll(_ key: MarkKey) {
-        insert(key, asks: false)
-        let stream = key.scope.stream
-        if stream != .any { insert(key, at: .anywhere(in: stream), asks: false) }
-        insert(key, at: .anywhere(in: .any), asks: false)
+    /// Makes the marks of a change known to questions about any mail of their stream and of their
+    /// tenant as well.
+    public func insertForAll(_ change: Change) {
+        var prints: [Print] = []
+        prints.reserveCapacity(change.markCount * RecipientFilter.slotsForAll)
+        for n in 0..<change.markCount {
+            let key = change.markKey(n)
+            let stream = key.scope.stream
+            prints.append(Fingerprint.print(key, at: key.scope, asks: false))
+            if stream != .any {
+                prints.append(Fingerprint.print(key, at: .anywhere(in: stream), asks: false))
+            }
+            prints.append(Fingerprint.print(key, at: .anywhere(in: .any), asks: false))
+        }
+        insert(prints.span)
+    }
+
+    /// Makes the marks of a change known.
+    public func insert(_ change: Change) {
+        let asks = change.asksMarks
+        guard change.markCount != 1 else {
+            insert(change.markKey(0), asks: asks)
+            return
+        }
+        let prints = (0..<change.markCount).map { n in
+            let key = change.markKey(n)
+            return Fingerprint.print(key, at: key.scope, asks: asks)
+        }
+        insert(prints.span)
     }
 
     /// Makes a mark known.
@@ -223,28 +246,60 @@ public final class RecipientFilter: Sendable {
     /// - Parameter asks: the mark alone does not deny for ever; see `Change.asksMarks`.
     @discardableResult
     public func insert(_ key: MarkKey, asks: Bool) -> Inserted {
-        insert(key, at: key.scope, asks: asks)
-    }
-
-    @discardableResult
-    private func insert(_ key: MarkKey, at scope: Scope, asks: Bool) -> Inserted {
         var freshCount = 0
-        let inserted = insert(Fingerprint.print(key, at: scope, asks: asks), &freshCount)
+        let inserted = insert(Fingerprint.print(key, at: key.scope, asks: asks), &freshCount)
         if freshCount > 0 { taken.add(freshCount, ordering: .relaxed) }
         return inserted
     }
 
     /// Makes many marks known, each line being fetched while those before it are written.
+    ///
+    /// The slots of a group are found first and taken then: a processor that reads nothing ahead of
+    /// a write whose place it does not know yet would else look at one line at a time.
     func insert(_ prints: Span<Print>) {
         var freshCount = 0
-        let ahead = Limits.printsAheadCount
-        for at in 0..<(prints.count + ahead) {
-            if at < prints.count {
-                unsafe quell_prefetch(slots(of: firstLine(place: prints[at] >> 32)))
+        var fetched = 0
+        var found = InlineArray<16, (line: UInt64, slot: Int)>(repeating: (0, 0))
+        for first in stride(from: 0, to: prints.count, by: found.count) {
+            while fetched < min(first + Limits.printsAheadCount, prints.count) {
+                unsafe quell_prefetch_many(slots(of: firstLine(place: prints[fetched] >> 32)))
+                fetched += 1
             }
-            if at >= ahead { _ = insert(prints[at - ahead], &freshCount) }
+            let group = prints.extracting(first..<min(first + found.count, prints.count))
+            for at in group.indices {
+                let line = firstLine(place: group[at] >> 32)
+                found[at] = (line, firstSlot(of: line, for: group[at]))
+            }
+            for at in group.indices {
+                let (line, slot) = found[at]
+                if slot < Limits.filterSlotsCount, take(slot, of: line, for: group[at]) {
+                    freshCount += 1
+                } else {
+                    _ = insert(group[at], &freshCount)
+                }
+            }
         }
         taken.add(freshCount, ordering: .relaxed)
+    }
+
+    /// The first slot of a line that is free, or has this print; 16 for none.
+    @inline(__always)
+    private func firstSlot(of line: UInt64, for print: Print) -> Int {
+        let wanted = UInt32(truncatingIfNeeded: print) & ~Fingerprint.askBit
+        // Free ones first: whatever was taken before them is then among those compared.
+        let free = slots(of: line, under: .max, are: 0)
+        return (free | slots(of: line, under: ~Fingerprint.askBit, are: wanted))
+            .trailingZeroBitCount
+    }
+
+    /// False when the slot is not free.
+    @inline(__always)
+    private func take(_ slot: Int, of line: UInt64, for print: Print) -> Bool {
+        unsafe slots(of: line)[slot].compareExchange(
+            expected: 0,
+            desired: UInt32(truncatingIfNeeded: print),
+            ordering: .acquiringAndReleasing
+        ).exchanged
     }
 
     @inline(__always)
@@ -254,21 +309,12 @@ public final class RecipientFilter: Sendable {
         var line = firstLine(place: print >> 32)
         for _ in 0..<lineCount {
             let slots = unsafe slots(of: line)
-            // Free ones first: whatever was taken before them is then among those compared.
-            let free = self.slots(of: line, under: .max, are: 0)
-            let same = self.slots(of: line, under: ~Fingerprint.askBit, are: wanted)
-            var i = (free | same).trailingZeroBitCount
+            var i = firstSlot(of: line, for: print)
             while i < Limits.filterSlotsCount {
                 let slot = unsafe slots[i].load(ordering: .relaxed)
                 if slot == 0 {
-                    let fresh = asks ? wanted | Fingerprint.askBit : wanted
-                    let outcome = unsafe slots[i].compareExchange(
-                        expected: 0,
-                        desired: fresh,
-                        ordering: .acquiringAndReleasing
-                    )
                     // Another thread took it: perhaps with this very fingerprint, so look again.
-                    guard outcome.exchanged else { continue }
+                    guard take(i, of: line, for: print) else { continue }
                     freshCount += 1
                     return asks ? .asks : .plain
                 }

@@ -66,16 +66,7 @@ internal import Suppression
     }
 
     private func store(_ record: borrowing Record, in table: Table, _ flags: UInt32) -> Int32 {
-        let keyCount = record.keyCount
-        return unsafe record.bytes.withUnsafeBytes { bytes -> Int32 in
-            let whole = unsafe UnsafeMutableRawPointer(mutating: bytes.baseAddress)
-            var key = unsafe MDB_val(mv_size: keyCount, mv_data: whole)
-            var value = unsafe MDB_val(
-                mv_size: bytes.count - keyCount,
-                mv_data: whole?.advanced(by: keyCount)
-            )
-            return unsafe mdb_put(raw, table.dbi, &key, &value, flags)
-        }
+        unsafe record.asValues { unsafe mdb_put(raw, table.dbi, &$0, &$1, flags) }
     }
 
     /// Removes a key; false when it was not there.
@@ -148,6 +139,7 @@ func lookUp(
 
 /// A position in one table, valid until its transaction ends.
 @safe struct Cursor: ~Copyable {
+    let table: Table
     private let raw: OpaquePointer
 
     /// Opens in a transaction that must outlive the cursor.
@@ -157,6 +149,7 @@ func lookUp(
         try check(code, "mdb_cursor_open")
         guard let raw = unsafe opened else { throw .other(call: "mdb_cursor_open", code: 0) }
         unsafe self.raw = raw
+        self.table = table
     }
 
     deinit { unsafe mdb_cursor_close(raw) }
@@ -190,6 +183,23 @@ func lookUp(
         return try unsafe deliver(code, found, value, body)
     }
 
+    /// As the transaction's, and with no way down the tree for a key of the leaf where it stands.
+    func putIfAbsent(_ record: borrowing Record) throws(StorageError) -> Bool {
+        let code = unsafe record.asValues {
+            unsafe mdb_cursor_put(raw, &$0, &$1, UInt32(MDB_NOOVERWRITE))
+        }
+        if code == MDB_KEYEXIST { return false }
+        try check(code, "mdb_cursor_put")
+        return true
+    }
+
+    /// Where in memory the key lies at which it stands.
+    var address: UInt? {
+        var (key, value) = unsafe (MDB_val(), MDB_val())
+        guard unsafe mdb_cursor_get(raw, &key, &value, MDB_GET_CURRENT) == 0 else { return nil }
+        return unsafe UInt(bitPattern: key.mv_data)
+    }
+
     /// Deletes where the cursor stands; `next` then gives the one after.
     func delete() throws(StorageError) {
         try check(unsafe mdb_cursor_del(raw, 0), "mdb_cursor_del")
@@ -217,6 +227,21 @@ func lookUp(
         let valueBytes = unsafe UnsafeBufferPointer(value)
         body(unsafe keyBytes.span, unsafe valueBytes.span)
         return true
+    }
+}
+
+extension Record {
+    /// Calls LMDB with key and value.
+    fileprivate func asValues(_ call: (inout MDB_val, inout MDB_val) -> Int32) -> Int32 {
+        unsafe bytes.withUnsafeBytes { bytes -> Int32 in
+            let whole = unsafe UnsafeMutableRawPointer(mutating: bytes.baseAddress)
+            var key = unsafe MDB_val(mv_size: keyCount, mv_data: whole)
+            var value = unsafe MDB_val(
+                mv_size: bytes.count - keyCount,
+                mv_data: whole?.advanced(by: keyCount)
+            )
+            return unsafe call(&key, &value)
+        }
     }
 }
 

@@ -71,6 +71,7 @@ public struct Reason: Hashable, Comparable, Sendable {
     /// A soft bounce ends after 14 days. A full mailbox is mostly emptied by then, services look at
     /// about as long a time when they judge an address by its soft bounces, and one that still
     /// refuses costs a single message before the next report.
+    @inline(__always)
     private var facts: Facts? {
         switch self {
         case .legal: Facts(name: "legal", precedence: 0, blocksAll: true, isWide: true)

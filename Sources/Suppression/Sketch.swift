@@ -22,6 +22,8 @@ extension Limits {
     public static let sketchPartitionsCount = 4_096
     /// Cells of one partition's sketch (DESIGN 7): enough for about 40 differences.
     public static let sketchPartitionCellsCount = 64
+    /// Paths that are walked side by side: 8 KiB, which the first level of the cache holds.
+    static let sketchWalkersCount = 256
 }
 
 /// Where one id goes: the cells that it belongs to, in rising order, without end.
@@ -141,7 +143,9 @@ public struct Sketch: Equatable, Sendable {
 
     /// Adds marks that are not in it, takes out those that are.
     public mutating func toggle(_ ids: [UInt64]) {
-        for id in ids { cells.toggle(whole: id) }
+        for first in stride(from: 0, to: ids.count, by: Limits.sketchWalkersCount) {
+            cells.toggle(whole: ids[first..<min(first + Limits.sketchWalkersCount, ids.count)])
+        }
     }
 
     /// Cell 0: equal sets of marks have equal digests.
@@ -171,22 +175,44 @@ public struct Sketch: Equatable, Sendable {
 }
 
 extension SketchCells {
+    fileprivate mutating func toggle(whole ids: ArraySlice<UInt64>) {
+        SketchCells.toggle(ids, &sums, &checks)
+    }
+
     /// Both sketches in one walk: they share the path.
-    fileprivate mutating func toggle(whole id: UInt64) {
-        let check = MarkDigest.check(of: id)
-        let partition = Sketch.start(of: Sketch.partition(of: id))
-        var path = SketchPath(id)
-        while path.cell < Limits.sketchPartitionCellsCount {
-            sums[path.cell] ^= id
-            checks[path.cell] ^= check
-            sums[partition + path.cell] ^= id
-            checks[partition + path.cell] ^= check
-            path.advance()
-        }
-        while path.cell < Limits.sketchCellsCount {
-            sums[path.cell] ^= id
-            checks[path.cell] ^= check
-            path.advance()
+    ///
+    /// A step of each path in turn: each waits for a root and a division, and the processor works
+    /// on those of several paths at once.
+    private static func toggle(
+        _ ids: ArraySlice<UInt64>,
+        _ allSums: inout [UInt64],
+        _ allChecks: inout [UInt16]
+    ) {
+        var paths = ids.map { (id: $0, path: SketchPath($0)) }
+        var walkers = paths.mutableSpan
+        var sums = allSums.mutableSpan
+        var checks = allChecks.mutableSpan
+        var count = walkers.count
+        while count > 0 {
+            for at in 0..<count {
+                let (id, path) = walkers[at]
+                let check = MarkDigest.check(of: id)
+                sums[path.cell] ^= id
+                checks[path.cell] ^= check
+                if path.cell < Limits.sketchPartitionCellsCount {
+                    let cell = Sketch.start(of: Sketch.partition(of: id)) + path.cell
+                    sums[cell] ^= id
+                    checks[cell] ^= check
+                }
+            }
+            for at in 0..<count { walkers[at].path.advance() }
+            var kept = 0
+            for at in 0..<count {
+                let walker = walkers[at]
+                walkers[kept] = walker
+                kept += walker.path.cell < Limits.sketchCellsCount ? 1 : 0
+            }
+            count = kept
         }
     }
 }

@@ -17,6 +17,18 @@ private func mark(_ n: UInt64, _ scope: Scope, _ reason: Reason = .unsubscribe) 
     MarkKey(person: person(n), scope: scope, reason: reason)
 }
 
+/// A list with this mark, and with those of some other people.
+private func imported(_ key: MarkKey, others: [UInt64] = []) -> Change {
+    let list = SuppressionList(
+        tenant: key.person.tenant,
+        scope: key.scope,
+        reason: key.reason,
+        source: .imported,
+        recipients: [key.person.recipient] + others.map { person($0).recipient }
+    )
+    return Change(dot: dot(1), time: HybridTime(raw: 1), body: .list(list))
+}
+
 private let scopes = [
     Scope(stream: stream, topic: topic), Scope(stream: stream, topic: .any), Scope.tenant,
 ]
@@ -82,7 +94,7 @@ private let scopes = [
         let other = StreamID(raw: 6)
         for (n, scope) in scopes.enumerated() {
             let n = UInt64(n + 1)
-            filter.insertForAll(mark(n, scope, .manual))
+            filter.insertForAll(imported(mark(n, scope, .manual)))
             #expect(filter.probeForAll(query(n)) == .denied)
             #expect(filter.probeForAll(wide(n, stream)) == .denied)
             #expect(filter.probeForAll(wide(n, .any)) == .denied)
@@ -92,10 +104,24 @@ private let scopes = [
         }
         #expect(filter.probeForAll(wide(9, stream)) == .absent)
         #expect(filter.probeForAll(wide(9, .any)) == .absent)
-        filter.insertForAll(mark(5, scopes[0], .unsubscribe))
+        filter.insertForAll(imported(mark(5, scopes[0], .unsubscribe)))
         #expect(filter.probeForAll(wide(5, stream)) == .denied)
         #expect(filter.probeForAll(wide(5, stream, .transactional)) == .absent)
         #expect(filter.count <= 4 * RecipientFilter.slotsForAll)
+    }
+
+    @Test("everybody of a list is denied, however long it is", arguments: [0, 1, 63, 64, 511])
+    func wholeList(others: UInt64) throws {
+        let list = imported(mark(1, scopes[0]), others: Array(2..<(others + 2)))
+        let filter = try RecipientFilter(lineCount: 256)
+        let recent = try RecipientFilter(lineCount: 256)
+        filter.insert(list)
+        recent.insertForAll(list)
+        for n in 1...(others + 2) {
+            let expected: FilterAnswer = n > others + 1 ? .absent : .denied
+            #expect(filter.probe(query(n)) == expected)
+            #expect(recent.probeForAll(wide(n, .any)) == expected)
+        }
     }
 
     @Test("only reasons that stop transactional mail deny it; all deny marketing")
@@ -121,6 +147,24 @@ private let scopes = [
         #expect(filter.insert(mark(1, scopes[2]), asks: true) == .asks)
         #expect(filter.probe(query(1)) == .ask)
         #expect(filter.count == 2)
+    }
+
+    @Test("two threads that insert many prints at once into few lines lose none, and no ask")
+    func twoFillers() throws {
+        let prints = (1...900 as ClosedRange<UInt64>).map { mark($0, scopes[0]) }
+        for _ in 0..<60 {
+            let filter = try RecipientFilter(lineCount: 64)
+            DispatchQueue.concurrentPerform(iterations: 2) { thread in
+                let own = prints.indices.filter { $0 % 3 != thread }.map {
+                    Fingerprint.print(prints[$0], at: scopes[0], asks: $0 % 6 == 2 + 3 * thread)
+                }
+                filter.insert(own.span)
+            }
+            let wrong = prints.indices.filter {
+                filter.probe(query(UInt64($0) + 1)) != ($0 % 3 == 2 ? .ask : .denied)
+            }
+            try #require(wrong == [] && filter.count == prints.count)
+        }
     }
 
     @Test("two threads that insert the same people at once make no duplicate and lose nobody")
@@ -241,7 +285,7 @@ private let scopes = [
             LoggedChange(sequence: UInt64($0.offset) + 1, change: $0.element)
         }
         var run = Checkpoint(opening.state, watermark: 0, held: HeldSet(), wallMillis: { 1 })
-        run.sliceCount = 1_000
+        run.sliceCount = 200
         try run.adopt(sketchKey)
         try run.merge(logged[...], through: UInt64(logged.count))
         #expect(all.allSatisfy { run.held.contains($0.dot) })
@@ -269,7 +313,7 @@ private let scopes = [
             held: HeldSet(),
             wallMillis: { 1 }
         )
-        checkpoint.sliceCount = 1_000
+        checkpoint.sliceCount = 60
         try checkpoint.adopt(sketchKey)
         let logged = changes(4_000).enumerated().map {
             LoggedChange(sequence: UInt64($0.offset) + 1, change: $0.element)

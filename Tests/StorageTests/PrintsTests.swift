@@ -156,7 +156,7 @@ import Testing
     }
 
     enum Spoiled: CaseIterable {
-        case rowGone, bitFlipped, sealGone
+        case rowGone, bitFlipped, sealGone, sealOfOtherVersion
         /// A release that knows no prints has lifted somebody.
         case sealOfOtherMarks
     }
@@ -177,10 +177,10 @@ import Testing
                 _ = try transaction.read(row, in: tables.prints, into: &kept)
                 print = Array(kept.value.prefix(8))
             case .sealGone: try transaction.unsealPrints(tables)
-            case .sealOfOtherMarks:
+            case .sealOfOtherMarks, .sealOfOtherVersion:
                 _ = try transaction.read(MetaName.prints.key, in: tables.meta, into: &kept)
                 var value = kept.value
-                value[1] ^= 1
+                value[how == .sealOfOtherMarks ? 1 : 0] ^= 3
                 try transaction.put(Record(key: MetaName.prints.key, value: value), in: tables.meta)
             }
         }

@@ -53,7 +53,7 @@ import Testing
                 held: HeldSet(),
                 wallMillis: { 1 }
             )
-            checkpoint.sliceCount = 64
+            checkpoint.sliceCount = 32
             var dice = SplitMix(seed: seed)
             var sequence: UInt64 = 0
             func batch(_ count: Int) -> [LoggedChange] {

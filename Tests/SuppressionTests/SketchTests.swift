@@ -52,6 +52,23 @@ struct Ids {
         #expect(sketch.cells(0..<1, of: one).sums == [alone.sum])
     }
 
+    @Test("many ids at once give the cells that their paths name", arguments: [1, 256, 257, 700])
+    func walked(count: Int) {
+        var ids = Ids(seed: 4)
+        let all = ids.next(count)
+        var expected = SketchCells(count: Limits.sketchCellsCount)
+        for id in all {
+            var path = SketchPath(id)
+            while path.cell < expected.count {
+                expected.toggle(id, at: path.cell)
+                path.advance()
+            }
+        }
+        var sketch = Sketch()
+        sketch.toggle(all)
+        #expect(sketch.cells(0..<expected.count) == expected)
+    }
+
     @Test("a path begins at 0, only rises, and visits cell i with probability 1 / (1 + i/2)")
     func paths() {
         var ids = Ids(seed: 3)

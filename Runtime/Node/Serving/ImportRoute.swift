@@ -140,9 +140,10 @@ extension ServingLoop {
             return stop(session, "The tenant was deleted.")
         }
         digest(session, tenant)
+        let seconds = now().wallMillis / 1_000
         for at in session.batch.rows.indices {
             let row = session.batch.rows[at]
-            let outcome = stage(row, session.people[at], session, tenant)
+            let outcome = stage(row, session.people[at], session, tenant, atSeconds: seconds)
             if case .refused(.noScope) = outcome {
                 return refuse(session, "\(RowRefusal.noScope).")
             }
@@ -170,7 +171,8 @@ extension ServingLoop {
         _ row: ListRow,
         _ recipient: Recipient?,
         _ session: ImportSession,
-        _ tenant: KnownTenant
+        _ tenant: KnownTenant,
+        atSeconds seconds: UInt64
     ) -> RowOutcome {
         if let millis = session.plan.undoMillis {
             guard let recipient else { return .refused(.noAddress) }
@@ -200,7 +202,6 @@ extension ServingLoop {
         )
         var end: UInt64 = 0
         if let life = reason.defaultLifeSeconds {
-            let seconds = now().wallMillis / 1_000
             end = row.untilMillis.map { ($0 + 999) / 1_000 } ?? seconds + life
             if end <= seconds { return .skipped }
             end = notBefore(end, key, atSeconds: seconds)
@@ -220,7 +221,8 @@ extension ServingLoop {
             if ref.isEmpty { session.refsLeftOut.add(line: row.line) }
         }
         session.name(key, ref)
-        let standing = standing(key)
+        // It is written again all the same: this node alone may have it so far.
+        let standing = view.standing(key, atSeconds: seconds)
         let isFirst = session.stage(
             recipient,
             scope,
@@ -230,12 +232,6 @@ extension ServingLoop {
             standing: standing
         )
         return isFirst && standing == nil ? .accepted : .already
-    }
-
-    /// What suppresses this very key already; nil for nothing. It is written again all the same:
-    /// this node alone may have it so far.
-    private func standing(_ key: MarkKey) -> StandingMark? {
-        view.standing(key, atSeconds: now().wallMillis / 1_000)
     }
 
     /// When a new mark ends, 0 for never: what stands already must not end sooner for it.

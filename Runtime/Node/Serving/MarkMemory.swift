@@ -118,12 +118,8 @@ final class MarkKeeper {
 
     /// Makes a committed change known, before any loop hears of it.
     func insert(_ change: Change) {
-        let asks = change.asksMarks
-        for n in 0..<change.markCount {
-            let key = change.markKey(n)
-            memory.filter.insert(key, asks: asks)
-            successor?.insert(key, asks: asks)
-        }
+        memory.filter.insert(change)
+        successor?.insert(change)
     }
 
     /// Makes a change known that no overlay will show.
@@ -141,7 +137,7 @@ final class MarkKeeper {
                 )
             )
         }
-        for n in 0..<change.markCount { memory.newer?.insertForAll(change.markKey(n)) }
+        memory.newer?.insertForAll(change)
         newerThrough = max(newerThrough, sequence)
     }
 

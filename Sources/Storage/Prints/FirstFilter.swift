@@ -20,7 +20,7 @@ extension StateFile {
         // Without the cluster's key there is no digest that would tell of a change.
         let hasKey = try transaction.sketchKey(in: tables.meta) != nil
         let isTold = hasKey || seal.marksCount == 0
-        if isTold, try transaction.seal(printsCount: seal.printsCount, tables) == seal { return }
+        if isTold, try transaction.seal(seal.shelves, tables) == seal { return }
         try transaction.unsealPrints(tables)
         try transaction.commit()
     }
@@ -31,29 +31,44 @@ extension StateFile {
         _ seal: PrintsSeal
     ) throws(StorageError) -> Bool {
         let cores = max(1, min(sysconf(Int32(_SC_NPROCESSORS_ONLN)), Limits.printsThreadsCount))
-        return try load(filter, seal, rows: 0..<seal.rowsCount, threads: cores)
+        // The leaves of the table lie as scattered as its rows, and each would bring marks along.
+        try Snapshot(environment).readAhead(false, tables.prints)
+        let isWhole = try load(filter, seal, from: 0, of: cores)
+        try Snapshot(environment).readAhead(true, tables.prints)
+        return isWhole
     }
 
+    /// One share of the shelves on this thread, and those behind it on others.
     private func load(
         _ filter: RecipientFilter,
         _ seal: PrintsSeal,
-        rows: Range<Int>,
-        threads: Int
+        from share: Int,
+        of count: Int
     ) throws(StorageError) -> Bool {
-        guard threads > 1 else {
-            return try Snapshot(environment).fill(filter, rows: rows, of: seal, tables)
+        func fill() throws(StorageError) -> Bool {
+            let all = seal.shelves.counts.count
+            let own = (all * share / count)..<(all * (share + 1) / count)
+            // The newest behind the sorted ones, which find their part of the filter in the caches
+            // while the kernel has only just cleared it.
+            let sorted = own.clamped(to: PrintsShelves.sorted)
+            let snapshot = try Snapshot(environment)
+            for wanted in [sorted, own.lowerBound..<sorted.lowerBound] {
+                guard try snapshot.fill(filter, from: wanted, of: seal.shelves, tables.prints)
+                else {
+                    return false
+                }
+            }
+            return true
         }
-        let cut = rows.lowerBound + rows.count / threads
+        guard share + 1 < count else { return try fill() }
         let theirs = Loaded()
         let other = try Worker {
             theirs.take { () throws(StorageError) in
-                try load(filter, seal, rows: cut..<rows.upperBound, threads: threads - 1)
+                try load(filter, seal, from: share + 1, of: count)
             }
         }
         let ours = Loaded()
-        ours.take { () throws(StorageError) in
-            try load(filter, seal, rows: rows.lowerBound..<cut, threads: 1)
-        }
+        ours.take(fill)
         other.join()
         return ours.isWhole && theirs.isWhole
     }
@@ -93,13 +108,13 @@ extension Checkpoint {
         }
         let filter = try RecipientFilter(marks: marks, atLeast: options.filterLines)
         var scan = MarkScan(filter: filter, key: key)
-        var anew = seal == nil ? PrintsAnew(state) : nil
+        var anew = seal == nil ? PrintsAnew(state, newestMost: newestPrintsCount) : nil
         var hasMore = true
         while hasMore {
             hasMore = try scan.page(
                 Snapshot(environment),
                 tables.marks,
-                limit: Limits.scanPageCount
+                limit: options.scanPageCount
             )
             try anew?.add(scan.prints)
         }
@@ -113,15 +128,19 @@ extension Checkpoint {
 /// Writes the table `prints` from its first row; on a full disk it leaves that to the next start.
 private struct PrintsAnew {
     private let state: StateFile
+    private let newestMost: Int
     private var waiting: [Print] = []
-    private var writtenCount = 0
+    private var shelves = PrintsShelves()
     private var isFull = false
 
-    init(_ state: StateFile) { self.state = state }
+    init(_ state: StateFile, newestMost: Int) {
+        self.state = state
+        self.newestMost = newestMost
+    }
 
     mutating func add(_ prints: [Print]) throws(StorageError) {
         waiting.append(contentsOf: prints)
-        if waiting.count >= Limits.printsAnewCount { try write(seals: false) }
+        if waiting.count >= newestMost { try write(seals: false) }
     }
 
     mutating func seal() throws(StorageError) { try write(seals: true) }
@@ -131,15 +150,15 @@ private struct PrintsAnew {
         guard !isFull else { return }
         do throws(StorageError) {
             let transaction = try WriteTransaction(state.environment)
-            if writtenCount == 0 {
+            if shelves == PrintsShelves() {
                 try transaction.unsealPrints(state.tables)
                 try transaction.empty(state.tables.prints)
             }
-            guard try transaction.append(waiting, behind: writtenCount, state.tables) else {
+            let table = state.tables.prints
+            guard try transaction.add(waiting, to: &shelves, newestMost: newestMost, table) else {
                 throw .corrupt("what was just written cannot be read back")
             }
-            writtenCount += waiting.count
-            if seals { try transaction.sealPrints(count: writtenCount, state.tables) }
+            if seals { try transaction.sealPrints(shelves, state.tables) }
             try transaction.commit()
         } catch {
             guard case .full = error else { throw error }

@@ -8,7 +8,9 @@ internal import Suppression
 /// A filter on its way to having every mark.
 struct FilterFill {
     let wanted: Handover.Fill
-    private var nextRow = 0
+    /// As they were at the first page, which takes the newest; the others only grow.
+    private var shelves: PrintsShelves?
+    private var nextShelf = PrintsShelves.newest
     private var scan: MarkScan?
 
     /// Begins at the first print.
@@ -24,11 +26,18 @@ struct FilterFill {
     ) throws(StorageError) -> Bool {
         let snapshot = try Snapshot(state.environment)
         if scan == nil, isProved, let seal = try snapshot.printsSeal(state.tables) {
-            let count = max(1, limit * Limits.printsPerMarkCount / Limits.printsRowCount)
-            let rows = nextRow..<min(nextRow + count, seal.rowsCount)
-            if try snapshot.fill(wanted.filter, rows: rows, of: seal, state.tables) {
-                nextRow = rows.upperBound
-                return nextRow < seal.rowsCount
+            let shelves = self.shelves ?? seal.shelves
+            self.shelves = shelves
+            var end = nextShelf
+            var left = limit * Limits.printsPerMarkCount
+            while left > 0, end < shelves.counts.count {
+                left -= shelves.counts[end]
+                end += 1
+            }
+            let table = state.tables.prints
+            if try snapshot.fill(wanted.filter, from: nextShelf..<end, of: shelves, table) {
+                nextShelf = end
+                return end < shelves.counts.count
             }
         }
         if scan == nil { scan = MarkScan(filter: wanted.filter, key: nil) }
