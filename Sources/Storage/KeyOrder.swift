@@ -1,4 +1,4 @@
-// Sorting half a million marks by their keys, in a third of the time that comparing alone takes.
+// Sorting half a million marks by their keys, with few comparisons.
 //
 // Digests are spread evenly, also over the narrow range of a sorted list. So one pass puts each
 // mark among a few neighbours, and only those are compared.

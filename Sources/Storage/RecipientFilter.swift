@@ -253,53 +253,16 @@ public final class RecipientFilter: Sendable {
     }
 
     /// Makes many marks known, each line being fetched while those before it are written.
-    ///
-    /// The slots of a group are found first and taken then: a processor that reads nothing ahead of
-    /// a write whose place it does not know yet would else look at one line at a time.
     func insert(_ prints: Span<Print>) {
         var freshCount = 0
-        var fetched = 0
-        var found = InlineArray<16, (line: UInt64, slot: Int)>(repeating: (0, 0))
-        for first in stride(from: 0, to: prints.count, by: found.count) {
-            while fetched < min(first + Limits.printsAheadCount, prints.count) {
-                unsafe quell_prefetch_many(slots(of: firstLine(place: prints[fetched] >> 32)))
-                fetched += 1
+        let ahead = Limits.printsAheadCount
+        for at in 0..<(prints.count + ahead) {
+            if at < prints.count {
+                unsafe quell_prefetch_many(slots(of: firstLine(place: prints[at] >> 32)))
             }
-            let group = prints.extracting(first..<min(first + found.count, prints.count))
-            for at in group.indices {
-                let line = firstLine(place: group[at] >> 32)
-                found[at] = (line, firstSlot(of: line, for: group[at]))
-            }
-            for at in group.indices {
-                let (line, slot) = found[at]
-                if slot < Limits.filterSlotsCount, take(slot, of: line, for: group[at]) {
-                    freshCount += 1
-                } else {
-                    _ = insert(group[at], &freshCount)
-                }
-            }
+            if at >= ahead { _ = insert(prints[at - ahead], &freshCount) }
         }
         taken.add(freshCount, ordering: .relaxed)
-    }
-
-    /// The first slot of a line that is free, or has this print; 16 for none.
-    @inline(__always)
-    private func firstSlot(of line: UInt64, for print: Print) -> Int {
-        let wanted = UInt32(truncatingIfNeeded: print) & ~Fingerprint.askBit
-        // Free ones first: whatever was taken before them is then among those compared.
-        let free = slots(of: line, under: .max, are: 0)
-        return (free | slots(of: line, under: ~Fingerprint.askBit, are: wanted))
-            .trailingZeroBitCount
-    }
-
-    /// False when the slot is not free.
-    @inline(__always)
-    private func take(_ slot: Int, of line: UInt64, for print: Print) -> Bool {
-        unsafe slots(of: line)[slot].compareExchange(
-            expected: 0,
-            desired: UInt32(truncatingIfNeeded: print),
-            ordering: .acquiringAndReleasing
-        ).exchanged
     }
 
     @inline(__always)
@@ -309,12 +272,21 @@ public final class RecipientFilter: Sendable {
         var line = firstLine(place: print >> 32)
         for _ in 0..<lineCount {
             let slots = unsafe slots(of: line)
-            var i = firstSlot(of: line, for: print)
+            // Free ones first: whatever was taken before them is then among those compared.
+            let free = self.slots(of: line, under: .max, are: 0)
+            let same = self.slots(of: line, under: ~Fingerprint.askBit, are: wanted)
+            var i = (free | same).trailingZeroBitCount
             while i < Limits.filterSlotsCount {
                 let slot = unsafe slots[i].load(ordering: .relaxed)
                 if slot == 0 {
+                    let fresh = asks ? wanted | Fingerprint.askBit : wanted
+                    let outcome = unsafe slots[i].compareExchange(
+                        expected: 0,
+                        desired: fresh,
+                        ordering: .acquiringAndReleasing
+                    )
                     // Another thread took it: perhaps with this very fingerprint, so look again.
-                    guard take(i, of: line, for: print) else { continue }
+                    guard outcome.exchanged else { continue }
                     freshCount += 1
                     return asks ? .asks : .plain
                 }

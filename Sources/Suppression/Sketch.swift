@@ -194,8 +194,9 @@ extension SketchCells {
         var checks = allChecks.mutableSpan
         var count = walkers.count
         while count > 0 {
+            var kept = 0
             for at in 0..<count {
-                let (id, path) = walkers[at]
+                var (id, path) = walkers[at]
                 let check = MarkDigest.check(of: id)
                 sums[path.cell] ^= id
                 checks[path.cell] ^= check
@@ -204,13 +205,9 @@ extension SketchCells {
                     sums[cell] ^= id
                     checks[cell] ^= check
                 }
-            }
-            for at in 0..<count { walkers[at].path.advance() }
-            var kept = 0
-            for at in 0..<count {
-                let walker = walkers[at]
-                walkers[kept] = walker
-                kept += walker.path.cell < Limits.sketchCellsCount ? 1 : 0
+                path.advance()
+                walkers[kept] = (id, path)
+                kept += path.cell < Limits.sketchCellsCount ? 1 : 0
             }
             count = kept
         }
