@@ -269,11 +269,12 @@ extension Rig {
 
     @Test("beside a body as fast as it can, a small request is served in the next turns")
     func fairness() throws {
+        let body = pattern(16 << 20)  // takes seconds on a busy machine, which a rig would count
         let rig = try Rig()
         _ = try rig.client("\(importHead)Content-Length: 16777216\r\n\r\n")
         let other = try rig.client("GET /1 HTTP/1.1\r\n\(host)\r\n")
         rig.until { rig.routes.begun.count == 1 && !other.got.isEmpty }
-        rig.send(pattern(16 << 20))
+        rig.send(body)
         for step in 1...20 {
             rig.until { rig.routes.came.count >= step << 18 }
             let before = (turns: rig.turns, served: rig.routes.served)

@@ -92,7 +92,7 @@ final class RESPRig: Turn {
         server = try RESPServer(loop: loop, service: sets, options: options)
         try server.listen(host: "127.0.0.1", port: 0)
         let loop = loop
-        dog = try Timer(on: loop, after: 5_000, every: 500) {
+        dog = try Timer(on: loop, after: 60_000, every: 500) {
             Issue.record("the condition never came true")
             loop.stop()
         }

@@ -176,7 +176,7 @@ final class Rig: Turn {
         server = try HTTPServer(loop: loop, service: routes, options: options)
         try server.listen(host: "127.0.0.1", port: 0)
         let loop = loop
-        dog = try Timer(on: loop, after: 10_000, every: 500) {
+        dog = try Timer(on: loop, after: 60_000, every: 500) {
             Issue.record("the condition never came true")
             loop.stop()
         }
