@@ -44,6 +44,7 @@ struct NodeParts {
     let metrics = NodeMetrics()
     /// To what functions keep.
     let state = StateDoor()
+    let opening: Opening
     let keyFile: ClusterKeyFile
     let signatories: Signatories
     let identity: Opened
@@ -71,6 +72,7 @@ struct NodeParts {
         self.mailbox = mailbox
         self.reports = reports
         self.doors = doors
+        opening = Opening(loopsCount: doors.count + 1)
         self.keyFile = keyFile
         self.identity = identity
         self.log = log
@@ -261,11 +263,12 @@ public enum Node {
                     catalog: parts.catalog,
                     functions: functions.runtime,
                     state: parts.state,
-                    desk: desk
+                    desk: desk,
+                    opening: parts.opening
                 )
             )
         }
-        try node.run()
+        try node.run(parts.opening)
         let isEmpty = parts.store.close(deadlineMillis: Limits.closeMillis)
         parts.log.notice("stopped", ["log.empty": "\(isEmpty)"])
         return node.ending

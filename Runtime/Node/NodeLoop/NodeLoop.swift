@@ -172,7 +172,7 @@ final class NodeLoop: Turn {
     }
 
     /// Serves until a signal or a failure ends it.
-    func run() throws {
+    func run(_ opening: Opening) throws {
         loop.turn = self
         var options = HTTPOptions()
         options.bounds.connections = Limits.adminConnectionsCount
@@ -200,6 +200,7 @@ final class NodeLoop: Turn {
             throw error
         }
         self.admin = admin
+        opening.waitForOthers()
         ticker = try EventLoop.Timer(
             on: loop,
             after: 0,

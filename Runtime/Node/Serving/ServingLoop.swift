@@ -147,8 +147,9 @@ final class ServingLoop: Turn {
         )
     }
 
-    /// Binds the public listeners and serves until drained.
-    func run() throws {
+    /// Binds the public listeners and serves until drained; throws only before it waits for the
+    /// other loops.
+    func run(_ opening: Opening) throws {
         let share = ConnectionShare.each(
             descriptors: Descriptors.raised(),
             servers: PublicListener.opened(by: config).count * config.loops
@@ -178,6 +179,7 @@ final class ServingLoop: Turn {
         }
         loop.turn = self
         _ = node.post(.listening(loop: index))
+        opening.waitForOthers()
         loop.run()
         loop.close()
     }

@@ -19,6 +19,7 @@ struct ServingStart: Sendable {
     let functions: FunctionRuntime
     let state: StateDoor
     let desk: MailDesk
+    let opening: Opening
 }
 
 /// A value that one thread leaves for another, once.
@@ -95,8 +96,9 @@ private func serve(
             state: facts.state,
             desk: facts.desk
         )
-        try serving.run()
+        try serving.run(facts.opening)
     } catch {
+        facts.opening.withdraw()
         door.mailbox.close()
         loop.close()
         _ = facts.node.post(.broken(loop: index, "\(error)"))
