@@ -3,12 +3,21 @@
 Each argument is `name:exit status:file[,file...]`; the first file that exists is read as JUnit XML.
 A runner whose file is missing or empty, or that failed without a failed test in its file (it
 crashed), counts as one failure. Skipped tests are printed with their reason: a skip that nobody
-reads is a test that nobody has.
+reads is a test that nobody has. Failures come last, each with the first lines of its message: the
+end of the output is what a long log keeps.
 """
 
 import os
 import sys
 import xml.etree.ElementTree as ElementTree
+
+MESSAGE_LINES, MESSAGE_COLUMNS = 4, 400
+
+
+def message_of(failure):
+    """The first lines of what a failed test said, indented."""
+    lines = (failure.get("message") or failure.text or "").strip().splitlines()
+    return "".join(f"\n    {line[:MESSAGE_COLUMNS]}" for line in lines[:MESSAGE_LINES])
 
 
 def count(name, status, files):
@@ -22,9 +31,10 @@ def count(name, status, files):
     for case in cases:
         title = f"{case.get('classname')}: {case.get('name')}"
         skip = case.find("skipped")
-        if case.find("failure") is not None or case.find("error") is not None:
+        failures = case.findall("failure") + case.findall("error")
+        if failures:
             failed += 1
-            notes.append(f"FAILED {name} {title}")
+            notes.append(f"FAILED {name} {title}{message_of(failures[0])}")
         elif skip is not None:
             skipped += 1
             reason = skip.get("message") or (skip.text or "").strip() or "no reason given"
@@ -42,13 +52,14 @@ def count(name, status, files):
 
 def main(arguments):
     """Prints the notes, then the one line; answers the exit status."""
-    totals = [0, 0, 0]
+    totals, all_notes = [0, 0, 0], []
     for argument in arguments:
         name, status, files = argument.split(":", 2)
         *sums, notes = count(name, int(status), files.split(","))
         totals = [total + part for total, part in zip(totals, sums)]
-        for note in notes:
-            print(note)
+        all_notes += notes
+    for note in sorted(all_notes, key=lambda note: note.startswith("FAILED")):
+        print(note)
     print("{} passed, {} failed, {} skipped".format(*totals))
     return 0 if totals[1] == 0 and totals[0] > 0 else 1
 

@@ -89,6 +89,18 @@ def test_tally(tmp_path, status, text, code, last):
     assert text != SKIP or "no disk" in done.stdout, "a skip is shown with its reason"
 
 
+def test_tally_ends_with_why_tests_failed(tmp_path):
+    """Who sees only the end of a log sees each failure, and the beginning of its message."""
+    (tmp_path / "red.xml").write_text(RED.replace('"no"', f'"assert 18 &#60;= 16{"&#10;x" * 50}"'))
+    (tmp_path / "skip.xml").write_text(SKIP)
+    done = subprocess.run(
+        ["/usr/bin/python3", TALLY, f"one:1:{tmp_path}/red.xml", f"two:0:{tmp_path}/skip.xml"],
+        capture_output=True, text=True, timeout=30, check=False)
+    assert done.stdout.splitlines() == [
+        "SKIPPED two a: b: no disk", "FAILED one a: b", "    assert 18 <= 16", *["    x"] * 3,
+        "0 passed, 1 failed, 1 skipped"]
+
+
 BAD = {
     "late.swift": "let a = 1;\n", "late.py": "import os\n", "late.sh": "#!/bin/bash\necho $1\n"}
 
