@@ -504,7 +504,8 @@ groups:
           summary: '{{ $labels.instance }} is not equal to {{ $value }} of its peers'
           description: >-
             The background repair mends what it finds; what stays unequal is a peer that is not
-            reached, or one whose marks are damaged.
+            reached, or one whose marks are damaged. During a long import, or from about 1,000
+            opt-outs a second, it also meets marks that are on their way.
             First: `quell repair`.
 
       - alert: QuellRepairFindsDifferences

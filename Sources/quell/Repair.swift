@@ -11,6 +11,8 @@ struct Repair: ParsableCommand {
         discussion: """
             Asks the first node that can be reached; it compares with each peer.
             Mending only adds what one side lacks; nothing is lifted or deleted.
+            Marks on their way count as differences: under heavy writes it may end
+            with NOT EQUAL although nothing is lost. Ask again when they ease.
 
             Exit code 1: not equal at the end, differences in a dry run, or marks
             that --deep found damaged. 2: a peer was not reached.

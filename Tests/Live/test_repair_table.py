@@ -21,9 +21,12 @@ from planted import (
 LOAD, LOADERS = 1_000, 64
 # Links a step; a load that goes on for more than 40 s begins again with the first of them.
 LOAD_PEOPLE = 40_000
-TRIPS, TRIPS_UNDER_LOAD = 4, 16
+TRIPS = 4
 # Nothing but samples say how much differs on both sides: 4 or 5, and the goal of DESIGN 7 is 4.
 TRIPS_BOTH_SIDES = 6
+# Under load a repair compares up to six times (repairRoundsCount), and its figure is the sum. Each
+# comparison meets marks on their way in both directions: 12 to 18 in all.
+TRIPS_UNDER_LOAD = 6 * TRIPS_BOTH_SIDES
 CHANGED = 1_000
 ALONE = ("--staleness-bound", "5s", "--repair-interval", "0")
 
@@ -99,7 +102,7 @@ def test_table_under_load(fresh, full, figure, tmp_path):
         assert set(load["outcomes"]) == {"200"} and not load["broken"] and not load["unanswered"]
         assert not row.get("failure") and row["pulled"] >= wanted, row
         # The first guess is the difference of two counts, which says nothing of what is on its way.
-        assert row["round_trips"] <= TRIPS_UNDER_LOAD
+        assert row["round_trips"] <= TRIPS_UNDER_LOAD, row
         cluster.settle(60)
         assert repair_at(cluster, victim)[0] == 0
         victim.wait_ready()
