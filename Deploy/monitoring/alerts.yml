@@ -504,9 +504,9 @@ groups:
           summary: '{{ $labels.instance }} is not equal to {{ $value }} of its peers'
           description: >-
             The background repair mends what it finds; what stays unequal is a peer that is not
-            reached, or one whose marks are damaged. During a long import, or from about 1,000
-            opt-outs a second, it also meets marks that are on their way.
-            First: `quell repair`.
+            reached, or one whose marks are damaged. From about 1,000 writes a second, as in an
+            import, marks that are on their way also count as differences.
+            First: `quell repair`, once such writes have ended.
 
       - alert: QuellRepairFindsDifferences
         expr: increase(quell_repair_differences_total[1h]) > 0

@@ -1,7 +1,8 @@
 // The ports of a node open together.
 //
-// Each loop binds its own listeners, on its own thread. No loop answers before all have done so:
-// whoever got an answer at one port, as from `/livez`, is not refused at another.
+// Each loop binds its own listeners, on its own thread, and answers only when all have tried. So a
+// script that waits for `/livez` at one port may then use the others. If a loop fails, the node
+// ends.
 
 import Foundation
 
@@ -20,6 +21,9 @@ final class Opening: Sendable {
         unbound.wait()
     }
 
-    /// This loop will never listen; the others go on, so that the node can end in order.
+    /// This serving loop will never listen; the others go on, so that the node can end in order.
+    ///
+    /// A node loop that cannot listen must not call this: it closes the store and the process
+    /// exits, and the serving loops must not begin to read meanwhile.
     func withdraw() { unbound.leave() }
 }

@@ -59,10 +59,10 @@ def test_one_answer_means_all_ports(tmp_path, library, asked, late):
         assert [port for port in range(4) if not is_heard(base + port)] == []
 
 
-@pytest.mark.parametrize("lost", [PUBLIC, ADMIN, RESP, PEERS])
-def test_a_port_taken_meanwhile_ends_the_node(tmp_path, library, lost):
-    """No loop waits for ever for one that cannot listen, and the log names the port."""
+@pytest.mark.parametrize("lost, code", [(PUBLIC, 70), (ADMIN, 75), (RESP, 70), (PEERS, 75)])
+def test_a_port_taken_meanwhile_ends_the_node(tmp_path, library, lost, code):
+    """The node does not wait for a loop that cannot listen, and the log names the port."""
     with starting(tmp_path, library, lost, SLOWLISTEN_FAILS="yes") as (node, base):
         status = node.wait(timeout=60)
         said = (tmp_path / "log").read_text()
-        assert status in (70, 75) and str(base + lost) in said, (status, said)
+        assert status == code and str(base + lost) in said, (status, said)

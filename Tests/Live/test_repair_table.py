@@ -24,9 +24,9 @@ LOAD_PEOPLE = 40_000
 TRIPS = 4
 # Nothing but samples say how much differs on both sides: 4 or 5, and the goal of DESIGN 7 is 4.
 TRIPS_BOTH_SIDES = 6
-# Under load a repair compares up to six times (repairRoundsCount), and its figure is the sum. Each
-# comparison meets marks on their way in both directions: 12 to 18 in all.
-TRIPS_UNDER_LOAD = 6 * TRIPS_BOTH_SIDES
+# Under load a repair compares up to six times (repairRoundsCount), and its figure is the sum. Most
+# take 12 to 14 and one in fifty 18, so the narrow bound is on the mean of the steps.
+TRIPS_UNDER_LOAD, MEAN_TRIPS_UNDER_LOAD = 6 * TRIPS_BOTH_SIDES, 16
 CHANGED = 1_000
 ALONE = ("--staleness-bound", "5s", "--repair-interval", "0")
 
@@ -87,7 +87,7 @@ def test_table_under_load(fresh, full, figure, tmp_path):
     cluster = fresh(*ALONE, nodes=3)
     fill(cluster, count, tmp_path)
     victim, others = cluster.nodes[2], cluster.nodes[:2]
-    dice = random.Random(2)
+    dice, trips = random.Random(2), []
     for wanted in [1, 10, 100, 1_000] + ([10_000, 100_000] if full else []):
         assert victim.stop() in (0, None)
         assert delete(victim, count=wanted, shuffled=dice) == wanted
@@ -103,9 +103,11 @@ def test_table_under_load(fresh, full, figure, tmp_path):
         assert not row.get("failure") and row["pulled"] >= wanted, row
         # The first guess is the difference of two counts, which says nothing of what is on its way.
         assert row["round_trips"] <= TRIPS_UNDER_LOAD, row
+        trips.append(row["round_trips"])
         cluster.settle(60)
         assert repair_at(cluster, victim)[0] == 0
         victim.wait_ready()
+    assert sum(trips) / len(trips) <= MEAN_TRIPS_UNDER_LOAD, trips
 
 
 def clicked(node, tokens, tmp_path, name):

@@ -98,9 +98,10 @@ private func serve(
         )
         try serving.run(facts.opening)
     } catch {
-        facts.opening.withdraw()
         door.mailbox.close()
         loop.close()
         _ = facts.node.post(.broken(loop: index, "\(error)"))
+        // After the message, so that the node loop begins its first turn by ending.
+        facts.opening.withdraw()
     }
 }
