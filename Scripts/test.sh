@@ -25,7 +25,7 @@ swift_tests() {
     renice -n 5 $BASHPID >/dev/null
     export QUELL_OPTIMISED=yes
     swift build --scratch-path .build-tests --build-tests -debug-info-format none -Xcc -g0 \
-        --disable-index-store >"$results/build.log" 2>&1 || {
+        >"$results/build.log" 2>&1 || {
         cat "$results/build.log"
         return 1
     }
