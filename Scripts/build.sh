@@ -1,5 +1,7 @@
 #!/bin/bash
-# Builds the release binary and the functions as wasm, quiet unless something fails.
+# Builds the functions as wasm and the release binary, quiet unless something fails.
+#
+#     Scripts/build.sh [functions | program]        default: both
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # `quell --version` names it.
@@ -7,6 +9,16 @@ QUELL_COMMIT=$(Scripts/commit.sh)
 export QUELL_COMMIT
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
+if [[ ${1:-} != program ]]; then
+    echo 'build: the functions, as wasm'
+    if ! Scripts/wasm.sh >"$log" 2>&1; then
+        cat "$log" >&2
+        echo 'build: the functions do not build for wasm, see above' >&2
+        exit 1
+    fi
+    cat "$log"
+fi
+[[ ${1:-} != functions ]] || exit 0
 echo 'build: swift build -c release --product quell (the first time takes some minutes)'
 # Swift's library is linked in, so that the program runs where no Swift is. Debian's libraries come
 # from Debian, or from the tarball of Scripts/package.sh, which has them in lib/quell. A backtrace
@@ -18,10 +30,4 @@ if ! swift build -c release --product quell --static-swift-stdlib \
     echo 'build: failed, see above' >&2
     exit 1
 fi
-if ! Scripts/wasm.sh >"$log" 2>&1; then
-    cat "$log" >&2
-    echo 'build: the functions do not build for wasm, see above' >&2
-    exit 1
-fi
-cat "$log"
 echo 'build: .build/release/quell'

@@ -1,11 +1,11 @@
 #!/bin/bash
 # Sets up, builds and runs every test, then sums the runners in one last line.
 #
-# Most black-box tests wait: for a lease to end, for a node to be missed. Compilers never do. So the
-# Swift tests are built and run beside three runs of pytest: one for Tests/Live and two that share
-# Tests/Conformance file by file (Tests/dealt.py), with the help of the first once that has ended.
-# Whatever measures or loads the machine (marked `alone`) comes after them, by itself. The release
-# build leaves a core idle for minutes, so the Swift tests are built beside it, in .build-tests.
+# The release build leaves a core idle for minutes, so the Swift tests are built and run beside it,
+# in .build-tests. Most black-box tests wait: for a lease to end, for a node to be missed. So three
+# runs of pytest go side by side: one for Tests/Live and two that share Tests/Conformance file by
+# file (Tests/dealt.py), with the help of the first once that has ended. Whatever measures or loads
+# the machine (marked `alone`) comes after them, by itself.
 #
 # The runners write their results as JUnit XML, because exit codes and printed totals have holes: a
 # runner that crashed, or ran nothing, must count as a failure (Scripts/tally.py does that sum).
@@ -30,8 +30,9 @@ swift_tests() {
         return 1
     }
     ln -sfn ../.build/wasmtime .build-tests/wasmtime
-    # Some of them run the functions of the release build.
-    until [[ -e $results/built ]]; do
+    touch "$results/tests-built"
+    # Some of them run the functions as wasm.
+    until [[ -e $results/functions-built ]]; do
         kill -0 $$ 2>/dev/null || return 1
         sleep 1
     done
@@ -64,18 +65,26 @@ trap end_parts HUP INT TERM
 
 swift_tests >"$results/swift.out" 2>&1 &
 swift=$!
-Scripts/build.sh &
-wait $! || {
-    kill -- "-$swift" 2>/dev/null
-    wait $swift 2>/dev/null
-    stop 'the release build failed'
-}
-touch "$results/built"
+for product in functions program; do
+    Scripts/build.sh $product &
+    wait $! || {
+        kill -- "-$swift" 2>/dev/null
+        wait $swift 2>/dev/null
+        stop 'the release build failed'
+    }
+    touch "$results/$product-built"
+done
 /usr/bin/python3 Scripts/lint.py "$results/lint.xml" &
 wait $!
 lint_status=$?
 
-echo 'test: Swift tests, Tests/Conformance and Tests/Live side by side'
+# The worker in Swift is built with the tests; black-box tests that found none would skip.
+while [[ ! -e $results/tests-built ]] && kill -0 $swift 2>/dev/null; do
+    sleep 1 &
+    wait $!
+done
+
+echo 'test: Tests/Conformance and Tests/Live side by side'
 export QUELL_TEST_WORKER=$PWD/.build-tests/debug/worker
 mkdir "$results/deal"
 beside=(-m 'not alone' --deal="$results/deal")
