@@ -1,21 +1,17 @@
 """Nodes with another clock: what ends in a minute has ended there, or their machine was paused."""
 
 import struct
-import subprocess
 import time
 from pathlib import Path
+
+from preloaded import compiled
 
 SOURCE = Path(__file__).with_name("clockshim.c")
 
 
 def shim(directory):
     """The environment that loads the other clock."""
-    library = Path(directory) / "clockshim.so"
-    if not library.exists():
-        subprocess.run(
-            ["clang", "-shared", "-fPIC", "-O1", "-Wall", "-Wextra", "-Werror", "-o", str(library),
-             str(SOURCE)], check=True)
-    return {"LD_PRELOAD": str(library)}
+    return {"LD_PRELOAD": str(compiled(SOURCE, directory))}
 
 
 def clock_at(moment, directory):

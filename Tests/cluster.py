@@ -49,6 +49,12 @@ def eventually(condition, what, seconds=DEADLINE, every=0.01):
         time.sleep(every)
 
 
+def is_heard(port):
+    """True once somebody listens on the port: sooner than any answer."""
+    with socket.socket() as caller:
+        return caller.connect_ex(("127.0.0.1", port)) == 0
+
+
 def thread_states(pid):
     """The states of a process's threads, one letter each (proc(5))."""
     return {

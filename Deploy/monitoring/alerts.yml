@@ -504,8 +504,8 @@ groups:
           summary: '{{ $labels.instance }} is not equal to {{ $value }} of its peers'
           description: >-
             The background repair mends what it finds; what stays unequal is a peer that is not
-            reached, or one whose marks are damaged. From about 1,000 writes a second, as in an
-            import, marks that are on their way also count as differences.
+            reached, or one whose marks are damaged. From about 1,000 opt-outs a second,
+            marks that are on their way also count as differences.
             First: `quell repair`, once such writes have ended.
 
       - alert: QuellRepairFindsDifferences

@@ -1,13 +1,13 @@
 """The ports of a node open together: a script that waits for one of them may use all."""
 
 import contextlib
-import socket
 import subprocess
 from pathlib import Path
 
 import pytest
 
-from cluster import BINARY, call, eventually, free_block, quell
+from cluster import BINARY, call, eventually, free_block, is_heard, quell
+from preloaded import compiled
 
 PUBLIC, ADMIN, RESP, PEERS = range(4)
 
@@ -15,11 +15,7 @@ PUBLIC, ADMIN, RESP, PEERS = range(4)
 @pytest.fixture(scope="module")
 def library(tmp_path_factory):
     """slowlisten.c, built."""
-    built = tmp_path_factory.mktemp("slowlisten") / "slowlisten.so"
-    subprocess.run(
-        ["clang", "-shared", "-fPIC", "-O1", "-Wall", "-Wextra", "-Werror", "-o", built,
-         Path(__file__).with_name("slowlisten.c")], check=True)
-    return built
+    return compiled(Path(__file__).with_name("slowlisten.c"), tmp_path_factory.mktemp("slowlisten"))
 
 
 @contextlib.contextmanager
@@ -38,12 +34,6 @@ def starting(tmp_path, library, late, **env):
     finally:
         node.kill()
         node.wait()
-
-
-def is_heard(port):
-    """Whether somebody listens on the port."""
-    with socket.socket() as caller:
-        return caller.connect_ex(("127.0.0.1", port)) == 0
 
 
 @pytest.mark.parametrize("asked, late", [

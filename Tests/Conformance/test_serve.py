@@ -18,7 +18,7 @@ import pytest
 
 from api import Api, one_click
 from cluster import (
-    BINARY, address, call, eventually, free_block, is_running, processes_naming, quell,
+    BINARY, address, call, eventually, free_block, is_heard, is_running, processes_naming, quell,
     replaced)
 
 
@@ -101,12 +101,6 @@ def answers(port):
         return call(f"127.0.0.1:{port}", "GET", "/livez", timeout=2).status == 200
     except OSError:
         return False
-
-
-def is_heard(port):
-    """True once somebody listens on the port: sooner than any answer."""
-    with socket.socket() as caller:
-        return caller.connect_ex(("127.0.0.1", port)) == 0
 
 
 def end(process):

@@ -1,7 +1,8 @@
 """Builds the preload shim and dresses a node's command in it."""
 
-import subprocess
 from pathlib import Path
+
+from preloaded import compiled
 
 SEGMENTS = "/1.log:/2.log:/3.log:/4.log"
 """Where the log lies, as paths for a `Fault`."""
@@ -10,11 +11,7 @@ SOURCE = Path(__file__).with_name("faultshim.c")
 
 def built(directory):
     """Compiles faultshim.c with the toolchain's clang; returns the library's path."""
-    library = Path(directory) / "faultshim.so"
-    subprocess.run(
-        ["clang", "-shared", "-fPIC", "-O1", "-Wall", "-Wextra", "-Werror", "-o", str(library),
-         str(SOURCE), "-ldl"], check=True)
-    return library
+    return compiled(SOURCE, directory)
 
 
 class Fault:
