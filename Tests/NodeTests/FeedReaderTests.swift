@@ -74,14 +74,19 @@ private func feed(
 }
 
 @Suite struct FeedReaderTests {
-    /// Runs on a store whose state has the list as its first write.
-    private func withList(_ body: (inout View, Store) throws -> Void) throws {
+    /// Runs on a store whose state has the list as its first write, and these after it.
+    private func withList(
+        then more: [FeedChange] = [],
+        _ body: (inout View, Store) throws -> Void
+    ) throws {
         let isThere = DispatchSemaphore(value: 0)
+        let changes = [list] + more.map(\.change)
         let ground = try Ground {
-            if case .checkpointed(let through, _, _, _) = $0, through > 0 { isThere.signal() }
+            guard case .checkpointed(let through, _, _, _) = $0 else { return }
+            if through >= changes.count { isThere.signal() }
         }
         ground.opened.store.joined()
-        #expect(ground.opened.store.append(LogBatch(firstSequence: 1, changes: [list])))
+        #expect(ground.opened.store.append(LogBatch(firstSequence: 1, changes: changes)))
         #expect(isThere.wait(timeout: .now() + .seconds(30)) == .success)
         var view = try ground.view()
         try body(&view, ground.opened.store)
@@ -218,6 +223,44 @@ private func feed(
                 pieces += 1
             }
             #expect(pieces == 3, "its place, the others, its own")
+        }
+    }
+
+    /// Who is told to a reader that had come to a line when its node stood still for a second.
+    private func afterStall(
+        at line: FeedLine,
+        _ feed: LoopFeed,
+        _ view: inout View
+    ) throws -> [Recipient] {
+        var reader = reader(.behind(FeedCursor(cut: cut(1, at: 1).name, line: line, of: own)))
+        var none: [ToldMark] = []
+        let before = Instant(bootNanos: now.bootNanos - 1_000_000_000, wallMillis: now.wallMillis)
+        _ = try reader.read(feed, &view, now: before, limit: 64, into: &none)
+        #expect(none.isEmpty && reader.hasArrived)
+        return try read(&reader, feed, &view).map(\.key.person.recipient)
+    }
+
+    @Test("somebody who was only kept waiting hears each opt-out once")
+    func stalled() throws {
+        let changes = (2...5).map { optOut($0) }
+        try withList(then: changes) { view, _ in
+            let feed = feed(after: 1, changes, cuts: [cut(1, at: 1)])
+            let told = try afterStall(at: FeedLine(through: 1), feed, &view)
+            #expect(told == (2...5).map { recipient(peopleCount + $0) })
+        }
+    }
+
+    @Test("somebody behind a list hears opt-outs in the first turn, and again after the list")
+    func behindList() throws {
+        let changes = (2...5).map { optOut($0) }
+        try withList(then: changes) { view, _ in
+            let feed = feed(after: 1, changes, cuts: [cut(1, at: 1)])
+            let told = try afterStall(at: FeedLine(through: 0), feed, &view)
+            let optOuts = (2...5).map { recipient(peopleCount + $0) }
+            let listed = (1...peopleCount).map(recipient)
+            #expect(told.prefix(64).filter(optOuts.contains) == optOuts)
+            #expect(told.filter(listed.contains) == listed)
+            #expect(told.count == listed.count + 8 && told.suffix(4) == optOuts[...])
         }
     }
 

@@ -140,7 +140,7 @@ struct FeedReader {
                 return .more
             }
             renewCut(feed, own, through: through, now, of: &told, from: told.count)
-            try hasten(line, feed, &view, own, now, limit: limit / 2, into: &told)
+            let room = min(limit / 2, overdue(feed, now).count)
             let first = told.count
             let progress = try tellLines(
                 line,
@@ -149,11 +149,13 @@ struct FeedReader {
                 through: through,
                 own,
                 now,
-                limit: limit - told.count,
+                limit: limit - told.count - room,
                 into: &told
             )
             if case .end = progress { currentNanos = now.bootNanos }
             renewCut(feed, own, through: through, now, of: &told, from: first)
+            // Last, so that one who was only kept waiting has caught up, and hears nothing twice.
+            try hasten(feed, &view, now, limit: room, into: &told)
             return progress
         }
     }
@@ -287,23 +289,26 @@ struct FeedReader {
         return .more
     }
 
+    /// The opt-outs that somebody who is far behind has not heard of; none for anybody else.
+    private func overdue(_ feed: LoopFeed, _ now: Instant) -> ArraySlice<FeedChange> {
+        guard case .lines(let line) = stage, let last = hastenedThrough,
+            now.bootNanos > currentNanos + Limits.feedBehindNanos
+        else { return [] }
+        return feed.optOuts(after: max(last, line.sequence))
+    }
+
     /// Tells opt-outs to somebody who has a large import before them.
     ///
     /// They come again in their turn: the cursor stays where it is.
     private mutating func hasten(
-        _ line: FeedLine,
         _ feed: LoopFeed,
         _ view: inout View,
-        _ own: Origin,
         _ now: Instant,
         limit: Int,
         into told: inout [ToldMark]
     ) throws {
-        guard let cut, let last = hastenedThrough, view.isComplete,
-            now.bootNanos > currentNanos + Limits.feedBehindNanos
-        else { return }
-        let cursor = FeedCursor(cut: cut.name, line: line, of: own)
-        for one in feed.optOuts(after: max(last, line.sequence)).prefix(limit) {
+        guard let cursor, view.isComplete else { return }
+        for one in overdue(feed, now).prefix(limit) {
             hastenedThrough = one.sequence
             let key = one.change.markKey(0)
             guard isWanted(key) else { continue }
