@@ -562,11 +562,14 @@ async function voters() {
 
 async function repair(isDry, result, source) {
   say("Comparing.");
+  let isOver = false;
   const watch = setInterval(() => get("v1/repair").then(({ running, peer, found }) => {
-    if (running) say(`Comparing with ${peer ?? "the next node"}: ${found} differences so far.`);
+    if (!running || isOver) return;
+    say(`Comparing with ${peer ?? "the next node"}: ${found} differences so far.`);
   }).catch(() => null), 1000);
   const answer = await attempt(() => ask("POST", "v1/repair", {}, { dry_run: isDry }), source);
   clearInterval(watch);
+  isOver = true;
   if (!answer) return;
   const count = answer.peers.reduce((sum, one) => sum + one.differences, 0);
   if (count > 0) say(`${count} marks ${isDry ? "differ" : "differed and are mended"}.`);
