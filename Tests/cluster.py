@@ -9,6 +9,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -282,6 +283,12 @@ class Node:
         assert answer.status == 200, answer
         return answer.json()
 
+    def metric(self, name):
+        """One number of /metrics, by its name with its labels."""
+        text = call(self.admin, "GET", "/metrics").text
+        found = re.search(rf"^{re.escape(name)} (\S+)$", text, re.M)
+        assert found, f"{name} is not in\n{text}"
+        return float(found[1])
 
     def role(self):
         """What it says that it is; None while it does not answer, or does not know the admin's key.
@@ -375,8 +382,14 @@ class Cluster:
         return {node.status()["marks"]["digest"] for node in self.nodes}
 
     def settle(self, seconds=DEADLINE):
-        """Waits until all nodes hold the same."""
-        eventually(lambda: len(self.digests()) == 1, "equal digests", seconds, every=0.1)
+        """Waits until all nodes hold the same.
+
+        A digest is that of the last checkpoint: before it, equal ones say nothing of new writes.
+        """
+        def is_settled():
+            lags = [node.metric("quell_state_checkpoint_lag_changes") for node in self.nodes]
+            return not any(lags) and len(self.digests()) == 1
+        eventually(is_settled, "equal digests of all that is written", seconds, every=0.1)
 
     def add_key(self, *scopes):
         """A fresh API key with only these scopes, made by the CLI."""

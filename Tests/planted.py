@@ -168,11 +168,16 @@ def linked(*nodes):
 
 
 def is_linked(node):
-    """True once a node answers and sees every peer alive."""
+    """True once a node answers and has a link to every peer.
+
+    That it believes them alive is less: after a start it has that from its disk.
+    """
     try:
         if call(node.http, "GET", "/livez").status != 200:
             return False
-        return {peer["state"] for peer in node.status()["peers"]} == {"alive"}
+        peers = node.status()["peers"]
+        return ({peer["state"] for peer in peers} == {"alive"}
+                and node.metric("quell_peer_linked_nodes") == len(peers))
     except OSError:
         return False
 

@@ -83,6 +83,12 @@ def function(node, name):
     return next((one for one in node.status()["functions"] if one["name"] == name), None)
 
 
+def activation(cluster, name):
+    """What the register of a function says, as n1 sees it."""
+    rows = admin(cluster, cluster.node).json()["activations"]
+    return next(row for row in rows if row["name"] == name)
+
+
 def get(node, path):
     """A public GET."""
     return call(node.http, "GET", path)
@@ -125,6 +131,13 @@ def runs(node, name, digest):
     eventually(
         lambda: function(node, name) and function(node, name)["digest"] == digest,
         f"{node.name} runs {name} {digest[:8]}", seconds=20, every=0.05)
+
+
+def has_noted(node, digest):
+    """Waits until a node's disk says that a version serves: later than a deploy's answer."""
+    shelf = node.data / "functions" / "shelf.txt"
+    eventually(lambda: shelf.exists() and f"{digest}\n" in shelf.read_text(),
+               f"{node.name} has noted that {digest[:8]} serves")
 
 
 def sha256(data):

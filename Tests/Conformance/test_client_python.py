@@ -259,8 +259,9 @@ class Delivery(socketserver.StreamRequestHandler):
                         continue
                 elif verb == "DATA":
                     self.wfile.write(b"354 go on\r\n")
-                    while self.rfile.readline() != b".\r\n":
-                        pass
+                    while (text := self.rfile.readline()) != b".\r\n":
+                        if not text:
+                            return
                     self.server.recipients.append(recipient)
                 self.wfile.write(b"250 OK\r\n")
 
@@ -301,7 +302,7 @@ def test_the_worker_of_the_guide(three, installed, tmp_path):
         def is_done(_):
             assert running.poll() is None, "the worker has ended"
             return not outbox.execute(
-                "SELECT count(*) FROM mail WHERE state = 'queued'").fetchone()[0]
+                "SELECT count(*) FROM mail WHERE state IN ('queued', 'handed over')").fetchone()[0]
         running = subprocess.Popen(
             [sys.executable, "-c", worker], cwd=folder, env={
                 "PYTHONPATH": str(installed), "SMTP": letterbox.place,

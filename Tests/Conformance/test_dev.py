@@ -107,7 +107,7 @@ def test_starts_again_with_the_same_ids(fresh):
     Api(made.node).suppress(reader)
     before, status = made.description, made.node.status()
     assert quell("dev", "stop", "--dir", made.dir).returncode == 0
-    assert not is_running(made.node.pid)
+    eventually(lambda: not is_running(made.node.pid), "the node's end")
     made.start()
     assert made.api_key == before["api_key"] and made.admin_key == before["admin_key"]
     again = made.node.status()

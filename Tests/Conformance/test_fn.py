@@ -7,7 +7,7 @@ import pytest
 
 from api import Api, one_click, visit
 from cluster import Cluster, address, call, eventually, quell
-from fn import admin, deploy, edit, fn, function, get, greet, greets, runs, shipped
+from fn import admin, deploy, edit, fn, function, get, greet, greets, has_noted, runs, shipped
 
 
 @pytest.fixture(scope="module")
@@ -169,6 +169,7 @@ def test_a_restarted_and_an_empty_node(three, tmp_path):
     """A node that starts serves what it served; a late joiner fetches what is active."""
     digest = deploy(three, greet(tmp_path, "Welcome"))["digest"]
     node = three.nodes[2]
+    has_noted(node, digest)
     node.kill()
     node.run()
     assert greets(node, "Welcome, Ada!\n")

@@ -7,7 +7,7 @@ import pytest
 
 from api import Api, problem
 from cluster import Cluster, address, call, eventually
-from fn import admin, deploy, fn, function, get, greet, greets, runs
+from fn import admin, deploy, fn, function, get, greet, greets, has_noted, runs
 from test_fn_guards import check_function
 
 
@@ -36,6 +36,7 @@ def test_a_banned_version_never_serves_again(three, tmp_path):
     """`fn ban DIGEST`: the version before serves, whatever is asked for or restarted."""
     first, second = versions(three, tmp_path, "First", "Second")
     node = three.nodes[2]
+    has_noted(node, second)
     shutil.copytree(f"{node.data}/functions", tmp_path / "functions")
     done = told(three, "ban", second[:8])
     assert (done["name"], done["digest"], done["banned"]) == ("greet", second, True)

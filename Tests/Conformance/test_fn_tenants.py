@@ -12,7 +12,7 @@ import redis
 
 from api import Api, problem
 from cluster import Cluster, address, call, eventually, exchange, quell, split
-from fn import LATER, admin, deploy, edit, fn, get, greet, shipped
+from fn import LATER, activation, admin, deploy, edit, fn, get, greet, shipped
 
 
 @pytest.fixture(scope="module")
@@ -145,8 +145,14 @@ def test_what_one_sender_breaks_is_not_taken_back(one, tmp_path):
     for _ in range(200):
         assert get(one.node, "/f/greet/trap").text == "Hello, trap!\n"
     assert asked(one, "/f/greet/x", one.other_key).text == "New, x!\n"
-    row = next(row for row in admin(one, one.node).json()["activations"]
-               if row["name"] == "greet")
+    # A node looks at its versions once a tick; a report from before the traps would say nothing.
+    row = next(row for row in admin(one, one.node).json()["functions"] if row["name"] == "greet")
+    traps = row["failures"]["trap"]
+    assert traps > 0, row
+    eventually(
+        lambda: [report["failed"] >= traps for report in activation(one, "greet")["reports"]]
+        == [True], "a report that counts the traps")
+    row = activation(one, "greet")
     assert row["digest"] == second["digest"] and "reverted" not in row
     assert [report["broken"] for report in row["reports"]] == [False]
     fn(one, "rollback", "greet")

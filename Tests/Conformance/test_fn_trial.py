@@ -10,7 +10,8 @@ import pytest
 
 from api import Api, one_click, visit
 from cluster import Cluster, address, call, eventually, is_running
-from fn import LATER, admin, deploy, edit, fn, function, get, greet, greets, runs, shipped
+from fn import (
+    LATER, activation, admin, deploy, edit, fn, function, get, greet, greets, runs, shipped)
 from test_fn_guards import check_function, resp
 
 
@@ -29,12 +30,6 @@ def told(cluster, *arguments, code=0):
 def metrics(node):
     """A node's numbers."""
     return call(node.admin, "GET", "/metrics").text
-
-
-def activation(cluster, name):
-    """What the register of a function says, as n1 sees it."""
-    rows = admin(cluster, cluster.node).json()["activations"]
-    return next(row for row in rows if row["name"] == name)
 
 
 def tried(node, folder=None, count=200):

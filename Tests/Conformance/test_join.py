@@ -4,14 +4,16 @@ import json
 
 import pytest
 
-from api import Api, call
+import dark
+from api import call
 from cluster import address, eventually, quell
 from joining import asked, joiner
 from planted import fill
 
-COUNT = 3_000
-# So slow that what it says on the way can be seen: 48 KB of pages at 16 KiB a second.
-SLOWLY = (("--pull-rate", "16KiB"),)
+# The rate delays only the next page, so what a joiner says on the way can be seen only with more
+# people than one page takes: the second comes about three seconds after the first.
+COUNT = 12_000
+SLOWLY = (("--pull-rate", "64KiB"),)
 
 
 @pytest.fixture
@@ -71,7 +73,7 @@ def test_a_joiner_allows_nobody_before_it_is_whole(filled):
     assert any(0 < one["bytes"] and one["of"] for one in said)
     status = node.status()
     assert status["joining"] is None and status["marks"]["count"] == COUNT
-    assert set(decisions(node, readers)) == {"deny"}
+    assert dark.decisions(node, readers) == {"deny"}
     assert decisions(node, [stranger]) == ["allow"]
     eventually(lambda: "joined: the marks" in node.log.read_text(), "the line in the log")
     log = node.log.read_text()
@@ -113,7 +115,7 @@ def test_killed_joiner_goes_on(filled):
     assert again["joining"] and again["marks"]["count"] > 0
     assert not again["lease"]["valid"]
     node.wait_ready()
-    assert set(decisions(node, readers)) == {"deny"}
+    assert dark.decisions(node, readers) == {"deny"}
     # Whole once is whole for ever: the next start does not join.
     node.stop()
     node.run()
@@ -131,4 +133,4 @@ def test_two_joiners_at_once(filled):
         cluster.node_pids.add(node.pid)
     for node in nodes:
         node.wait_ready()
-        assert {found["decision"] for found in Api(node).check_many(readers)} == {"deny"}
+        assert dark.decisions(node, readers) == {"deny"}

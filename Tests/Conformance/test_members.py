@@ -32,14 +32,6 @@ def states(node):
     return {peer["name"]: peer["state"] for peer in node.status()["peers"]}
 
 
-def metric(node, name):
-    """One number of `/metrics`."""
-    for line in call(node.admin, "GET", "/metrics").text.splitlines():
-        if line.startswith(f"{name} "):
-            return float(line.split()[1])
-    raise AssertionError(f"no metric {name}")
-
-
 def is_live(node):
     """True once the admin listener answers."""
     try:
@@ -86,7 +78,7 @@ def test_killed_and_back(three):
         eventually(lambda: states(node)["n3"] == "unreachable", "n3 unreachable", DETECTED)
         assert members(node)["n3"]["state"] == "unreachable"
         eventually(lambda: states(node)[n1.name if node is n2 else n2.name] == "alive", "the other")
-        eventually(lambda: metric(node, "quell_member_unreachable_nodes") == 1, "the metric")
+        eventually(lambda: node.metric("quell_member_unreachable_nodes") == 1, "the metric")
     status = quell("status", "--json", "--cluster", three.file)
     assert status.returncode == 2, "a node was not reached"
     assert len(json.loads(status.stdout)["nodes"]) == 2
@@ -96,7 +88,7 @@ def test_killed_and_back(three):
         after = members(node)["n3"]
         assert after["node_id"] == before["node_id"] and after["epoch"] != before["epoch"]
         assert after["incarnation"] > before["incarnation"]
-        eventually(lambda: metric(node, "quell_member_unreachable_nodes") == 0, "the metric")
+        eventually(lambda: node.metric("quell_member_unreachable_nodes") == 0, "the metric")
     eventually(lambda: set(states(n3).values()) == {"alive"}, "all alive for n3")
 
 
@@ -111,7 +103,7 @@ def test_stopped_and_back(three):
         n3.signal(signal.SIGCONT)
     for node in three.nodes:
         eventually(lambda: set(states(node).values()) == {"alive"}, "all alive", 40)
-    eventually(lambda: metric(n3, "quell_member_refutations_total") >= 1, "a refutation")
+    eventually(lambda: n3.metric("quell_member_refutations_total") >= 1, "a refutation")
 
 
 def test_gossip_joins_everybody(fresh):
@@ -122,7 +114,7 @@ def test_gossip_joins_everybody(fresh):
     e3 = joiner(cluster, "e3", "z3", n1.entry["peer"])
     for node, others in ((e2, {"n1", "e3"}), (e3, {"n1", "e2"}), (n1, {"e2", "e3"})):
         eventually(lambda: states(node) == {other: "alive" for other in others}, "all know all")
-        eventually(lambda: metric(node, "quell_peer_linked_nodes") == 2, "all linked to all")
+        eventually(lambda: node.metric("quell_peer_linked_nodes") == 2, "all linked to all")
     assert members(e3)["e2"]["role"] == "edge" and members(e3)["n1"]["role"] == "voter"
 
     eventually(lambda: members(e2)["e3"]["incarnation"], "e3 has told its incarnation")
@@ -132,7 +124,7 @@ def test_gossip_joins_everybody(fresh):
     eventually(lambda: states(e2)["e3"] == "unreachable", "e3 unreachable", DETECTED)
     e3.run(wait=False)  # not ready without the one voter, but it finds e2
     eventually(lambda: is_live(e3), "e3 serves", every=0.1)
-    eventually(lambda: metric(e3, "quell_peer_linked_nodes") == 1, "e3 linked to e2")
+    eventually(lambda: e3.metric("quell_peer_linked_nodes") == 1, "e3 linked to e2")
     eventually(lambda: states(e2)["e3"] == "alive", "e3 alive again", DETECTED)
     eventually(lambda: states(e3)["e2"] == "alive", "e2 alive for e3")
     eventually(lambda: states(e3)["n1"] == "unreachable", "n1 is not forgotten", 40)

@@ -170,6 +170,7 @@ def test_adding_and_removing(five):
 
 
 def test_commands_say_what_is_wrong(three):
+    eventually(lambda: seated(three, 3, 1), "three seated voters")
     unknown = voters(three, "replace", "n9")
     assert unknown.returncode != 0 and "No voter is called n9" in unknown.stderr
     bound = voters(three, "replace", "n2")

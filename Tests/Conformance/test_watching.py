@@ -9,21 +9,14 @@ import pytest
 from api import Api, one_click
 from cluster import address, call, eventually, quell
 
-CLICKS = 20
+# As many writes as a node watches on their way at a time; further ones would not be counted.
+CLICKS = 16
 
 
 @pytest.fixture
 def three(fresh):
     """Three voters in three zones."""
     return fresh("--staleness-bound", "5s", nodes=3)
-
-
-def sample(node, name):
-    """One number of the node's /metrics, by name and labels."""
-    text = call(node.admin, "GET", "/metrics").text
-    found = re.search(rf"^{re.escape(name)} (\S+)$", text, re.M)
-    assert found, f"{name} is not in\n{text}"
-    return float(found[1])
 
 
 def clicks(node, count):
@@ -47,18 +40,18 @@ def printed(cluster, *flags):
 def test_spread(three):
     """Time to visible on every node, receipts, acknowledgments by durability."""
     n1, n2, n3 = three.nodes
-    before = sample(n1, "quell_write_visible_seconds_count")
+    before = n1.metric("quell_write_visible_seconds_count")
     assert clicks(n1, CLICKS) == {"quorum"}
     eventually(
-        lambda: sample(n1, "quell_write_visible_seconds_count") >= before + CLICKS,
+        lambda: n1.metric("quell_write_visible_seconds_count") >= before + CLICKS,
         "every click seen on every node")
-    assert sample(n1, 'quell_write_acknowledged_total{durability="quorum"}') >= CLICKS
-    assert sample(n1, 'quell_write_acknowledged_total{durability="local"}') == 0
-    eventually(lambda: sample(n1, 'quell_peer_receipts_total{direction="received"}') >= 2 * CLICKS,
+    assert n1.metric('quell_write_acknowledged_total{durability="quorum"}') >= CLICKS
+    assert n1.metric('quell_write_acknowledged_total{durability="local"}') == 0
+    eventually(lambda: n1.metric('quell_peer_receipts_total{direction="received"}') >= 2 * CLICKS,
                "the receipts of both")
     for other in (n2, n3):
-        assert sample(other, 'quell_peer_receipts_total{direction="sent"}') >= CLICKS
-        assert sample(other, "quell_write_visible_seconds_count") <= before + 1
+        assert other.metric('quell_peer_receipts_total{direction="sent"}') >= CLICKS
+        assert other.metric("quell_write_visible_seconds_count") <= before + 1
     for node in three.nodes:
         for other in three.nodes:
             if other is not node:
@@ -66,9 +59,9 @@ def test_spread(three):
                            " has")
                 for name in ("behind", "lacking"):
                     metric = f'quell_peer_{name}_changes{{peer="{other.name}"}}'
-                    eventually(lambda: sample(node, metric) == 0, f"{metric} is 0")
-        eventually(lambda: sample(node, "quell_write_owed_changes") == 0, "nothing owed")
-        eventually(lambda: sample(node, "quell_write_unseen_seconds") == 0, "nothing unseen")
+                    eventually(lambda: node.metric(metric) == 0, f"{metric} is 0")
+        eventually(lambda: node.metric("quell_write_owed_changes") == 0, "nothing owed")
+        eventually(lambda: node.metric("quell_write_unseen_seconds") == 0, "nothing unseen")
 
 
 def test_a_peer_that_stands_still(three):
@@ -80,9 +73,9 @@ def test_a_peer_that_stands_still(three):
         assert clicks(n1, CLICKS) == {"quorum"}
         eventually(lambda: behind(n1, n3) == CLICKS and behind(n1, n2) == 0, "only n3 is behind")
         eventually(lambda: behind(n2, n3) == CLICKS, "n2 knows as well")
-        assert sample(n1, 'quell_peer_behind_changes{peer="n3"}') == CLICKS
+        assert n1.metric('quell_peer_behind_changes{peer="n3"}') == CLICKS
         eventually(
-            lambda: sample(n1, "quell_write_unseen_seconds") > 0.3 or behind(n1, n3) == 0,
+            lambda: n1.metric("quell_write_unseen_seconds") > 0.3 or behind(n1, n3) == 0,
             "the age of the oldest unseen write")
         assert behind(n1, n3) == CLICKS
     finally:
@@ -98,8 +91,8 @@ def test_what_is_owed(three):
     try:
         assert clicks(n1, 2) == {"local"}
         assert n1.status()["owed"] == 2
-        assert sample(n1, "quell_write_owed_changes") == 2
-        assert sample(n1, 'quell_write_acknowledged_total{durability="local"}') == 2
+        assert n1.metric("quell_write_owed_changes") == 2
+        assert n1.metric('quell_write_acknowledged_total{durability="local"}') == 2
         n1.kill()
         n1.run(wait=False)
         eventually(lambda: quiet(n1), "n1's admin port")

@@ -10,6 +10,7 @@ import subprocess
 import dial
 from cluster import BINARY, Cluster, eventually, quell, replaced, split
 from namespaces import Namespaces, Unavailable
+from planted import is_linked
 
 
 def namespaces(count):
@@ -60,11 +61,9 @@ class Networked(Cluster):
 
     def wait_linked(self):
         """Every node sees every other."""
-        def linked(node):
-            peers = node.status()["peers"]
-            return len(peers) == len(self.nodes) - 1 and all(
-                peer["state"] == "alive" for peer in peers)
-        eventually(lambda: all(linked(node) for node in self.nodes), "all linked", every=0.1)
+        eventually(
+            lambda: all(is_linked(node) and len(node.status()["peers"]) == len(self.nodes) - 1
+                        for node in self.nodes), "all linked", every=0.1)
 
     def cli(self, node, *arguments):
         """A verb of the client, run where that node lives; answers the completed process."""

@@ -59,9 +59,12 @@ def one_fault(made, fault, error):
         try:
             assert allowed(node, kept) == 0, "an acknowledged opt-out is allowed"
         except OSError:
-            # Only a log of segments may end it: what was refused there could not be made void.
+            # A checkpoint comes later than its writes, and so may its EIO. Else only a log of
+            # segments may end it: what was refused there could not be made void.
             node.reap()
-            assert "pwrite failed, No space" in node.log_end(), node.log_end()
+            struck = bool(fault.failed)
+            assert struck, node.log_end()
+            assert error == "EIO" or "pwrite failed, No space" in node.log_end(), node.log_end()
     if is_running(node.pid):
         node.kill()
     node.run()

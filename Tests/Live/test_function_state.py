@@ -43,12 +43,6 @@ def asked(node, person, stream="marketing", topic="news"):
     return answer.json()["results"][0]["decision"]
 
 
-def metric(node, name):
-    """A number that the node shows."""
-    lines = call(node.admin, "GET", "/metrics").text.splitlines()
-    return next(int(line.split()[1]) for line in lines if line.startswith(name + " "))
-
-
 def marks_go_on(node):
     """Opt-outs are taken and obeyed, and free mail is allowed; returns the longest wait."""
     api, longest = Api(node), 0.0
@@ -72,9 +66,9 @@ def test_full_disk(three, figure):
     eventually(lambda: fault.failed, "a write that was refused")
     figure(f"disk full: longest of {ROUNDS} opt-outs with two checks "
            f"{marks_go_on(node) * 1e3:.0f} ms")
-    eventually(lambda: metric(node, "quell_function_kept_unwritten_records") >= 3, "unwritten")
+    eventually(lambda: node.metric("quell_function_kept_unwritten_records") >= 3, "unwritten")
     fault.end()
-    eventually(lambda: metric(node, "quell_function_kept_unwritten_records") == 0, "all written")
+    eventually(lambda: node.metric("quell_function_kept_unwritten_records") == 0, "all written")
 
 
 @pytest.mark.parametrize("thread", ["state-disk", "state"])

@@ -1,5 +1,6 @@
 """SIGSTOP: nodes that stand still, with questions waiting in their sockets, under load or idle."""
 
+import select
 import signal
 import time
 
@@ -159,17 +160,15 @@ def test_one_loop_stalled(fresh, figure):
         for link in idle:
             link.sendall(QUESTIONS["GET"](reader))
         time.sleep(BOUND + 1)
-        early = []
-        for link in idle:
-            link.settimeout(0.05)
-            try:
-                early.append((link, link.recv(64)))
-            except TimeoutError:
-                early.append((link, b""))
-        waiting = [link for link, got in early if not got]
-        prompt = [got for _, got in early if got]
-        assert waiting, "no connection was on the stalled loop"
-        assert prompt and set(prompt) == {b"$-1\r\n"}, prompt
+        prompt = select.select(idle, [], [], 0)[0]
+        waiting = [link for link in idle if link not in prompt]
+        assert waiting and prompt, "all connections were on one loop"
+        for link in prompt:
+            # Asked within S, a node that was not of the majority may still have allowed.
+            link.settimeout(10)
+            assert link.recv(64) in (b"$-1\r\n", b"$1\r\n1\r\n")
+            link.sendall(QUESTIONS["GET"](reader))
+            assert link.recv(64) == b"$-1\r\n"
         assert Api(cluster.nodes[0]).decision(reader) == "deny"
     late = []
     for link in waiting:

@@ -83,7 +83,7 @@ def asked(cluster, tmp_path, requests, name, seconds):
     return {
         kind: torrent.start(
             tmp_path, f"{name}-{kind}", cluster.nodes[:1], requests[kind], rate=rate,
-            connections=8, window=64, seconds=seconds)
+            connections=8, window=512, seconds=seconds)
         for kind, rate in (("clicks", CLICKS), ("checks", CHECKS))}
 
 
