@@ -109,6 +109,16 @@ def quell(*arguments, env=None, cwd="/", timeout=90, stdin=""):
         capture_output=True, text=True, timeout=timeout, check=False)
 
 
+@contextlib.contextmanager
+def background(command, **options):
+    """A process that is killed at the end of the block: Popen alone would wait for it for ever."""
+    with subprocess.Popen(command, **options) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
 def replaced(command, flag, value):
     """The argv with one flag set to another value, whether or not it was there."""
     changed = list(command)

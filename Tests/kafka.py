@@ -4,21 +4,18 @@ import contextlib
 import re
 import subprocess
 
-from cluster import eventually
+from cluster import background, eventually
 
 
 @contextlib.contextmanager
 def brokers(folder):
     """The process, and its addresses with commas between them."""
     log = folder / "kafka.log"
-    with log.open("w") as file, subprocess.Popen(
+    with log.open("w") as file, background(
             ["kcat", "-P", "-b", "127.0.0.1:1", "-X", "test.mock.num.brokers=3", "-t", "quell"],
             stdin=subprocess.PIPE, stderr=file) as mock:
-        try:
-            yield mock, eventually(
-                lambda: re.search(r"replaced with (\S+)\n", log.read_text()), "brokers")[1]
-        finally:
-            mock.kill()
+        yield mock, eventually(
+            lambda: re.search(r"replaced with (\S+)\n", log.read_text()), "brokers")[1]
 
 
 def reader(addresses):

@@ -7,8 +7,8 @@ import subprocess
 
 import pytest
 
-from cluster import BINARY, Cluster, call, eventually, quell
-from fn import deploy, edit, fn, greet, runs
+from cluster import BINARY, Cluster, background, call, eventually, quell
+from fn import deploy, edit, fn, function, greet, has_noted, runs
 
 GRANTS = """headers: [User-Agent, X-Forwarded-For]
 variables:
@@ -96,14 +96,15 @@ def test_the_log_is_followed(told, tmp_path):
     """Each line once, with its time, across a restart and a deploy."""
     cluster, source = told
     said = tmp_path / "said"
-    with said.open("w") as file, subprocess.Popen(
+    with said.open("w") as file, background(
             [BINARY, "fn", "logs", "greet", "--follow", "--cluster", cluster.file],
-            stdout=file, stderr=subprocess.STDOUT) as follower:
+            stdout=file, stderr=subprocess.STDOUT):
         def follows(who):
             ask(cluster, who)
             eventually(lambda: f"\twarning {who}\n" in said.read_text(), who)
 
         follows("One")
+        has_noted(cluster.node, function(cluster.node, "greet")["digest"])
         cluster.node.kill()
         cluster.node.run()
         follows("Two")
@@ -111,7 +112,6 @@ def test_the_log_is_followed(told, tmp_path):
         ask(cluster, "Three")
         runs(cluster.node, "greet", deploy(cluster, source)["digest"])
         follows("Four")
-        follower.terminate()
     lines = [line.split("\t") for line in said.read_text().splitlines()]
     words = [text.removeprefix("warning ") for _, _, text in lines]
     assert [word for word in words if word in ("One", "Two", "Three", "Four")] == [

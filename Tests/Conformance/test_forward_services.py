@@ -4,11 +4,9 @@ The servers here answer as the services' manuals say; botocore judges Amazon's s
 """
 
 import base64
-import contextlib
 import http.server
 import itertools
 import json
-import subprocess
 import threading
 import time
 from datetime import datetime
@@ -19,7 +17,7 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
 from api import Api
-from cluster import BINARY, eventually, quell
+from cluster import BINARY, background, eventually, quell
 from mails import bounce, hand
 
 PATHS = {"sendgrid": "/v3/asm/groups/42/suppressions", "mailgun": "/v3/example.com/unsubscribes",
@@ -98,14 +96,9 @@ def command(cluster, service, kind, folder, *flags):
             "--metrics", folder / "forward.prom", "--cluster", cluster.file, *flags]
 
 
-@contextlib.contextmanager
 def running(words):
     """Until it is killed at the end of the block."""
-    with subprocess.Popen([BINARY, *words], env={"AWS_REGION": "eu-west-1"}) as process:
-        try:
-            yield
-        finally:
-            process.kill()
+    return background([BINARY, *words], env={"AWS_REGION": "eu-west-1"})
 
 
 def owes(folder, count):
