@@ -392,14 +392,14 @@ class Cluster:
         return {node.status()["marks"]["digest"] for node in self.nodes}
 
     def settle(self, seconds=DEADLINE):
-        """Waits until all nodes hold the same.
+        """Waits until all nodes hold the same marks.
 
         A digest is that of the last checkpoint: before it, equal ones say nothing of new writes.
         """
         def is_settled():
             lags = [node.metric("quell_state_checkpoint_lag_changes") for node in self.nodes]
             return not any(lags) and len(self.digests()) == 1
-        eventually(is_settled, "equal digests of all that is written", seconds, every=0.1)
+        eventually(is_settled, "equal digests of all marks", seconds, every=0.1)
 
     def add_key(self, *scopes):
         """A fresh API key with only these scopes, made by the CLI."""

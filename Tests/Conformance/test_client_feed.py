@@ -2,30 +2,23 @@
 
 import contextlib
 import sqlite3
-import subprocess
 import sys
 
 import pytest
 
-from cluster import ROOT, Cluster, address, eventually
+from cluster import ROOT, Cluster, address, background, eventually
 from guide import programs
 from quell_client import Client, QuellError
 
 NEWS = {"stream": "marketing", "topic": "news"}
 
 
-@contextlib.contextmanager
 def running(program, folder, cluster):
     """The program, until the block ends."""
-    started = subprocess.Popen(
+    return background(
         [sys.executable, "-c", program], cwd=folder, env={
             "PYTHONPATH": str(ROOT / "Clients" / "Python"), "QUELL_KEY": cluster.api_key,
             "QUELL_NODES": " ".join(f"http://{node.http}" for node in cluster.nodes)})
-    try:
-        yield started
-    finally:
-        started.kill()
-        started.wait()
 
 
 def test_the_follower_of_the_guide(tmp_path):

@@ -51,9 +51,7 @@ def allows(node, person, message=None, **place):
 
 def kept(node, what="records"):
     """What a node says of the state that it keeps."""
-    lines = call(node.admin, "GET", "/metrics").text.splitlines()
-    return next(int(line.split()[1]) for line in lines
-                if line.startswith(f"quell_function_kept_{what} "))
+    return node.metric(f"quell_function_kept_{what}")
 
 
 def all_keep(cluster, count):

@@ -57,9 +57,7 @@ def offer(node, *registers):
 
 def refused(node):
     """Settings of peers that this node has not believed."""
-    lines = call(node.admin, "GET", "/metrics").text.splitlines()
-    return next(int(line.split()[-1]) for line in lines
-                if line.startswith("quell_register_refused_total"))
+    return node.metric("quell_register_refused_total")
 
 
 def replace_admin(cluster):

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from api import Api, problem
-from cluster import ROOT, Cluster, call, eventually, free_block, quell, split
+from cluster import ROOT, Cluster, background, call, eventually, free_block, quell, split
 from fn import deploy, shipped
 from mails import bounce
 
@@ -77,10 +77,10 @@ def _firing(three, tmp_path):
         "rule_files": [str(ROOT / "Deploy/monitoring/alerts.yml")],
         "scrape_configs": [
             {"job_name": "quell", "static_configs": [{"targets": [three.node.admin]}]}]}))
-    with subprocess.Popen(
+    with background(
             ["prometheus", f"--config.file={tmp_path}/prometheus.yml",
              f"--storage.tsdb.path={tmp_path}/series", f"--web.listen-address={port}"],
-            stderr=subprocess.DEVNULL) as server:
+            stderr=subprocess.DEVNULL):
         def firing():
             try:
                 alerts = call(port, "GET", "/api/v1/alerts").json()["data"]["alerts"]
@@ -88,7 +88,6 @@ def _firing(three, tmp_path):
                 return []
             return [one["labels"]["alertname"] for one in alerts if one["state"] == "firing"]
         yield firing
-        server.kill()
 
 
 def test_a_provider_calls_everybody_unknown(three, firing):

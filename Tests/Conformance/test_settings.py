@@ -90,6 +90,4 @@ def owes_nothing(node):
 
 def refused(node):
     """Settings of peers that this node has refused so far."""
-    lines = call(node.admin, "GET", "/metrics").text.splitlines()
-    return next(int(line.split()[-1]) for line in lines
-                if line.startswith("quell_register_refused_total"))
+    return node.metric("quell_register_refused_total")

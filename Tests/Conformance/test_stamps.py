@@ -11,7 +11,7 @@ import uuid
 import lmdb
 
 from api import Api, problem
-from cluster import address, call, eventually
+from cluster import address, eventually
 from planted import sealed
 from test_upgrade import RELEASED, needs_released
 
@@ -36,9 +36,7 @@ def written(api, body, headers):
 
 def settled(node):
     """Waits until the state has everything, and the memory of requests has gone."""
-    eventually(
-        lambda: "\nquell_state_checkpoint_lag_changes 0\n" in call(
-            node.admin, "GET", "/metrics").text, "everything is merged")
+    eventually(lambda: node.metric("quell_state_checkpoint_lag_changes") == 0, "all is merged")
 
 
 def test_other_ways_to_write_the_same(fresh):

@@ -17,6 +17,7 @@ import pytest
 from api import one_click, Api
 from cluster import BINARY, RELEASE, ROOT, Cluster, address, eventually, is_running, quell
 from joining import joiner
+from planted import is_linked
 
 NEWEST = int(re.search(r"disk (\d+)", quell("--version").stdout).group(1))
 RELEASED = Path(os.environ.get(
@@ -75,7 +76,7 @@ def test_a_member_that_runs_the_release_before_keeps_the_format_back(older):
         node.stop()
         become(node)
         node.wait_ready()
-        eventually(lambda node=node: linked(node, 2), "all linked")
+        eventually(lambda node=node: is_linked(node), "all linked")
     refused = upgrade(older, "finalize")
     assert refused.returncode != 0
     assert f"n3 runs {NEWEST - 1}" in refused.stderr and "n2" not in refused.stderr

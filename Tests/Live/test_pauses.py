@@ -162,7 +162,8 @@ def test_one_loop_stalled(fresh, figure):
         time.sleep(BOUND + 1)
         prompt = select.select(idle, [], [], 0)[0]
         waiting = [link for link in idle if link not in prompt]
-        assert waiting and prompt, "all connections were on one loop"
+        assert waiting, "no connection was on the stalled loop"
+        assert prompt, "the other loop has answered nobody"
         for link in prompt:
             # Asked within S, a node that was not of the majority may still have allowed.
             link.settimeout(10)
@@ -176,6 +177,6 @@ def test_one_loop_stalled(fresh, figure):
         late.append(link.recv(64))
     assert set(late) == {b"$-1\r\n"}, late
     figure(f"one loop stalled for {BOUND + 1} s: {len(prompt)} answered at once, "
-           f"{len(late)} after it, none allowed")
+           f"{len(late)} after it, none of these allowed")
     for link in idle:
         link.close()

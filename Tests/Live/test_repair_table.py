@@ -22,6 +22,8 @@ LOAD, LOADERS = 1_000, 64
 # Links a step; a load that goes on for more than 40 s begins again with the first of them.
 LOAD_PEOPLE = 40_000
 TRIPS = 4
+# The sketch's key is random: with 13 of 3,000 keys ten differences took more, up to 9.
+TRIPS_OF_FEW = 16
 # Nothing but samples say how much differs on both sides, under a random key: 4 or 5 trips, and the
 # goal of DESIGN 7 is 4. Of 1,500 keys nine took 6 and two took 8.
 TRIPS_BOTH_SIDES = 12
@@ -77,11 +79,10 @@ def test_table(fresh, full, figure, tmp_path):
         assert code == 0 and row["differences"] == row["pulled"] == wanted, row
         figure(told(row, wanted, count))
         trips.append(row["round_trips"])
-        assert wanted < 1_000 or trips[-1] <= TRIPS, row
+        assert trips[-1] <= (TRIPS if wanted >= 1_000 else TRIPS_OF_FEW), row
         # The other proof that a damaged node needs, so that the next round begins sound.
         assert repair_at(cluster, victim)[0] == 0
-    # The sketch's key is random: with 13 of 3,000 keys ten differences took more trips.
-    assert sorted(trips)[-2] <= TRIPS, trips
+    assert sorted(trips)[-2] <= TRIPS, f"more than one step took longer: {trips}"
 
 
 @pytest.mark.alone

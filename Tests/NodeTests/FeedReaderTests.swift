@@ -240,7 +240,7 @@ private func feed(
         return try read(&reader, feed, &view).map(\.key.person.recipient)
     }
 
-    @Test("somebody who was only kept waiting hears each opt-out once")
+    @Test("somebody who was kept waiting, and catches up in a turn, hears each opt-out once")
     func stalled() throws {
         let changes = (2...5).map { optOut($0) }
         try withList(then: changes) { view, _ in

@@ -154,7 +154,7 @@ struct FeedReader {
             )
             if case .end = progress { currentNanos = now.bootNanos }
             renewCut(feed, own, through: through, now, of: &told, from: first)
-            // Last, so that one who was only kept waiting has caught up, and hears nothing twice.
+            // Last: who has just caught up, as with a few lines after a stall, hears nothing twice.
             try hasten(feed, &view, now, limit: room, into: &told)
             return progress
         }
