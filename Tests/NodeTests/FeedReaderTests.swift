@@ -226,42 +226,36 @@ private func feed(
         }
     }
 
-    /// Who is told to a reader that had come to a line when its node stood still for a second.
-    private func afterStall(
-        at line: FeedLine,
-        _ feed: LoopFeed,
-        _ view: inout View
-    ) throws -> [Recipient] {
-        var reader = reader(.behind(FeedCursor(cut: cut(1, at: 1).name, line: line, of: own)))
-        var none: [ToldMark] = []
+    /// Who is told to a reader that had come to a line when its node stood still for a second, with
+    /// four opt-outs behind the list.
+    private func afterStall(at line: FeedLine) throws -> [Recipient] {
+        let changes = (2...5).map { optOut($0) }
+        let feed = feed(after: 1, changes, cuts: [cut(1, at: 1)])
         let before = Instant(bootNanos: now.bootNanos - 1_000_000_000, wallMillis: now.wallMillis)
-        _ = try reader.read(feed, &view, now: before, limit: 64, into: &none)
-        #expect(none.isEmpty && reader.hasArrived)
-        return try read(&reader, feed, &view).map(\.key.person.recipient)
+        var reader = reader(.behind(FeedCursor(cut: cut(1, at: 1).name, line: line, of: own)))
+        var told: [ToldMark] = []
+        try withList(then: changes) { view, _ in
+            _ = try reader.read(feed, &view, now: before, limit: 64, into: &told)
+            #expect(told.isEmpty && reader.hasArrived)
+            told = try read(&reader, feed, &view)
+        }
+        return told.map(\.key.person.recipient)
     }
 
     @Test("somebody who was kept waiting, and catches up in a turn, hears each opt-out once")
     func stalled() throws {
-        let changes = (2...5).map { optOut($0) }
-        try withList(then: changes) { view, _ in
-            let feed = feed(after: 1, changes, cuts: [cut(1, at: 1)])
-            let told = try afterStall(at: FeedLine(through: 1), feed, &view)
-            #expect(told == (2...5).map { recipient(peopleCount + $0) })
-        }
+        let told = try afterStall(at: FeedLine(through: 1))
+        #expect(told == (2...5).map { recipient(peopleCount + $0) })
     }
 
     @Test("somebody behind a list hears opt-outs in the first turn, and again after the list")
     func behindList() throws {
-        let changes = (2...5).map { optOut($0) }
-        try withList(then: changes) { view, _ in
-            let feed = feed(after: 1, changes, cuts: [cut(1, at: 1)])
-            let told = try afterStall(at: FeedLine(through: 0), feed, &view)
-            let optOuts = (2...5).map { recipient(peopleCount + $0) }
-            let listed = (1...peopleCount).map(recipient)
-            #expect(told.prefix(64).filter(optOuts.contains) == optOuts)
-            #expect(told.filter(listed.contains) == listed)
-            #expect(told.count == listed.count + 8 && told.suffix(4) == optOuts[...])
-        }
+        let told = try afterStall(at: FeedLine(through: 0))
+        let optOuts = (2...5).map { recipient(peopleCount + $0) }
+        let listed = (1...peopleCount).map(recipient)
+        #expect(told.prefix(64).filter(optOuts.contains) == optOuts)
+        #expect(told.filter(listed.contains) == listed)
+        #expect(told.count == listed.count + 8 && told.suffix(4) == optOuts[...])
     }
 
     @Test("while there is more to tell, an answer ends only where the next node goes on further")
