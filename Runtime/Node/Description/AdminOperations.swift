@@ -5,17 +5,17 @@ import Servers
 import Wire
 
 extension AdminRoute: DescribedRoutes {
-    static let keyMeaning = "An admin key of the cluster: the file `admin.key` of `quell init`."
+    static let keyMeaning = "An admin key, such as the file `admin.key` from `quell init`."
 
     func operation(_ method: HTTPMethod) -> Operation {
         switch self {
         case .live: .live
         case .ready: .ready
         case .openAPI: .openAPI
-        case .metrics: Operation("What Prometheus reads.", as: "text/plain")
-        case .page: Operation("The console.", as: "text/html")
-        case .style: Operation("Its style.", as: "text/css")
-        case .script: Operation("Its script.", as: "text/javascript")
+        case .metrics: Operation("Get metrics in the Prometheus format.", as: "text/plain")
+        case .page: Operation("Get the console's page.", as: "text/html")
+        case .style: Operation("Get the console's style sheet.", as: "text/css")
+        case .script: Operation("Get the console's script.", as: "text/javascript")
         case .session, .logIn, .logOut: session
         case .check, .suppressions, .suppress, .consent, .history: person(method)
         case .facts: .facts
@@ -26,22 +26,22 @@ extension AdminRoute: DescribedRoutes {
         case .setLook: .setLook
         case .retention: .retention
         case .setRetention: .setRetention
-        case .status: Operation("This node.", answer: .status)
+        case .status: Operation("Get the status of this node.", answer: .status)
         case .members:
             Operation(
-                "Every member that this node knows.",
+                "List the cluster members that this node knows.",
                 answer: .object(["members": .list(.member)])
             )
-        case .leave: Operation("Let this node go; it ends.", answer: .farewell, .conflict)
+        case .leave: Operation("Leave the cluster and exit.", answer: .farewell, .conflict)
         case .evict:
             Operation(
-                "Mark a node that will not come back as gone.",
+                "Permanently remove another node from the cluster.",
                 json: .either(.object(["name": .text]), .object(["node_id": .text])),
                 answer: .farewell,
                 .notFound,
                 .conflict
             )
-        case .voters: Operation("Whose disks make a write durable.", answer: .voters)
+        case .voters: Operation("List the voters.", answer: .voters)
         case .changeVoters:
             Operation(
                 "Replace, add or remove voters.",
@@ -60,7 +60,7 @@ extension AdminRoute: DescribedRoutes {
             )
         case .releases:
             Operation(
-                "Which release each member runs.",
+                "List the format version that each member's release supports.",
                 answer: .object([
                     "format": .count, "runs": .count, "finalized": .flag,
                     "members": .list(.object(["name": .text, "runs": Shape.count.orNull])),
@@ -68,14 +68,14 @@ extension AdminRoute: DescribedRoutes {
             )
         case .finalize:
             Operation(
-                "Write the new formats from now on.",
+                "Finalize an upgrade. Nodes then write the new formats and cannot be downgraded.",
                 json: .object(["action": .words(["finalize"])]),
                 answer: .object(["format": .count]),
                 .conflict
             )
         case .repairProgress:
             Operation(
-                "How far a running repair is.",
+                "Get the progress of the running repair.",
                 answer: .object([
                     "running": .flag, "peer": Shape.text.orNull, "found": .count,
                     "settled": .count,
@@ -83,7 +83,7 @@ extension AdminRoute: DescribedRoutes {
             )
         case .repair:
             Operation(
-                "Compare with every peer, or with one, and mend.",
+                "Compare this node with all peers, or with one, and repair the differences.",
                 json: .object(
                     [:],
                     optional: [
@@ -116,10 +116,10 @@ extension AdminRoute: DescribedRoutes {
             "role": .words(["admin", "view"]), "tenant": Shape.text.orNull,
         ]
         return switch self {
-        case .session: Operation("Who asks.", answer: .object(viewer))
+        case .session: Operation("Get the caller's role and tenant.", answer: .object(viewer))
         case .logIn:
             Operation(
-                "Log in: a cookie, and the `proof` that `Quell-Session` has to bring with it.",
+                "Log in. Sets a cookie; send it with the returned `proof` in `Quell-Session`.",
                 answer: .object([
                     "role": .words(["admin", "view"]), "tenant": Shape.text.orNull,
                     "until": .time, "proof": .text,
@@ -155,21 +155,21 @@ extension AdminRoute: DescribedRoutes {
         switch self {
         case .linkKeys:
             return Operation(
-                "The keys of a tenant's links; the newest that is not retired seals.",
+                "List a tenant's link keys. The newest one that is not retired encrypts new links.",
                 query: [tenant],
                 answer: .object(["link_keys": .list(.object(key))]),
                 .notFound
             )
         case .addLinkKey:
             return Operation(
-                "Seal new links with a new key.",
+                "Create a link key and encrypt new links with it.",
                 json: .object(["tenant": .name]),
                 answer: .object(["tenant": .text, "id": .text]),
                 .notFound
             )
         default:
             return Operation(
-                "Let a key that leaked open links, and nothing else.",
+                "Retire a link key. Links that were made with it can still unsubscribe.",
                 query: [tenant, Parameter("id", .text, "The key.", isRequired: true)],
                 answer: .object(["name": .text, "deleted": .flag]),
                 .notFound,
@@ -183,7 +183,7 @@ extension AdminRoute: DescribedRoutes {
         switch self {
         case .backup:
             Operation(
-                "Begin a backup, or an increment to the one whose head is given.",
+                "Start a full backup, or an incremental one based on the backup header in `after`.",
                 json: .object(
                     [:],
                     optional: ["after": Shape.text.orNull, "increment": Shape.flag.orNull],
@@ -198,10 +198,10 @@ extension AdminRoute: DescribedRoutes {
             ).with { $0.needsBody = false }
         case .backupPiece:
             Operation(
-                "The next piece of a backup; an empty one behind the last.",
+                "Download the next piece of a backup. An empty response marks the end.",
                 query: [
-                    Parameter("backup", .id, "As it was begun.", isRequired: true),
-                    Parameter("piece", .count, "Its number, from 0.", isRequired: true),
+                    Parameter("backup", .id, "The ID of the backup.", isRequired: true),
+                    Parameter("piece", .count, "The piece number, from 0.", isRequired: true),
                 ],
                 as: "application/octet-stream",
                 .notFound,
@@ -209,7 +209,7 @@ extension AdminRoute: DescribedRoutes {
             )
         case .recovery:
             Operation(
-                "What a restored cluster may lack.",
+                "Get the recovery state, including the time from which opt-outs may be missing.",
                 answer: .object([
                     "closed": .flag, "held": .flag, "stuck": .flag,
                     "lost": Shape.object([
@@ -226,7 +226,7 @@ extension AdminRoute: DescribedRoutes {
             )
         default:
             Operation(
-                "Accept what may be missing, hold, or go on alone; name the recovery key.",
+                "Accept data loss, hold the cluster, drop lost voters, or set the recovery key.",
                 json: .either(
                     .object(["action": .words(["accept", "hold"])]),
                     .object([
@@ -250,30 +250,30 @@ extension AdminRoute: DescribedRoutes {
     private var rollout: Operation {
         switch self {
         case .publish:
-            Operation("Publish a version.", answer: .version, .conflict).with {
+            Operation("Publish a function version.", answer: .version, .conflict).with {
                 $0.body = [("application/octet-stream", .text)]
             }
         case .activate:
-            .activation("Let a version serve.", .object(["name": .text, "digest": .digest]))
+            .activation("Activate a version.", .object(["name": .text, "digest": .digest]))
         case .rollback:
             .activation(
-                "Let the version before serve, or a named one, or end a trial.",
+                "Roll back to the previous or a given version, or stop a canary or shadow.",
                 .object(["name": .text], optional: ["to": Shape.shortDigest.orNull])
             )
         case .remove:
             Operation(
-                "Have no version of a function serve; a built-in one is back.",
+                "Deactivate a function. The built-in function of that name, if any, runs again.",
                 query: [Parameter("name", .text, "The function.", isRequired: true)],
                 answer: .activated,
                 .conflict,
                 .notFound
             )
-        case .canary: .activation("Let a version answer a share of recipients.", .trial)
-        case .shadow: .activation("Compare a version with the one that serves.", .trial)
-        case .promote: .activation("Let the version on trial serve.", .object(["name": .text]))
+        case .canary: .activation("Run a version as a canary for some recipients.", .trial)
+        case .shadow: .activation("Run a version as a shadow and compare its results.", .trial)
+        case .promote: .activation("Promote a canary or shadow.", .object(["name": .text]))
         case .ban:
             Operation(
-                "Have a version never serve again, on any node.",
+                "Permanently ban a version on all nodes.",
                 json: .object(["digest": .shortDigest]),
                 answer: .object(
                     ["name": .text, "digest": .digest, "banned": .flag],
@@ -284,7 +284,7 @@ extension AdminRoute: DescribedRoutes {
             )
         case .probe:
             Operation(
-                "Whether all serving loops run a version.",
+                "Test whether all worker threads of this node run a version.",
                 json: .object(["name": .text], optional: ["digest": Shape.text.orNull]),
                 answer: .object([
                     "name": .text, "digest": Shape.text.orNull, "loops": .count,
@@ -294,21 +294,21 @@ extension AdminRoute: DescribedRoutes {
         case .prefixes: .rows("prefixes", ["prefix": .text])
         case .addPrefix:
             Operation(
-                "Let functions have paths of their own below a path.",
+                "Allow custom function routes under a path prefix.",
                 json: .object(["prefix": .prefix]),
                 answer: .object(["prefix": .text, "allowed": .flag]),
                 .conflict
             )
         case .endPrefix:
             Operation(
-                "End all paths of functions below a path; it may be allowed again.",
-                query: [Parameter("prefix", .prefix, "The path.", isRequired: true)],
+                "Disable all custom function routes under a prefix. It can be allowed again.",
+                query: [Parameter("prefix", .prefix, "The path prefix.", isRequired: true)],
                 answer: .object(["prefix": .text, "allowed": .flag]),
                 .notFound
             )
         case .deployers:
             Operation(
-                "Whose signature counts.",
+                "List the deployer keys, which sign function versions.",
                 answer: .object([
                     "deployers": .list(
                         .object([
@@ -320,7 +320,7 @@ extension AdminRoute: DescribedRoutes {
             )
         case .addDeployer:
             Operation(
-                "Trust a public key.",
+                "Trust a deployer's public key.",
                 json: .object(
                     ["key": .digest],
                     optional: ["name": Shape.text(atMost: Cluster.Limits.nameBytes).orNull]
@@ -330,14 +330,14 @@ extension AdminRoute: DescribedRoutes {
             )
         case .endDeployer:
             Operation(
-                "Trust a public key no more, for ever.",
+                "Permanently revoke a deployer's public key.",
                 query: [Parameter("key", .digest, "The public key.", isRequired: true)],
                 answer: .object(["key": .digest, "name": .text]),
                 .notFound
             )
         default:
             Operation(
-                "What serves, each version on each node, and what functions logged.",
+                "List the active functions, their logs, and each version's state on each node.",
                 answer: .object([
                     "node": .text, "engine": Shape.text.orNull, "functions": .list(.function),
                     "activations": .list(.anyObject), "versions": .list(.anyObject),
@@ -409,14 +409,14 @@ extension AdminRoute: DescribedRoutes {
             .rows("secrets", of: tenant, ["tenant": .text, "name": .text])
         case .setSecret:
             Operation(
-                "Set what functions may use and nobody reads; tenant `*` is everybody.",
+                "Set a write-only secret for functions. Tenant `*` sets the default for all.",
                 json: .object(["tenant": .text, "name": .secretName, "value": .text]),
                 answer: .object(["tenant": .text, "name": .text, "set": .flag]),
                 .notFound
             )
         case .endSecret:
             Operation(
-                "Forget a secret; its name may be set again.",
+                "Delete a secret. Its name can be used again.",
                 query: [
                     tenant,
                     Parameter("name", .secretName, "The secret's name.", isRequired: true),
@@ -453,17 +453,17 @@ extension Operation {
         optional: KeyValuePairs<String, Shape> = [:]
     ) -> Operation {
         let answer = Shape.object([name: .list(.object(row, optional: optional))])
-        guard let tenant else { return Operation("All \(name).", answer: answer) }
-        return Operation("All \(name) of a tenant.", query: [tenant], answer: answer, .notFound)
+        guard let tenant else { return Operation("List the \(name).", answer: answer) }
+        return Operation("List a tenant's \(name).", query: [tenant], answer: answer, .notFound)
     }
 
     fileprivate static func adding(_ body: Shape, _ answer: Shape) -> Operation {
-        Operation("Add one.", json: body, answer: answer, .notFound, .conflict)
+        Operation("Create the resource.", json: body, answer: answer, .notFound, .conflict)
     }
 
     fileprivate static func ending(_ query: [Parameter]) -> Operation {
         Operation(
-            "End it for ever; the name cannot be used again.",
+            "Permanently delete the resource. Its name cannot be used again.",
             query: query,
             answer: .object(["name": .text, "deleted": .flag]),
             .notFound,

@@ -10,8 +10,8 @@ extension AdminRoute {
         let generation = Shape.whole(1...(1 << 46) - 1)
         let id = Parameter("id", .id, "The key.", isRequired: true)
         let signed = [
-            id, Parameter("generation", generation, "Of the roster.", isRequired: true),
-            Parameter("signature", signature, "The recovery key's, of that.", isRequired: true),
+            id, Parameter("generation", generation, "The new roster version.", isRequired: true),
+            Parameter("signature", signature, "Made with the recovery key.", isRequired: true),
         ]
         let state = Shape.words(["used", "accepted", "unaccepted", "waiting", "retired"])
         let states = Shape.list(.object(["id": .id, "state": state]))
@@ -19,8 +19,8 @@ extension AdminRoute {
         switch self {
         case .adminKeys:
             return Operation(
-                "The keys of operators, and the roster that the recovery key signs to change them.",
-                query: [Parameter("id", .id, "Also name the settings that rest on this key.")],
+                "List the admin keys, and the roster that the recovery key signs to change them.",
+                query: [Parameter("id", .id, "Also list the settings that this key signed.")],
                 answer: .object(
                     [
                         "admin_keys": .list(.object(["id": .id, "name": .text, "retired": .flag])),
@@ -32,7 +32,7 @@ extension AdminRoute {
             )
         case .addAdminKey:
             return Operation(
-                "Name a key of an operator.",
+                "Add an admin key.",
                 json: .object([
                     "name": .name, "public_key": .digest, "hash": .digest,
                     "generation": generation, "signature": signature,
@@ -42,7 +42,7 @@ extension AdminRoute {
             )
         case .endAdminKey:
             return Operation(
-                "Sign again what rests on a key of an operator; once nothing remains, retire it.",
+                "Re-sign an admin key's settings and retire it. Repeat until `remaining` is 0.",
                 query: signed,
                 answer: .object(["name": .text, "signed": .count, "remaining": .count]),
                 .notFound,
@@ -51,38 +51,38 @@ extension AdminRoute {
         case .clusterKeys:
             let row = Shape.object(["id": .id, "state": state, "lacking": .list(.text)])
             return Operation(
-                "The cluster keys, and who is not known to have them.",
+                "List the cluster keys, and the nodes that are not known to have each one.",
                 answer: .object(["cluster_keys": .list(row)])
             )
         case .useClusterKey:
             return Operation(
-                "Seal with a key that the nodes have in their files.",
+                "Switch to a cluster key that the nodes already have in their key files.",
                 json: .object(["id": .id]),
                 answer: lacking,
                 .conflict
             )
         case .endClusterKey:
             return Operation(
-                "Accept a cluster key no more, for ever.",
+                "Permanently retire a cluster key.",
                 query: [
-                    id, Parameter("leaked", .flag, "Cut off whoever lacks the key in use."),
+                    id, Parameter("leaked", .flag, "Disconnect nodes that lack the current key."),
                 ],
                 answer: lacking,
                 .notFound,
                 .conflict
             )
         case .recoveryKeys:
-            return Operation("The recovery keys.", answer: .object(["recovery_keys": states]))
+            return Operation("List recovery keys.", answer: .object(["recovery_keys": states]))
         case .addRecoveryKey:
             return Operation(
-                "Seal backups for another recovery key, which the one in use has signed.",
+                "Encrypt new backups for a new recovery key. The current one must sign the change.",
                 json: .object(["public_key": signature], optional: ["signature": signature.orNull]),
                 answer: .object(["public_key": signature]),
                 .conflict
             )
         case .endRecoveryKey:
             return Operation(
-                "Let an earlier recovery key say no more who signs.",
+                "Retire an earlier recovery key, so that it can no longer authorize admin keys.",
                 query: signed,
                 answer: .object(["id": .id]),
                 .notFound,
@@ -90,18 +90,18 @@ extension AdminRoute {
             )
         case .linkSecrets:
             return Operation(
-                "What the keys of links are derived from.",
+                "List the link secrets, from which link keys are derived.",
                 answer: .object(["link_secrets": states])
             )
         case .addLinkSecret:
             return Operation(
-                "Make a link secret; it is used once a backup has it.",
+                "Create a link secret. Quell starts to use it once a backup contains it.",
                 answer: .object(["id": .id]),
                 .conflict
             )
         default:
             return Operation(
-                "Give tenants new keys of links; once none remains, retire those of this secret.",
+                "Retire a link secret and replace its link keys. Repeat until `remaining` is 0.",
                 query: [id],
                 answer: .object(["id": .id, "remaining": .count]),
                 .notFound,

@@ -14,13 +14,13 @@ enum OpenAPI {
     static let publicText = text(
         of: PublicRoute.self,
         title: "Quell",
-        summary: "May I write to this person? Scopes name what an API key may do."
+        summary: "Check recipients, record opt-outs, and create unsubscribe links."
     )
     /// What the admin listener answers.
     static let adminText = text(
         of: AdminRoute.self,
         title: "Quell, admin listener",
-        summary: "The cluster's state and settings, for who has an admin key."
+        summary: "Inspect the cluster and change its settings."
     )
 
     private static func text<Table: DescribedRoutes>(
@@ -208,7 +208,7 @@ extension Operation {
             fields.append(
                 .object([
                     "name": .string("Idempotency-Key"), "in": .string("header"),
-                    "description": .string("A repetition within 24 hours is the same write."),
+                    "description": .string("The node ignores a repeat of this write for 24 hours."),
                     "schema": Shape.text(atMost: Limits.idempotencyKeyBytes).json,
                 ])
             )
@@ -237,7 +237,7 @@ extension Operation {
             JSONMember(
                 name: "\(success)",
                 value: .object(
-                    [JSONMember(name: "description", value: .string("Done."))]
+                    [JSONMember(name: "description", value: .string("Success."))]
                         + (isBodiless
                             ? [] : [JSONMember(name: "content", value: OpenAPI.content(answer))])
                 )
@@ -251,7 +251,7 @@ extension Operation {
             answers.append(JSONMember(name: "\(status)", value: .object(members)))
         }
         if isFunctions {
-            let value = JSONValue.object(["description": .string("As the function answers.")])
+            let value = JSONValue.object(["description": .string("The function's own response.")])
             answers.append(JSONMember(name: "default", value: value))
         }
         for status in refusals(access) where !pages.contains(where: { $0.status == status.code }) {

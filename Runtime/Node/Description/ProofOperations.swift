@@ -5,18 +5,18 @@ import Wire
 
 extension Operation {
     static let proof = Operation(
-        "The public key that checks statements, and a statement of the newest seal.",
+        "Get the public key for signed statements, and the latest ledger checkpoint.",
         answer: .object(["key": .digest, "statement": .text])
     )
 
     static let report = Operation(
-        "All that this node keeps of an address, as a signed statement.",
-        query: [Parameter("address", .address, "Whom it is about.", isRequired: true)],
+        "Get everything that this node stores about an address, as a signed statement.",
+        query: [Parameter("address", .address, "The recipient.", isRequired: true)],
         answer: .object(["statement": .text])
     )
 
     static let facts = Operation(
-        "A page of this node's history as facts, for `quell seal`.",
+        "Get one page of this node's history as ledger entries, for `quell seal`.",
         query: [.after],
         answer: .object([
             "node": .text, "node_id": .id, "facts": .text, "next": Shape.text.orNull, "at": .time,
@@ -26,7 +26,7 @@ extension Operation {
     )
 
     static let tellHead = Operation(
-        "Tell every node the newest seal of the history.",
+        "Announce the latest ledger checkpoint to all nodes.",
         json: .object([
             "number": .whole(1...Int(Int32.max)), "head": .pattern("^[0-9a-fA-F]{64}$"),
         ]),
@@ -34,7 +34,7 @@ extension Operation {
     )
 
     static let trail = Operation(
-        "A page of what admins did, as far as this node saw it.",
+        "Get one page of this node's audit log.",
         query: [.after],
         answer: .object([
             "acts": .list(
@@ -48,7 +48,7 @@ extension Operation {
     )
 
     static let traffic = Operation(
-        "This node's last day minute by minute, and the last list of each tenant.",
+        "Get this node's traffic per minute for the last day, and each tenant's latest import.",
         answer: .object([
             "minutes": .anyObject, "at": .time,
             "imports": .list(
@@ -58,14 +58,14 @@ extension Operation {
     )
 
     static let retention = Operation(
-        "For how many days a tenant keeps what has ended, by reason.",
+        "Get a tenant's history retention periods, in days per reason.",
         query: [Parameter("tenant", .name, "The tenant.", isRequired: true)],
         answer: .object(["days": .anyObject]),
         .notFound
     )
 
     static let setRetention = Operation(
-        "Set the days of some reasons, or null for no end; what is older is deleted.",
+        "Set retention in days per reason, or null for no limit. Older history is deleted.",
         json: .object(["tenant": .name, "days": .anyObject]),
         answer: .object(["days": .anyObject]),
         .notFound,
@@ -73,14 +73,14 @@ extension Operation {
     )
 
     static let look = Operation(
-        "How the pages of a tenant look.",
+        "Get the branding of a tenant's recipient pages.",
         query: [Parameter("tenant", .name, "The tenant.", isRequired: true)],
         answer: .object(["pages": .anyObject]),
         .notFound
     )
 
     static let setLook = Operation(
-        "Set name, logo, colour, contact and words of a tenant's pages, all at once.",
+        "Replace the name, logo, color, contact and translations of a tenant's recipient pages.",
         json: .object(["tenant": .name, "pages": .anyObject]),
         answer: .object(["pages": .anyObject]),
         .notFound,
@@ -89,12 +89,12 @@ extension Operation {
 }
 
 extension Parameter {
-    static let receipt = Parameter("receipt", .text, "The answer has a signed receipt.")
-    static let signed = Parameter("signed", .text, "The answer has itself once more, signed.")
+    static let receipt = Parameter("receipt", .text, "Add a signed receipt to the response.")
+    static let signed = Parameter("signed", .text, "Add a signed copy of the results.")
     fileprivate static let after = Parameter(
         "after",
         .pattern("^([0-9a-fA-F]{2}){0,64}$"),
-        "The `next` of the page before."
+        "The `next` value of the previous page."
     )
 }
 

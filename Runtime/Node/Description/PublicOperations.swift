@@ -6,8 +6,8 @@ import Wire
 
 extension PublicRoute: DescribedRoutes {
     static let keyMeaning = """
-        An API key: `quell key add NAME --scopes check,link`. An operation names the scope that \
-        its key must have.
+        An API key, created with `quell key add NAME --scopes check,link`. Each operation lists \
+        the scope that it requires.
         """
 
     func operation(_ method: HTTPMethod) -> Operation {
@@ -16,14 +16,14 @@ extension PublicRoute: DescribedRoutes {
         case .check: method == .post ? .checkMany : .check
         case .suppressions:
             Operation(
-                "What stands against an address.",
-                query: [Parameter("address", .address, "Whom it is about.", isRequired: true)],
+                "List the suppression records of an address.",
+                query: [Parameter("address", .address, "The recipient.", isRequired: true)],
                 answer: .object(["marks": .list(.mark)])
             )
         case .history:
             Operation(
-                "All that happened to an address, as far as this node saw it.",
-                query: [Parameter("address", .address, "Whom it is about.", isRequired: true)],
+                "Get the suppressions and consents that this node has seen for an address.",
+                query: [Parameter("address", .address, "The recipient.", isRequired: true)],
                 answer: .object([
                     "history": .list(.happening), "node": .text, "whole_since": Shape.time.orNull,
                     "expired_before": Shape.time.orNull,
@@ -33,7 +33,7 @@ extension PublicRoute: DescribedRoutes {
         case .proof: .proof
         case .suppress:
             Operation(
-                "Stop mail.",
+                "Suppress an address.",
                 query: [.receipt],
                 json: .object(
                     ["address": .address, "stream": .nameOrAll],
@@ -52,7 +52,7 @@ extension PublicRoute: DescribedRoutes {
             ).with { $0.isRepeatable = true }
         case .consent:
             Operation(
-                "Lift marks by naming their ids; without `observed` the answer 409 has them.",
+                "Remove the suppressions in `observed`. If it is missing, a 409 lists the IDs.",
                 json: .object(
                     [
                         "address": .address, "stream": .nameOrAll, "reason": .reason,
@@ -67,7 +67,7 @@ extension PublicRoute: DescribedRoutes {
             ).with { $0.isRepeatable = true }
         case .undo:
             Operation(
-                "Count the hard bounces of a domain in a window, or with `apply` take them back.",
+                "Count a domain's hard bounces in a time window, or remove them with `apply`.",
                 json: .object(
                     [
                         "reason": .words(["hard_bounce"]), "domain": .text, "from": .text,
@@ -84,7 +84,7 @@ extension PublicRoute: DescribedRoutes {
             )
         case .links:
             Operation(
-                "Unsubscribe links, and the headers for a message.",
+                "Create unsubscribe links and the mail headers that carry them.",
                 json: .object(
                     [
                         "stream": .nameOrAll,
@@ -101,20 +101,20 @@ extension PublicRoute: DescribedRoutes {
         case .imports: .importList
         case .importOrder:
             Operation(
-                "The first byte of each line's digest, to send a long list in that order.",
+                "Get the first byte of each address's recipient hash, to sort a large import.",
                 answer: .object(["buckets": .text])
             ).with { $0.body = [("text/plain", .text)] }
-        case .export: Operation("Every mark of the tenant.", as: "application/x-ndjson")
+        case .export: Operation("Export all suppression records.", as: "application/x-ndjson")
         case .changes: .changes
         case .people:
             Operation(
-                "How changes and exports name these people; null for what is no address.",
+                "Get the recipient hash of each address, or null for an invalid address.",
                 json: .object(["addresses": .list(.text, 1, Limits.batchAddressesCount)]),
                 answer: .object(["people": .list(Shape.text.orNull)])
             )
         case .functionMethods: .methods
         case .function:
-            Operation("What a deployed function answers.", as: "*/*", .notFound, .unprocessable)
+            Operation("Call a deployed function.", as: "*/*", .notFound, .unprocessable)
                 .with { $0.isFunctions = true }
         case .live: .live
         case .ready: .ready
@@ -125,36 +125,36 @@ extension PublicRoute: DescribedRoutes {
 
 extension Operation {
     /// `/livez` of both listeners.
-    static let live = Operation("Whether the process answers.", as: "text/plain")
+    static let live = Operation("Test whether the process is running.", as: "text/plain")
     /// `/readyz` of both listeners.
     static let ready = Operation(
-        "Whether this node may answer `allow`; 503 with the cause.",
+        "Test whether this node can return `allow`. If not, returns 503 with the cause.",
         query: [
-            Parameter("for", .text, "`unsubscribe`: whether an opt-out gets on to the disk here.")
+            Parameter("for", .text, "With `unsubscribe`, test whether the node can store opt-outs.")
         ],
         as: "text/plain"
-    ).with { $0.pages = [(503, "text/plain", "Not ready, and why.")] }
+    ).with { $0.pages = [(503, "text/plain", "Not ready. The body gives the cause.")] }
     /// This very text.
-    static let openAPI = Operation("This description.", answer: .anyObject)
+    static let openAPI = Operation("Get this OpenAPI document.", answer: .anyObject)
 
-    fileprivate static let methods = Operation("Which methods there are.", answer: .anyObject)
+    fileprivate static let methods = Operation("List the allowed methods.", answer: .anyObject)
         .with {
             $0.answer = []
             $0.success = 204
         }
 
     fileprivate static let linkMethods = methods.with {
-        $0.pages = [(404, "text/html", "No link of this cluster.")]
+        $0.pages = [(404, "text/html", "The link is not valid for this cluster.")]
     }
 
     fileprivate static let optOutPage = Operation(
-        "The page that asks for confirmation; it changes nothing.",
+        "Get the unsubscribe confirmation page. This request changes nothing.",
         query: [.preferences],
         as: "text/html"
-    ).with { $0.pages = [(404, "text/html", "No link of this cluster.")] }
+    ).with { $0.pages = [(404, "text/html", "The link is not valid for this cluster.")] }
 
     fileprivate static let optOut = Operation(
-        "Opt out (RFC 8058), or a button of the page. What is no form of the page is an opt-out.",
+        "Unsubscribe (RFC 8058), or submit a form of the page. Any other body also unsubscribes.",
         query: [.preferences, .receipt],
         as: "text/plain",
         .tooManyRequests,
@@ -163,16 +163,16 @@ extension Operation {
         $0.body = [("application/x-www-form-urlencoded", .optOutForm), ("*/*", Shape([:]))]
         $0.needsBody = false
         $0.answer.append(("text/html", .text))
-        $0.pages = [(404, "text/html", "No link of this cluster.")]
+        $0.pages = [(404, "text/html", "The link is not valid for this cluster.")]
     }
 
     fileprivate static let check = Operation(
-        "May this be sent? Only `allow` means yes.",
+        "Check whether mail may be sent to an address. Send only if the decision is `allow`.",
         query: [
-            Parameter("stream", .nameOrAll, "Which mail; `*`: any.", isRequired: true),
-            Parameter("topic", .text, "Which of the stream; left out: any."),
-            Parameter("address", .text, "Whom to; may be repeated.", isRequired: true),
-            Parameter("message", .text, "Your name for it, where a function counts messages."),
+            Parameter("stream", .nameOrAll, "The stream, or `*` for any.", isRequired: true),
+            Parameter("topic", .text, "The topic. If omitted, any topic of the stream."),
+            Parameter("address", .text, "The recipient. Can be repeated.", isRequired: true),
+            Parameter("message", .text, "A message ID, so that a frequency cap counts it once."),
             .signed,
         ],
         answer: .checked,
@@ -180,7 +180,7 @@ extension Operation {
     )
 
     fileprivate static let checkMany = Operation(
-        "May these be sent? The results come in the order asked.",
+        "Check a batch of addresses. The results are in request order.",
         query: [.signed],
         json: .object(
             ["stream": .nameOrAll, "addresses": .list(.text, 1, Limits.batchAddressesCount)],
@@ -191,26 +191,26 @@ extension Operation {
     )
 
     fileprivate static let changes = Operation(
-        "What changes, as it does; first what stands now.",
+        "Read the change feed. Without a cursor, it starts with all current records.",
         query: [
-            Parameter("after", .text, "The last `cursor` that arrived; left out: from the start."),
-            Parameter("stream", .text, "Left out: all of them."),
-            Parameter("wait", .text, "How long to stay for more, such as `30s`."),
+            Parameter("after", .text, "The last `cursor` received. Omit it to start over."),
+            Parameter("stream", .text, "Limit the feed to this stream. The default is all."),
+            Parameter("wait", .text, "How long to wait for new changes, such as `30s`."),
         ],
         as: "application/x-ndjson",
         .notFound
     ).with { $0.answer.append(("text/event-stream", .text)) }
 
     fileprivate static let importList = Operation(
-        "Suppress everybody in a list; its form is found by its bytes.",
+        "Suppress the addresses in a list. The node detects the format from the content.",
         query: [
-            Parameter("stream", .nameOrAll, "Not needed for rows that name their own."),
-            Parameter("topic", .text, "Left out: all of the stream."),
-            Parameter("reason", .reason, "For rows that name none."),
-            Parameter("column", .text, "Where the addresses stand; left out: found."),
-            Parameter("ref", .text, "Where your own name for each person stands."),
-            Parameter("identify", .text, "Adds where the rows went to the answer."),
-            Parameter("undo", .text, "Takes the list back: marks from this time on are lifted."),
+            Parameter("stream", .nameOrAll, "The stream. Optional if the rows name their own."),
+            Parameter("topic", .text, "The topic. The default is the whole stream."),
+            Parameter("reason", .reason, "The reason for rows that have none."),
+            Parameter("column", .text, "The address column. Detected if omitted."),
+            Parameter("ref", .text, "The column that holds your external IDs."),
+            Parameter("identify", .text, "Add `cluster`, `tenant` and `pepper` to the response."),
+            Parameter("undo", .text, "Undo imports of these addresses made since this time."),
         ],
         answer: .imported,
         .notFound,
@@ -227,7 +227,7 @@ extension Parameter {
     fileprivate static let preferences = Parameter(
         "preferences",
         .text,
-        "Whatever its value: the page has more choices."
+        "With any value, selects the preference center."
     )
 }
 
