@@ -70,11 +70,11 @@ async function ask(method, path, query = {}, body = undefined) {
       method, headers, cache: "no-store", body: body && JSON.stringify(body),
     });
   } catch {
-    throw new Refused("This node does not answer. Open the console of another one.");
+    throw new Refused("This node does not respond. Open the console of another node.");
   }
   const value = await answer.json().catch(() => ({}));
   if (answer.status === 401) throw new LoggedOut();
-  if (!answer.ok) throw new Refused(value.detail ?? `The node answered ${answer.status}.`);
+  if (!answer.ok) throw new Refused(value.detail ?? `The node returned status ${answer.status}.`);
   return value;
 }
 
@@ -100,9 +100,9 @@ function logIn(why = "") {
         method: "POST", headers: { Authorization: `Bearer ${key}` },
       }).catch(() => null);
       if (!answer || !answer.ok) {
-        const text = answer ? (await answer.json().catch(() => ({}))).detail : "This is no key.";
+        const text = answer ? (await answer.json().catch(() => ({}))).detail : "Invalid key.";
         input.focus();
-        return complain(text ?? "This node does not answer.");
+        return complain(text ?? "This node does not respond.");
       }
       localStorage.setItem("quell-session", (await answer.json()).proof);
       begin();
@@ -193,7 +193,7 @@ async function fill(name, number = turnNumber) {
   if (pages[name].isLive && number === turnNumber && viewer) {
     // What was true before the node fell silent must not pass for now.
     if (content) say();
-    else place("content").replaceChildren(make("p", {}, "Nothing is known now; trying again."));
+    else place("content").replaceChildren(make("p", {}, "No current data. Retrying."));
   }
   if (pages[name].isLive && number === turnNumber && viewer) wait(name, number);
 }
@@ -235,26 +235,28 @@ const day = 86_400_000;
 function troubles(status, members, voters) {
   const found = [];
   if (!status.ready) found.push(`${status.name} is not ready: ${status.why}.`);
-  if (!status.lease.valid) found.push("Nothing proves that this node is up to date.");
-  if (status.cloned) found.push("Two nodes answer under one id: stop the copy.");
-  if (status.restored) found.push("Restored: nobody is allowed until `quell recover accept`.");
+  if (!status.lease.valid) found.push("This node has no valid lease and may be out of date.");
+  if (status.cloned) found.push("Two nodes use the same node ID. Stop the copy.");
+  if (status.restored) {
+    found.push("The cluster was restored. No check returns allow until `quell recover accept`.");
+  }
   for (const one of members) {
     if (!["suspect", "unreachable"].includes(one.state)) continue;
     found.push(`${one.name} is ${one.state}. Start it; it catches up by itself.`);
   }
   const spare = voters.filter((one) => one.linked && one.seated).length - (voters.length >> 1) - 1;
-  if (spare < 0) found.unshift("No majority of the voters is here: checks will answer unknown.");
+  if (spare < 0) found.unshift("No majority of voters is reachable. Checks return unknown.");
   if (spare === 0 && voters.some((one) => !one.linked || !one.seated)) {
-    found.push("Opt-outs and checks work. With one more voter gone, checks will answer unknown.");
+    found.push("Opt-outs and checks work. If one more voter fails, checks will return unknown.");
   }
   for (const one of voters) {
-    if (!one.linked) found.push(`Voter ${one.name} is not linked.`);
-    else if (!one.seated) found.push(`Voter ${one.name} has to catch up first.`);
+    if (!one.linked) found.push(`Voter ${one.name} is not connected.`);
+    else if (!one.seated) found.push(`Voter ${one.name} is still catching up.`);
   }
   for (const { name, error } of status.functions) {
     if (error) found.push(`Function ${name}: ${error}.`);
   }
-  if (status.owed > 0) found.push(`${status.owed} writes wait for a majority of the voters.`);
+  if (status.owed > 0) found.push(`${status.owed} writes are not yet on a majority of voters.`);
   const age = Date.now() - Date.parse(status.backup ?? 0);
   if (!status.backup) found.push("There is no backup.");
   else if (age > 1.5 * day) found.push("The last backup is older than 36 hours.");
@@ -271,10 +273,10 @@ async function health() {
     .map((zone) => [zone || "-", members.filter((one) => one.zone === zone)]);
   const alive = (one) => one.state === "alive" ? good("alive") : bad(one.state);
   return [
-    found.length === 0 ? make("p", {}, good("Everybody is well."))
+    found.length === 0 ? make("p", {}, good("The cluster is healthy."))
       : make("ul", {}, found.map((text) => make("li", { class: "bad" }, text))),
     make("h2", {}, "This node"),
-    table(["Proof of freshness", "Marks", "Waiting writes", "Last backup"], [[
+    table(["Lease", "Suppression records", "Writes awaiting a majority", "Last backup"], [[
       status.lease.staleness_ms === null ? bad("none") : `${status.lease.staleness_ms} ms old`,
       status.marks.count.toLocaleString("en"), status.owed,
       status.backup ? time(status.backup) : bad("never"),
@@ -299,7 +301,7 @@ const number = (count) => count.toLocaleString("en");
 function plot(title, counts, kind = "") {
   const width = Math.max(60, counts.length);
   const most = Math.max(...counts);
-  const words = `${number(sum(counts))} in all, at most ${number(most)} a minute`;
+  const words = `${number(sum(counts))} in total, at most ${number(most)} per minute`;
   const picture = place("plot").content.firstElementChild.cloneNode(true);
   picture.setAttribute("viewBox", `0 0 ${width} 100`);
   picture.setAttribute("aria-label", `${title}: ${words}`);
@@ -316,7 +318,7 @@ function plot(title, counts, kind = "") {
 function objective(title, percent, wrong, all) {
   const left = all === 0 ? 1 : 1 - wrong / (all * (100 - percent) / 100);
   return [title, `${percent} %`, `${number(wrong)} of ${number(all)}`,
-    left > 0 ? good(`${Math.floor(left * 100)} %`) : bad("spent")];
+    left > 0 ? good(`${Math.floor(left * 100)} %`) : bad("exhausted")];
 }
 
 async function traffic() {
@@ -326,23 +328,23 @@ async function traffic() {
     number(Math.round(rows * 1000 / Math.max(1000, Date.parse(last) - Date.parse(first))));
   const isComing = (list) => Date.parse(at) - Date.parse(list.last) < 5000;
   return [
-    make("p", {}, "What this node has answered since its start, a day at most."),
+    make("p", {}, "Requests to this node since it started, for up to 24 hours."),
     make("div", { class: "plots" },
       plot("Opt-outs by link", minutes.clicks), plot("All writes", minutes.acknowledged),
       plot("Refused writes", minutes.refused, "wrong"), plot("Checks allowed", minutes.allowed),
       plot("Checks denied", minutes.denied), plot("Checks unknown", minutes.unknown, "wrong")),
     make("h2", {}, "Objectives"),
-    table(["Objective", "Goal", "Missed", "Budget left"], [
-      objective("Writes are answered yes", 99.95, total("refused"),
+    table(["Objective", "Goal", "Missed", "Error budget left"], [
+      objective("Writes are acknowledged", 99.95, total("refused"),
         total("refused", "acknowledged")),
       objective("Every node denies within 1.05 s", 99, total("late"), total("seen")),
-      objective("Checks are allow or deny", 99.9, total("unknown"),
+      objective("Checks return allow or deny", 99.9, total("unknown"),
         total("allowed", "denied", "unknown")),
     ]),
     make("h2", {}, "Imported lists"),
-    table(["Tenant", "Begun", "Rows so far", "Rows a second", "State"], imports.map((list) => [
+    table(["Tenant", "Started", "Rows so far", "Rows per second", "State"], imports.map((list) => [
       list.tenant, time(list.first), number(list.rows), pace(list),
-      isComing(list) ? "coming in" : "no more rows",
+      isComing(list) ? "receiving rows" : "idle",
     ])),
   ];
 }
@@ -366,7 +368,7 @@ async function person() {
     },
   }, field("Tenant", select("tenant", await tenants())),
   field("Address", input("address", { inputmode: "email" })),
-  make("button", {}, "Ask"));
+  make("button", {}, "Look up"));
   return [form, result];
 }
 
@@ -386,28 +388,29 @@ async function about(tenant, address, result) {
     (await get("v1/check", { tenant, ...list, address })).results[0]));
   const word = ({ decision }) => decision === "allow" ? good(decision) : bad(decision);
   result.replaceChildren(
-    make("h2", { tabindex: "-1" }, "May we write to ", address, "?"),
-    table(["Stream", "Topic", "Answer", "Reason", "Since"], lists.map((list, at) => [
+    make("h2", { tabindex: "-1" }, "Check results for ", address),
+    table(["Stream", "Topic", "Decision", "Reason", "Since"], lists.map((list, at) => [
       list.stream, list.topic === "*" ? "any" : list.topic,
       word(verdicts[at]), verdicts[at].reason, time(verdicts[at].since),
     ])),
-    make("h2", {}, "What is stored"),
-    marks.length === 0 ? make("p", {}, "Nothing is known of this address.")
-      : table(["Scope", "Reason", "State", "Since", "Change"], marks.map((mark) => [
+    make("h2", {}, "Suppression records"),
+    marks.length === 0 ? make("p", {}, "This address has no suppression records.")
+      : table(["Scope", "Reason", "State", "Since", "Action"], marks.map((mark) => [
         scope(mark), mark.reason,
-        mark.suppressed ? bad("suppressed") : mark.until ? "ended" : "lifted", time(mark.since),
+        mark.suppressed ? bad("suppressed") : mark.until ? "expired" : "removed",
+        time(mark.since),
         mark.suppressed && mark.ids.length > 0 && isAdmin()
-          ? button("Lift", (event) => lift(tenant, address, mark, result, event.target),
+          ? button("Remove", (event) => lift(tenant, address, mark, result, event.target),
             null, `${scope(mark)} ${mark.reason}`) : null,
       ])),
-    make("h2", {}, "What happened"),
-    table(["When", "What", "Scope", "Reason", "How"], past.history.map((one) => [
+    make("h2", {}, "History"),
+    table(["Time", "Event", "Scope", "Reason", "Source or evidence"], past.history.map((one) => [
       time(one.at), one.event, scope(one), one.reason,
       one.source ?? (one.evidence ? JSON.stringify(one.evidence) : null),
     ])),
     past.whole_since
       ? make("p", {}, "This node has seen every change since ", time(past.whole_since), ".")
-      : make("p", {}, "Changes may be missing here, as after an erasure."),
+      : make("p", {}, "The history may be incomplete, for example after an erasure."),
   );
   result.querySelector("h2").focus();
 }
@@ -415,12 +418,12 @@ async function about(tenant, address, result) {
 /** Only what the person agreed to: the ids name the writes that were shown here and none after. */
 async function lift(tenant, address, mark, result, source) {
   const isErasure = mark.reason === "erasure";
-  const evidence = await confirmed(isErasure ? "End this erasure?" : "Allow this mail again?",
-    (isErasure ? "This person asked to be forgotten. Only when they have signed up again."
-      : `Only when the person agreed to get ${mark.stream}:${mark.topic} again.`)
-    + " The evidence is kept, sealed; leave addresses out of it.", "Lift",
+  const evidence = await confirmed(isErasure ? "Remove this erasure?" : "Remove this suppression?",
+    (isErasure ? "This recipient requested erasure. Continue only if they have signed up again."
+      : `Continue only if the recipient agreed to receive ${mark.stream}:${mark.topic} again.`)
+    + " Quell stores the evidence encrypted. Do not include addresses in it.", "Remove",
     field("How they agreed", select("method", ["double-opt-in", "e-mail", "phone", "in-person"])),
-    field("Where that is recorded", input("record")));
+    field("Where the consent is recorded", input("record")));
   if (!evidence) return;
   await attempt(async () => {
     const { left } = await ask("POST", "v1/consents", { tenant }, {
@@ -428,8 +431,8 @@ async function lift(tenant, address, mark, result, source) {
       evidence,
     });
     await about(tenant, address, result);
-    if (left.length > 0) complain("Somebody has opted out again meanwhile; that stands.");
-    else say(`Lifted: ${mark.stream}:${mark.topic}, ${mark.reason}.`);
+    if (left.length > 0) complain("A newer opt-out has arrived and remains in effect.");
+    else say(`Suppression removed: ${mark.stream}:${mark.topic}, ${mark.reason}.`);
   }, source);
 }
 
@@ -452,14 +455,14 @@ async function functions() {
     const failures = Object.entries(one.failures ?? {}).filter(([, count]) => count > 0);
     return make("section", { "aria-label": one.name },
       make("h2", {}, one.name),
-      make("p", {}, "Serves ", label(one.name, one.digest),
+      make("p", {}, "Active version: ", label(one.name, one.digest),
         one.calls === undefined ? "" : `, ${one.calls} calls`, ". ",
         one.error ? bad(`Error: ${one.error}.`) : good("No error.")),
       failures.length === 0 ? null
-        : table(["Failure", "Times"], failures.map(([cause, count]) => [cause, count])),
+        : table(["Failure", "Count"], failures.map(([cause, count]) => [cause, count])),
       wanted?.trial ? trial(wanted, label(one.name, wanted.trial.digest)) : null,
       wanted?.reverted ? make("p", {}, bad(
-        `The voters took ${label(one.name, wanted.reverted.digest)} back.`)) : null,
+        `The voters rolled back ${label(one.name, wanted.reverted.digest)} automatically.`)) : null,
       wanted?.digest && !wanted.trial
         ? button("Roll back", (event) => rollBack(one.name, event.target), "plain", one.name)
         : null,
@@ -469,7 +472,7 @@ async function functions() {
           version.nodes.map(({ name, state, why }) => `${name}: ${why ?? state}`).join(", "),
         ])),
       (one.lines ?? []).length === 0 ? null : make("details", {},
-        make("summary", {}, "Last lines of its log"),
+        make("summary", {}, "Recent log lines"),
         make("pre", {}, one.lines.slice(-20).map((line) => `${line.at} ${line.text}\n`).join(""))));
   });
 }
@@ -481,29 +484,29 @@ function trial({ name, trial: { kind, percent, digest }, reports }, version) {
     await attempt(async () => {
       await ask("POST", path, {}, { name, ...body });
       await fill("functions");
-      say(`The trial of ${name} is over.`);
+      say(`The ${kind} of ${name} has ended.`);
     }, target);
   }, "plain", name);
   return make("div", {},
-    make("h3", {}, `On trial as a ${kind}: ${version}, ${percent} %`),
+    make("h3", {}, `Running as a ${kind}: ${version}, ${percent} %`),
     table(["Node", "Calls", "Failed", "Differing", "State"],
       reports.filter((one) => one.digest === digest).map((one) => [
         one.node, one.calls, one.failed, one.differing,
-        one.broken ? bad(one.cause ?? "broken") : good("well"),
+        one.broken ? bad(one.cause ?? "broken") : good("healthy"),
       ])),
     make("p", {},
-      end("Promote", "It serves everybody from now on.", "v1/functions/promote"), " ",
-      end("End trial", "What serves answers everybody again.", `v1/functions/${kind}`,
+      end("Promote", "This version will handle all requests.", "v1/functions/promote"), " ",
+      end(`End ${kind}`, "Only the active version will run.", `v1/functions/${kind}`,
         { percent: 0 })));
 }
 
 async function rollBack(name, source) {
-  const text = "The version before serves on every node within a second.";
+  const text = "The previous version becomes active on every node within a second.";
   if (!await confirmed(`Roll back ${name}?`, text, "Roll back")) return;
   await attempt(async () => {
     const { digest } = await ask("POST", "v1/functions/rollback", {}, { name });
     await fill("functions");
-    say(`${name} serves ${short(digest)} again.`);
+    say(`Rolled back ${name} to ${short(digest)}.`);
   }, source);
 }
 
@@ -530,12 +533,12 @@ async function lists() {
       .map((one) => one.name);
     return make("section", { "aria-label": tenant },
       make("h2", {}, tenant),
-      table(["Stream", "Mail", "Topics"], open.map((stream) =>
+      table(["Stream", "Class", "Topics"], open.map((stream) =>
         [stream.name, stream.class, names(stream.name).join(", ") || "-"])),
       isAdmin() && open.length > 0 ? add("v1/topics", "New topic",
         [field("In stream", select("stream", open.map((one) => one.name)))]) : null,
       isAdmin() ? add("v1/streams", "New stream",
-        [field("Mail", select("class", ["marketing", "transactional"]))]) : null);
+        [field("Class", select("class", ["marketing", "transactional"]))]) : null);
   }));
 }
 
@@ -546,16 +549,16 @@ async function voters() {
   const result = make("div", { "aria-live": "polite" });
   const word = (isTrue, yes, no) => isTrue ? good(yes) : bad(no);
   return [
-    make("p", {}, `A write is durable on a majority of these ${voters.length}.`),
-    table(["Voter", "Zone", "Link", "Up to date"], voters.map((one) => [
+    make("p", {}, `A write is durable once a majority of these ${voters.length} voters store it.`),
+    table(["Voter", "Zone", "Connection", "Up to date"], voters.map((one) => [
       one.name, one.zone,
-      word(one.linked, "linked", "not linked"), word(one.seated, "yes", "not yet"),
+      word(one.linked, "connected", "not connected"), word(one.seated, "yes", "not yet"),
     ])),
     make("h2", {}, "Repair"),
-    make("p", {}, "Compares this node's marks with those of every other one."),
+    make("p", {}, "Compares this node's suppression records with those of every other node."),
     isAdmin() ? make("p", {},
       button("Compare", (event) => repair(true, result, event.target)), " ",
-      button("Compare and mend", (event) => repair(false, result, event.target), "plain")) : null,
+      button("Compare and repair", (event) => repair(false, result, event.target), "plain")) : null,
     result,
   ];
 }
@@ -572,9 +575,9 @@ async function repair(isDry, result, source) {
   isOver = true;
   if (!answer) return;
   const count = answer.peers.reduce((sum, one) => sum + one.differences, 0);
-  if (count > 0) say(`${count} marks ${isDry ? "differ" : "differed and are mended"}.`);
-  else if (answer.equal) say("All nodes are equal.");
-  else complain("Some nodes could not be compared with.");
+  if (count > 0) say(`${count} records ${isDry ? "differ" : "differed and were repaired"}.`);
+  else if (answer.equal) say("All nodes have the same records.");
+  else complain("The comparison with some nodes did not complete.");
   result.replaceChildren(table(["Node", "Differences", "Sent", "Fetched", "Time", "Failure"],
     answer.peers.map((one) => [
       one.peer, one.differences, one.pushed, one.pulled, `${one.seconds.toFixed(2)} s`,
@@ -585,7 +588,7 @@ async function repair(isDry, result, source) {
 const pages = {
   health: { title: "Health", content: health, isLive: true },
   traffic: { title: "Traffic", content: traffic, isLive: true },
-  person: { title: "Person", content: person },
+  person: { title: "Recipient", content: person },
   functions: { title: "Functions", content: functions },
   lists: { title: "Lists", content: lists },
   voters: { title: "Voters and repair", content: voters },
