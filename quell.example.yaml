@@ -1,67 +1,138 @@
-# The manual of every key of `quell serve --config FILE`.
+# Every configuration key of `quell serve --config FILE`. See Docs/reference/configuration.md.
 #
-# A key is also a flag and an environment variable: base_port, --base-port, QUELL_BASE_PORT.
-# Flags beat the environment, the environment beats this file. An unknown key is an error.
-# Each key below shows its default. Behind a `#` stands an example of a key that follows others
-# unless it is set, or has no default.
+# Each key is also an environment variable (base_port is QUELL_BASE_PORT). Most keys are also flags
+# (--base-port); the individual ports, the backup keys and witness are not. A flag overrides a
+# variable, and a variable overrides this file. An unknown key is an error.
+#
+# The values below are the defaults. A key that is commented out has no default, or has a default
+# that depends on other keys; its value is an example.
 
-# --- who this node is -------------------------------------------------------------------------
-name: n1                       # 1 to 64 letters, digits, `.`, `_`, `-`; unique in the cluster
-zone: z1                       # failure domain: a majority of voters must span two where voters do
-region: local                  # larger failure domain; for display and routing
+# --- Node identity -------------------------------------------------------------------------------
 
-# --- where it keeps things --------------------------------------------------------------------
-data: quell-data               # data directory; created 0700 where its parent exists; a local disk, never a network file system
-cluster_key: keys/cluster.key  # from `quell init keys`; opens the secrets in the data directory
-# admin_key_file: keys/admin.key   # read once, at bootstrap; default: beside cluster_key
+# Unique in the cluster: 1 to 64 letters, digits, `.`, `_` or `-`.
+name: n1
+# Failure domain. If the voters span several zones, a write must be stored in at least two.
+zone: z1
+# A cache node prefers upstream nodes in its own region and zone.
+region: local
 
-# --- which cluster ----------------------------------------------------------------------------
-bootstrap: false               # true creates a cluster, if the data directory is empty
-# voters: [n1, n2, n3]         # names of the voters at bootstrap: 1, 3 or 5; default: this node alone
-# join: [10.0.0.2:8103]        # peers to join; one that is up is enough, it tells of the others
-holds: all                     # all: a full copy; cache: the marks of those who are asked about, for seconds
-cache_memory: 64MiB            # with cache: most that it keeps; 16MiB to 64GiB
+# --- Files ---------------------------------------------------------------------------------------
 
-# --- doors ------------------------------------------------------------------------------------
-listen: 127.0.0.1              # address that listeners bind
-admin_listen: 127.0.0.1        # address that the admin port binds: keep it, admin keys travel in clear; default: listen
-# mail_listen: 127.0.0.1       # address that the doors for Postfix bind; default: none, they stay closed
-# lmtp_listen: 127.0.0.1       # address that the door for mails binds; default: none, it stays closed
-# mail_domain: m.example.com   # whose mail reaches that door: links then have an address and a return path there
-# authserv_id: mx.example.com  # mail server whose Authentication-Results say that an answer is of its author
-# advertise: 10.0.0.1          # host under which others reach this node; default: listen
-insecure_listen: false         # true allows plain HTTP beyond loopback; TLS belongs in a proxy
-base_port: 8100                # B; each port that is not set by itself is B + its offset
-# http_port: 8100              # B      public HTTP: /u/, /v1/check, ...
-# admin_port: 8101             # B + 1  admin HTTP: status, registers, metrics
-# resp_port: 8102              # B + 2  RESP, for any Redis client
-# peer_port: 8103              # B + 3  peers, TCP and UDP (held, so that a second node is refused)
-# policy_port: 8104            # B + 4  Postfix policy, with mail_listen
-# socketmap_port: 8105         # B + 5  Postfix socketmap, with mail_listen
-# lmtp_port: 8106              # B + 6  LMTP, with lmtp_listen
-idle_timeout: 620s             # silence after which a kept HTTP connection ends: longer than a balancer keeps it; 1s to 1h
-trusted_proxies: [127.0.0.0/8, "::1"]   # whose X-Forwarded-For names the client that limits hold for; none
-proxy_protocol: none           # networks whose connections begin with a PROXY header, to HTTP and RESP; 10.0.0.0/24
-# public_url: https://unsubscribe.example.com   # base of unsubscribe links; default: http://ADVERTISE:HTTP_PORT
+# Data directory, on a local disk. The node creates it with mode 0700 if its parent exists.
+data: quell-data
+# Key that all nodes share, created by `quell init`. It decrypts the secrets in the data directory.
+cluster_key: keys/cluster.key
+# First admin key, read only when the cluster is created. Default: admin.key next to cluster_key.
+# admin_key_file: keys/admin.key
 
-# --- promises ---------------------------------------------------------------------------------
-after_dark: serve              # after 10 minutes off: serve, or hold until `quell recover accept`
-dark_after: 10m                # off for longer, others may have gone on; at least staleness_bound
-# backup: /mnt/backups         # the node backs the cluster up by itself, into this directory
-backup_every: 24h              # and so often; from 1m to a week
-backup_increment_every: 1h     # what came since is added so often, and when a key is revoked
-backup_keep: 14                # the newest stay, with their increments
-# witness: /mnt/other/quell    # a file on another disk, which finds out disks that were put back
-mass_bounces: 1000             # hard bounces of one domain in ten minutes that put it on probation; 0: never
-staleness_bound: 60s           # S: the oldest proof of freshness that still allows; 5s to 10m
-policy: available              # past the acknowledgment deadline of 2 s: available | strict
-pull_rate: 8MiB                # a second, of pages of other nodes: for a node that joins or was away
-repair_interval: 60s           # between background repairs, 0 for never
+# --- Cluster membership --------------------------------------------------------------------------
 
-# --- machine ----------------------------------------------------------------------------------
-# loops: 2                     # serving loops; default: cores
-# busy_wait_us: 1000           # a thread stays awake so long for the next step of a write; default 0 with one core or a quota
-functions: built-in            # until one is deployed; built-in: compiled into the node, wasm: NAME.wasm in a sandbox
-# functions_dir: functions     # where unsubscribe.wasm, preferences.wasm and check.wasm are; default: beside the program
-state_memory: 64MiB            # for what functions keep, such as counts for caps; used only while one does
-log_level: info                # debug | info | notice | warning | error
+# Create a new cluster if the data directory is empty.
+bootstrap: false
+# With bootstrap: the names of the 1, 3 or 5 voters. Default: only this node.
+# voters: [n1, n2, n3]
+# Peer addresses of other nodes. One reachable node is enough to discover the rest.
+# join: [10.0.0.2:8103]
+# `all` stores a full copy of the data. `cache` runs a cache node, which queries upstream nodes.
+storage_mode: all
+# Memory limit for the cache of a cache node, from 16MiB to 64GiB.
+cache_memory: 64MiB
+
+# --- Listeners -----------------------------------------------------------------------------------
+
+# IP address that the public HTTP, RESP and peer listeners bind.
+listen: 127.0.0.1
+# IP address of the admin listener. Keep it on loopback, because admin keys are sent unencrypted.
+# Default: the value of listen.
+admin_listen: 127.0.0.1
+# IP address of the Postfix policy and socketmap listeners. Default: disabled.
+# postfix_listen: 127.0.0.1
+# IP address of the LMTP listener for inbound mail. Default: disabled.
+# lmtp_listen: 127.0.0.1
+# Address or host name at which other nodes reach this node. Default: the value of listen.
+# advertise: 10.0.0.1
+# Allow listeners on addresses other than loopback. They do not use TLS; put a TLS proxy in front.
+insecure_listen: false
+
+# Each port that you do not set individually is base_port plus an offset.
+base_port: 8100
+# http_port: 8100        # + 0: public HTTP (unsubscribe links, /v1/check, functions)
+# admin_port: 8101       # + 1: admin HTTP (status, settings, metrics)
+# resp_port: 8102        # + 2: RESP, for Redis clients
+# peer_port: 8103        # + 3: other nodes, TCP and UDP
+# policy_port: 8104      # + 4: Postfix policy, if postfix_listen is set
+# socketmap_port: 8105   # + 5: Postfix socketmap, if postfix_listen is set
+# lmtp_port: 8106        # + 6: LMTP, if lmtp_listen is set
+
+# --- Proxies and load balancers ------------------------------------------------------------------
+
+# Base URL of unsubscribe links. Default: http://ADVERTISE:HTTP_PORT.
+# public_url: https://unsubscribe.example.com
+# Networks whose X-Forwarded-For header identifies the client for rate limits, or `none`.
+trusted_proxies: [127.0.0.0/8, "::1"]
+# Networks whose HTTP and RESP connections start with a PROXY protocol header, such as 10.0.0.0/24.
+proxy_protocol: none
+# How long an idle HTTP connection stays open, from 1s to 1h. Set it above the load balancer's.
+idle_timeout: 620s
+
+# --- Inbound mail and bounces --------------------------------------------------------------------
+
+# Domain whose mail is delivered to the LMTP listener. Enables mailto links and return paths.
+# mail_domain: m.example.com
+# Mail server whose Authentication-Results headers are trusted to identify the sender of a reply.
+# authserv_id: mx.example.com
+# A domain goes on probation when this many of its recipients hard-bounce within ten minutes.
+# 0 disables probation.
+mass_bounces: 1000
+
+# --- Consistency and repair ----------------------------------------------------------------------
+
+# How long a node that is cut off from the voters may still allow mail, from 5s to 10m.
+# After that, its checks return `unknown`.
+staleness_bound: 60s
+# Response to an unsubscribe that a majority of voters has not stored within 2 s:
+# `available` returns 200, `strict` returns 503.
+write_policy: available
+# How long a voter may be offline before it must hear from the others to vote again.
+# It must be at least staleness_bound.
+max_offline: 10m
+# What a node does when it starts after more than max_offline: `serve`, or `hold` to fail closed
+# until you run `quell recover accept`.
+max_offline_action: serve
+# Time between background repairs. 0 disables them.
+repair_interval: 60s
+# Bytes per second that a new or returning node downloads from its peers to catch up.
+pull_rate: 8MiB
+
+# --- Backups -------------------------------------------------------------------------------------
+
+# Directory for scheduled backups. Default: no scheduled backups.
+# backup: /mnt/backups
+# Time between full backups, from 1m to 168h.
+backup_every: 24h
+# Time between incremental backups. The node also writes one when a key is revoked.
+backup_increment_every: 1h
+# Number of full backups to keep, with their increments.
+backup_keep: 14
+# File on another disk, with which the node detects that its own disk was restored from a snapshot.
+# witness: /mnt/other/quell
+
+# --- Functions -----------------------------------------------------------------------------------
+
+# How the shipped functions run until you deploy your own versions: `built-in` as native code, or
+# `wasm` as WebAssembly modules in the sandbox.
+functions: built-in
+# Directory with unsubscribe.wasm, preferences.wasm and check.wasm. Default: the installed modules.
+# functions_dir: functions
+# Memory limit for function state, such as frequency cap counters. Allocated only when it is used.
+state_memory: 64MiB
+
+# --- Performance and logging ---------------------------------------------------------------------
+
+# Number of threads that serve requests. Default: the number of cores.
+# worker_threads: 2
+# Microseconds that a thread busy-waits for the next step of a write.
+# Default: 1000, or 0 with one core or a CPU quota.
+# busy_wait_us: 1000
+# One of debug, info, notice, warning or error.
+log_level: info

@@ -8,11 +8,14 @@ import Token
 struct AdminKeyVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "admin-key",
-        abstract: "Add, list or retire keys of operators.",
+        abstract: "Add, list or revoke the admin keys of operators.",
         discussion: """
-            Each operator has one, and a leaked one is replaced while the cluster serves: add \
-            another, use it, and retire the old one with it. Both take the recovery key as well, \
-            which signs here and goes to no node: so a thief adds and retires nobody.
+            An admin key authenticates an operator to the admin listener. Give each operator a \
+            separate key. To replace a leaked key without downtime, add a new key, then use it to \
+            revoke the old one.
+
+            Adding or revoking a key also requires the recovery key, so a stolen admin key cannot \
+            do either. The recovery key signs the change locally and is never sent to a node.
 
             EXAMPLE
               quell admin-key add grace --recovery-key recovery.key > grace.key
@@ -24,9 +27,10 @@ struct AdminKeyVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Make a key; its text is shown once."
+            abstract: "Create an admin key and print it once."
         )
-        @Argument(help: "1 to 64 of a-z 0-9 . _ -") var name: String
+        @Argument(help: "Name: 1 to 64 characters of a-z 0-9 . _ -")
+        var name: String
         @OptionGroup var options: RosterOptions
 
         func run() throws {
@@ -48,7 +52,9 @@ struct AdminKeyVerb: ParsableCommand {
     }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List keys, not their texts.")
+        static let configuration = CommandConfiguration(
+            abstract: "List the IDs and names of admin keys."
+        )
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
@@ -59,9 +65,10 @@ struct AdminKeyVerb: ParsableCommand {
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the settings that stand by one key's signature."
+            abstract: "List the current settings that an admin key has signed."
         )
-        @Argument(help: "The key, as `list` shows it.") var id: String
+        @Argument(help: "ID of the key, from `quell admin-key list`.")
+        var id: String
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
@@ -75,9 +82,10 @@ struct AdminKeyVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Let a key count no more, for ever; the one that asks signs what stands."
+            abstract: "Revoke an admin key permanently; your key re-signs its settings."
         )
-        @Argument(help: "The key, as `list` shows it.") var id: String
+        @Argument(help: "ID of the key, from `quell admin-key list`.")
+        var id: String
         @OptionGroup var options: RosterOptions
 
         func run() throws {
@@ -100,7 +108,7 @@ struct AdminKeyVerb: ParsableCommand {
 
 /// Options of verbs that change who signs.
 struct RosterOptions: ParsableArguments {
-    @Option(name: .long, help: "File of the recovery key in use; - for standard input.")
+    @Option(name: .long, help: "File with the current recovery key; - reads standard input.")
     var recoveryKey: String
     @OptionGroup var register: RegisterOptions
 
@@ -111,10 +119,13 @@ struct RosterOptions: ParsableArguments {
         let key = try RecoveryKey(file: recoveryKey, in: "--recovery-key")
         let keys = try register.call { client throws(ClientError) in try client.adminKeys() }
         guard var word = RecoveryWord(roster: keys.roster, generation: keys.generation) else {
-            throw Failure(.unreachable, "the node does not know yet who signs; ask another one")
+            throw Failure(
+                .unreachable,
+                "the node does not have the list of admin keys yet; try another node"
+            )
         }
         change(&word)
-        let words = "admin keys that sign now: " + word.ids.joined(separator: " ")
+        let words = "valid admin keys: " + word.ids.joined(separator: " ")
         return (keys.generation, word.signature(by: key), words)
     }
 }

@@ -153,7 +153,7 @@ struct AudienceFiles {
         self.folder = folder
         let paths = AudienceFiles.names.map { "\(folder)/\($0)" }
         for path in [paths[0]] + paths.map({ $0 + ".part" }) where Files.isSame(path, list) {
-            throw Failure(.usage, "\(list): --into would write over it; name another folder")
+            throw Failure(.usage, "\(list): --into would overwrite it; choose another directory")
         }
         let disk = FileManager.default
         do {

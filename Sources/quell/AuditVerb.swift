@@ -6,14 +6,14 @@ import Foundation
 
 struct Audit: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "List mail that was sent after an opt-out.",
+        abstract: "Find mail in a send log that went out after an opt-out.",
         discussion: """
-            The log is CSV with a line that names the columns address and sent, and where it has \
-            them stream and topic; or one JSON object a line with these names. The key needs the \
-            scopes link, export and suppress.
+            The log is a CSV file with a header line and the columns address and sent, and \
+            optionally stream and topic. NDJSON with the same field names also works. The API key \
+            needs the scopes link, export and suppress.
 
-            Exit code 0: nothing was sent that should not have been; 1: something was; 2: nothing \
-            was found, and not every message could be judged.
+            Exit code 0: no violation was found. 1: at least one was found. 2: none was found, but \
+            some messages could not be evaluated.
 
             EXAMPLE
               quell audit --sent sent.csv --stream marketing --topic news
@@ -25,30 +25,36 @@ struct Audit: ParsableCommand {
     private static let windowCount = 1_000_000
     private static let pieceBytes = 1 << 20
 
-    @Option(name: .long, help: "The log; - reads standard input.")
+    @Option(name: .long, help: "The send log; - reads standard input.")
     var sent: String
-    @Option(name: .long, help: "Stream of messages whose row names none.")
+    @Option(name: .long, help: "Stream for rows that do not name one.")
     var stream: String?
-    @Option(name: .long, help: "Topic of messages whose row names none. (default: any)")
+    @Option(name: .long, help: "Topic for rows that do not name one. (default: any)")
     var topic: String?
-    @Option(name: .long, help: "Name of the column of addresses. (default: found)")
+    @Option(name: .long, help: "Name of the address column. (default: detected)")
     var addressColumn: String?
-    @Option(name: .long, help: "Name of the column of times. (default: found)")
+    @Option(name: .long, help: "Name of the column with the send time. (default: detected)")
     var timeColumn: String?
     @Option(
         name: .long,
         parsing: .unconditional,
-        help: "Zone of times without one, as UTC or +02:00. (default: any)"
+        help: "Time zone for times that lack one, such as UTC or +02:00. (default: any)"
     )
     var zone: String?
-    @Option(name: .long, help: "A stream of receipts and the like; repeatable.")
+    @Option(name: .long, help: "A stream that carries transactional mail; repeatable.")
     var transactional: [String] = []
-    @Option(name: .long, help: "How long after an opt-out mail may still go out, as 60s or 10d.")
+    @Option(
+        name: .long,
+        help: "How long after an opt-out sending is still tolerated, such as 60s or 10d."
+    )
     var grace = "60s"
-    @Flag(name: .long, help: "Count what was too late for GDPR, Gmail, Yahoo, CAN-SPAM and CASL.")
+    @Flag(
+        name: .long,
+        help: "Count the messages that missed the GDPR, Gmail, Yahoo, CAN-SPAM and CASL deadlines."
+    )
     var deadlines = false
     @OptionGroup var target: Target
-    @Flag(name: .long, help: "One JSON object a finding, and one at the end.")
+    @Flag(name: .long, help: "Print one JSON object per finding, then a summary object.")
     var json = false
 
     /// What all windows add up to.
@@ -70,7 +76,10 @@ struct Audit: ParsableCommand {
         rules.graceMillis = try graceMillis()
         rules.measuresDelays = deadlines
         guard !deadlines || rules.graceMillis <= 172_800_000 else {
-            throw Failure(.usage, "--grace \(grace) would hide what is later than 48 hours")
+            throw Failure(
+                .usage,
+                "--grace \(grace) is too long for --deadlines; the maximum is 48 hours"
+            )
         }
         let doors = try target.publicDoors()
         let nodes = try EveryNode(doors)
@@ -162,7 +171,7 @@ struct Audit: ParsableCommand {
 
     private func end(_ log: SentLog, _ total: Total, _ nodes: EveryNode) throws {
         if let name = log.timeName, timeColumn == nil, name != "sent" {
-            note("times are those of the column `\(name)`; --time-column names another")
+            note("send times are read from the column `\(name)`; change this with --time-column")
         }
         for fault in log.faults { note("line \(fault.line): \(fault.why)") }
         var wholeSince: String?

@@ -8,12 +8,14 @@ import Node
 
 struct BackupCheck {
     let path: String
+    let isJSON: Bool
 
     func run() throws {
         var (links, faults) = try named()
         links.removeAll { link in
             do throws(BackupFault) {
-                print(try BackupFile.check(link.path).line(link.path))
+                let head = try BackupFile.check(link.path)
+                if !isJSON { print(head.line(link.path)) }
                 return false
             } catch {
                 faults.append("\(link.path) \(error)")
@@ -22,9 +24,18 @@ struct BackupCheck {
         }
         let chains = BackupChains(links)
         faults += chains.holes
+        if isJSON {
+            let rows: [String] = links.map { JSONText.object($0.head.members($0.path)) }
+            print(
+                JSONText.object([
+                    ("backups", .list(rows)), ("whole_until", .time(chains.wholeText)),
+                    ("faults", .texts(faults)),
+                ])
+            )
+        }
         guard let last = faults.popLast() else { return }
         for fault in faults { note("quell: \(fault)") }
-        let rest = links.isEmpty ? "" : "; the others are whole until \(chains.wholeText)"
+        let rest = links.isEmpty ? "" : "; the other backups are complete until \(chains.wholeText)"
         throw Failure(.no, last + rest)
     }
 
@@ -34,7 +45,7 @@ struct BackupCheck {
             let (found, strange) = try BackupFolder.backups(in: path, of: nil)
             let faults = strange.map { "\($0.path) \($0.fault)" }
             let isEmpty = found.isEmpty && strange.isEmpty
-            return (BackupChains(found).links, isEmpty ? ["\(path) holds no backup"] : faults)
+            return (BackupChains(found).links, isEmpty ? ["\(path) contains no backup"] : faults)
         }
         let head: BackupHead
         do throws(BackupFault) { head = try BackupFile(path).head } catch {
@@ -48,6 +59,14 @@ struct BackupCheck {
 }
 
 extension BackupHead {
+    /// The JSON fields that describe its file.
+    func members(_ path: String) -> [(String, JSONText.Value)] {
+        [
+            ("path", .text(path)), ("whole_until", .time(wholeText)),
+            ("marks", .count(marksCount)), ("increment", .flag(parent != nil)),
+        ]
+    }
+
     /// What is printed of its file.
     func line(_ path: String) -> String {
         "\(path)\twhole until \(wholeText)\t\(marksCount) marks" + (parent == nil ? "" : " changed")

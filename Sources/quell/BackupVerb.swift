@@ -13,13 +13,14 @@ import Node
 
 struct Backup: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Write a backup of the whole cluster, or check one.",
+        abstract: "Back up the cluster, or check existing backups.",
         discussion: """
-            One node gives the copy while it serves, and restores it once to prove it. The file is \
-            sealed for the recovery key of `quell init`: without that nobody reads it. Exit code \
-            0: everything that was acknowledged before the command is in it. 2: it is whole only \
-            up to an earlier moment, since the node has no majority. 1: a checked file is \
-            damaged, or one that it adds to is missing.
+            One node creates the backup while it keeps serving, and tests it with a trial restore. \
+            The file is encrypted and can be read only with the recovery key from `quell init`.
+
+            Exit code 0: the backup has every write that was acknowledged before the command \
+            started. 1: --check found a damaged file, or an increment whose parent is missing. 2: \
+            the node cannot reach a majority of voters, so recent opt-outs may be missing.
 
             EXAMPLE
               quell backup --to /mnt/backups --keep 14
@@ -29,44 +30,76 @@ struct Backup: ParsableCommand {
             """
     )
 
-    @Option(name: .long, help: "A file; a directory, for a file named by the time; - for output.")
+    @Option(
+        name: .long,
+        help: """
+            Where to write: a file, a directory (the file is named by time), or - for standard \
+            output.
+            """
+    )
     var to: String?
-    @Flag(name: .long, help: "Write only what came since the last backup in that directory.")
+    @Flag(
+        name: .long,
+        help: "Write only the changes since the latest backup in the --to directory."
+    )
     var increment = false
-    @Option(name: .long, help: "Write only what came since this backup; its first 64 KiB will do.")
+    @Option(
+        name: .long,
+        help: "Write only the changes since this backup file; its first 64 KiB are enough."
+    )
     var after: String?
-    @Option(name: .long, help: "Keep so many full backups in that directory, and their increments.")
+    @Option(
+        name: .long,
+        help: """
+            Keep this many full backups and their increments in the --to directory; delete older \
+            ones.
+            """
+    )
     var keep: Int?
-    @Option(name: .long, help: "Read a backup, or a directory of them; needs no key and no node.")
+    @Option(
+        name: .long,
+        help: "Verify a backup file or a directory of backups; needs no key and no node."
+    )
     var check: String?
     @OptionGroup var target: Target
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     func validate() throws {
         guard (to == nil) != (check == nil) else {
             throw ValidationError("Pass --to FILE, DIR or -, or --check FILE.")
         }
+        guard !json || to != "-" else {
+            throw ValidationError("--json and --to - both write to standard output; use only one.")
+        }
         guard keep.map({ $0 > 0 }) ?? true else {
             throw ValidationError("--keep takes a number from 1.")
         }
         guard !increment || to.map(BackupFolder.isFolder) ?? false else {
-            throw ValidationError("--increment belongs to a directory that exists; or use --after.")
+            throw ValidationError(
+                "--increment requires --to with an existing directory; otherwise use --after."
+            )
         }
         guard keep == nil || to.map(BackupFolder.isFolder) ?? false else {
-            throw ValidationError("--keep belongs to a directory that exists.")
+            throw ValidationError("--keep requires --to with an existing directory.")
         }
     }
 
     func run() throws {
-        if let check { return try BackupCheck(path: check).run() }
+        if let check { return try BackupCheck(path: check, isJSON: json).run() }
         guard let to else { return }
         let made = to == "-" ? try write(to: .standardOutput) : try write(toFileAt: to)
         if increment || after != nil, made.head.parent == nil {
-            note("quell: this is a full backup: there is none to add to, or too much came since")
+            note(
+                "quell: this is a full backup: there is no earlier backup, or too much has "
+                    + "changed since"
+            )
         }
         guard made.isWhole else {
             note(
-                "quell: the node has no majority: opt-outs from \(made.head.wholeText) on may "
-                    + "be missing in this backup" + (keep == nil ? "" : "; none was removed")
+                "quell: the node cannot reach a majority of voters: opt-outs since "
+                    + "\(made.head.wholeText) may be missing from this backup"
+                    + (keep == nil ? "" : "; no old backup was removed")
             )
             finish(.unknown)
         }
@@ -115,15 +148,24 @@ struct Backup: ParsableCommand {
             throw Failure(.configuration, "\(name): cannot be written; check the directory")
         }
         try Files.keepNames(of: name)
-        print(head.line(name))
+        if !json { print(head.line(name)) }
+        var removed: [String] = []
+        // The backup exists, so report it even if an old one cannot be removed.
+        defer {
+            let rest: [(String, JSONText.Value)] = [
+                ("complete", .flag(isWhole)), ("removed", .texts(removed)),
+            ]
+            if json { print(JSONText.object(head.members(name) + rest)) }
+        }
         if isFolder, isWhole, let keep {
             let (found, strange) = try BackupFolder.backups(in: path, of: head.clusterID)
-            for (path, fault) in strange { note("quell: \(path) \(fault); it stays") }
+            for (path, fault) in strange { note("quell: \(path) \(fault); it was not removed") }
             for old in BackupChains(found).expired(keeping: keep) {
                 guard unsafe unlink(old) == 0 else {
                     throw Failure(.configuration, "\(old): cannot be removed; remove it by hand")
                 }
-                print("removed \(old)")
+                removed.append(old)
+                if !json { print("removed \(old)") }
             }
         }
         return (head, isWhole)
@@ -149,7 +191,7 @@ struct Backup: ParsableCommand {
             }
             return (try write(backup, from: client, to: file), backup.isWhole)
         }
-        throw refusal ?? Failure(.configuration, "no node is named")
+        throw refusal ?? Failure(.configuration, "no node address is configured")
     }
 
     private func write(
@@ -166,7 +208,10 @@ struct Backup: ParsableCommand {
             let bytes: [UInt8]
             do throws(ClientError) { bytes = try client.piece(number, of: backup) } catch {
                 let why = Failure(error)
-                throw Failure(why.code, "\(why); what was written is no backup, so begin again")
+                throw Failure(
+                    why.code,
+                    "\(why); the backup is incomplete, so run the command again"
+                )
             }
             if bytes.isEmpty { break }
             if head == nil { head = try BackupHead(whole: bytes) }
@@ -179,7 +224,7 @@ struct Backup: ParsableCommand {
             let line = "\r\(head.marksCount) marks: \(count >> 20) MiB written"
             FileHandle.standardError.write(Data(line.utf8))
         }
-        guard let head else { throw Failure(.internal, "the node gave an empty backup") }
+        guard let head else { throw Failure(.internal, "the node returned an empty backup") }
         return head
     }
 }

@@ -6,17 +6,18 @@ import Foundation
 
 struct Check: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Ask whether mail may be sent to an address.",
+        abstract: "Check whether mail may be sent to an address.",
         discussion: """
-            Exit code 0: every address may be mailed. 1: at least one may not. 2: the node cannot \
-            know, so do not send now. Only 0 means send.
+            Exit code 0: every address may be mailed. 1: at least one may not. 2: the answer is \
+            unknown, so do not send now. Send only on 0.
 
-            --file takes a list as `quell import` does, of any length. Each person gets a line, or \
-            with --into DIR one in DIR/may-send.txt, must-not.txt or ask-again.txt. These are \
-            there once the whole list was asked about; then send to may-send.txt alone.
+            --file checks a list of any length, in the formats that `quell import` reads, and \
+            prints one line per recipient. With --into DIR, the command splits the list into \
+            may-send.txt, must-not.txt and ask-again.txt. These files appear after the whole list \
+            is checked. Send only to may-send.txt.
 
-            Without --topic it is about any mail of the stream, with --stream '*' about any mail \
-            at all: whoever stopped some of it may not be mailed.
+            Without --topic, the check covers the whole stream; with --stream '*', it covers all \
+            mail. A recipient who opted out of any part of that mail is denied.
 
             EXAMPLE
               quell check ada@example.com --stream marketing --topic news
@@ -25,28 +26,36 @@ struct Check: ParsableCommand {
             """
     )
 
-    @Argument(help: "Addresses; - reads them from standard input, one a line.")
+    @Argument(help: "Addresses to check; - reads them from standard input, one per line.")
     var addresses: [String] = []
-    @Option(name: .long, help: "A list of people in place of ADDRESS; what `quell import` reads.")
+    @Option(
+        name: .long,
+        help: "A recipient list to check instead, in any format that `quell import` reads."
+    )
     var file: String?
-    @Option(name: .long, help: "Column of the addresses, by name or number. (default: found)")
+    @Option(
+        name: .long,
+        help: "With --file: name or number of the address column. (default: detected)"
+    )
     var column: String?
-    @Option(name: .long, help: "With --file: the folder of the three lists.")
+    @Option(name: .long, help: "With --file: directory for the three result files.")
     var into: String?
     @OptionGroup var scope: ScopeOptions
     @Option(
         name: .long,
-        help: "Your name for the message, where a function counts them: asked again it counts once."
+        help: """
+            Your ID for the message. A frequency cap counts repeated checks with the same ID once.
+            """
     )
     var message: String?
     @OptionGroup var target: Target
-    @Flag(name: .long, help: "Print the node's JSON.")
+    @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
 
     func validate() throws {
         try Given.validate(addresses, file: file)
         guard file != nil || into == nil && column == nil else {
-            throw ValidationError("--into and --column belong to --file.")
+            throw ValidationError("--into and --column require --file.")
         }
     }
 
@@ -131,8 +140,8 @@ struct Check: ParsableCommand {
             // Nothing was read at all: the wrong file, or an empty one.
             throw Failure(tally.rows == 0 ? .usage : .rejectedRows, fault.description)
         }
-        guard tally.rows > 0 else { throw Failure(.usage, "\(file) holds no address") }
-        if let obstacle = tally.obstacle { note("some are not known: \(obstacle)") }
+        guard tally.rows > 0 else { throw Failure(.usage, "\(file) contains no address") }
+        if let obstacle = tally.obstacle { note("some results are unknown: \(obstacle)") }
         if files != nil {
             try files?.finish()
             print(json ? tally.json(meter.seconds) : tally.words(meter.seconds))
@@ -204,7 +213,7 @@ private struct AudienceTally {
             counts[result.mayBeSent ? 0 : result.isFinal ? 1 : 2] += 1
         }
         guard !answer.results.allSatisfy(\.isKnown) else { return }
-        obstacle = answer.obstacle ?? "no node can vouch for what it knows now"
+        obstacle = answer.obstacle ?? "no node can confirm that its data is current"
     }
 
     /// Only a list that may be written to as a whole ends with 0.

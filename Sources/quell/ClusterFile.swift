@@ -45,10 +45,13 @@ struct ClusterFile: Codable, Equatable, Sendable {
         do {
             file = try JSONDecoder().decode(ClusterFile.self, from: Data(bytes))
         } catch {
-            throw Failure(.configuration, "\(path): no cluster.json; start `quell dev` again")
+            throw Failure(
+                .configuration,
+                "\(path): not a valid cluster.json; run `quell dev` again"
+            )
         }
         guard !file.nodes.isEmpty, file.nodes.allSatisfy({ !$0.command.isEmpty }) else {
-            throw Failure(.configuration, "\(path): names no node; start `quell dev` again")
+            throw Failure(.configuration, "\(path): lists no node; run `quell dev` again")
         }
         return file
     }

@@ -9,10 +9,11 @@ import Token
 struct ClusterKeyVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster-key",
-        abstract: "Change the key that nodes share.",
+        abstract: "Rotate the cluster key, which all nodes share.",
         discussion: """
-            A new key goes from you to each node, never from node to node: copy the file to all \
-            of them, cache nodes too. They read it within a second, and no link ends.
+            Nodes never send the cluster key to each other. After adding a key, copy the file to \
+            every node, including cache nodes. Each node reloads it within a second and keeps its \
+            peer connections open.
 
             EXAMPLE
               quell cluster-key add keys/cluster.key
@@ -24,32 +25,40 @@ struct ClusterKeyVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Add a new key to a cluster.key, and print its id; asks no node."
+            abstract: "Add a new key to a local cluster.key file and print its ID."
         )
-        @Argument(help: "The file cluster.key.") var file: String
+        @Argument(help: "Path of the cluster.key file.")
+        var file: String
+        @Flag(name: .long, help: "Print the result as JSON.")
+        var json = false
 
         func run() throws {
             let path = URL(filePath: file).resolvingSymlinksInPath().path
             var about = stat()
             guard unsafe stat(path, &about) == 0, about.st_mode & S_IFMT == S_IFREG,
                 let keys = ClusterKeyFile(text: try Given.keyFile(path, in: "FILE"))
-            else { throw Failure(.configuration, "FILE: no cluster key; name cluster.key") }
+            else {
+                throw Failure(
+                    .configuration,
+                    "FILE: not a cluster key; pass the path of cluster.key"
+                )
+            }
             let key = ClusterKey.random()
             try Files.replace(path, Array(keys.text(adding: key).utf8), mode: about.st_mode & 0o777)
             // Written by root, it must stay readable for the node.
             if unsafe chown(path, about.st_uid, about.st_gid) != 0 {
-                note("note: the file is yours now; see that the node can still read it")
+                note("note: you now own the file; make sure that the node can still read it")
             }
             let digits = String(key.id, radix: 16)
             let id = String(repeating: "0", count: 16 - digits.count) + digits
-            print(id)
+            print(json ? JSONText.object([("id", .text(id))]) : id)
             note("copy the file to every node, then: quell cluster-key use \(id)")
         }
     }
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List keys, and who is not known to have them."
+            abstract: "List cluster keys and the nodes that may still lack each one."
         )
         @OptionGroup var options: RegisterOptions
 
@@ -61,9 +70,10 @@ struct ClusterKeyVerb: ParsableCommand {
 
     struct Use: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Seal with a key from now on; the one before is still accepted."
+            abstract: "Encrypt with this key from now on; nodes still accept the old key."
         )
-        @Argument(help: "The key, as `add` printed it.") var id: String
+        @Argument(help: "ID of the key, as printed by `quell cluster-key add`.")
+        var id: String
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
@@ -77,12 +87,16 @@ struct ClusterKeyVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Accept a key no more, for ever, once every node has the one in use."
+            abstract: "Revoke a key permanently, once every node has the current key."
         )
-        @Argument(help: "The key, as `list` shows it.") var id: String
+        @Argument(help: "ID of the key, from `quell cluster-key list`.")
+        var id: String
         @Flag(
             name: .long,
-            help: "At once: whoever lacks the key in use is cut off until it has it."
+            help: """
+                Revoke immediately. A node that lacks the current key is disconnected until it has \
+                it.
+                """
         )
         var leaked = false
         @OptionGroup var options: RegisterOptions

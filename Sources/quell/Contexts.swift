@@ -43,13 +43,13 @@ struct ContextFile: Codable, Equatable, Sendable {
         guard let path, FileManager.default.fileExists(atPath: path) else { return ContextFile() }
         let bytes = try Files.read(path, limitBytes: 1_048_576)
         do { return try JSONDecoder().decode(ContextFile.self, from: Data(bytes)) } catch {
-            throw Failure(.configuration, "\(path): cannot be read as contexts; mend or remove it")
+            throw Failure(.configuration, "\(path): cannot be read as contexts; fix or remove it")
         }
     }
 
     func write() throws(Failure) {
         guard let path = ContextFile.path else {
-            throw Failure(.configuration, "HOME is not set, so there is no place for contexts")
+            throw Failure(.configuration, "HOME is not set, so contexts cannot be saved")
         }
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
@@ -65,11 +65,22 @@ struct ContextFile: Codable, Equatable, Sendable {
         try Files.replace(path, Array(text) + [0x0A], mode: 0o600)
     }
 
+    /// What `--json` prints: every context, without its keys.
+    var json: String {
+        let rows: [String] = contexts.sorted { $0.key < $1.key }.map { name, context in
+            JSONText.object([
+                ("name", .text(name)), ("nodes", .texts(context.nodes)),
+                ("admin_nodes", .texts(context.adminNodes)), ("tenant", .maybe(context.tenant)),
+            ])
+        }
+        return JSONText.object([("current", .maybe(current)), ("contexts", .list(rows))])
+    }
+
     /// A context by its name.
     func named(_ name: String) throws(Failure) -> Context {
         guard let context = contexts[name] else {
             let known = contexts.keys.sorted().joined(separator: ", ")
-            let all = known.isEmpty ? "there is none yet" : "there are: \(known)"
+            let all = known.isEmpty ? "no contexts are defined" : "available contexts: \(known)"
             throw Failure(.configuration, "no context `\(name)`; \(all)")
         }
         return context
@@ -79,8 +90,11 @@ struct ContextFile: Codable, Equatable, Sendable {
 struct ContextVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "context",
-        abstract: "Name clusters, so that every verb finds them.",
+        abstract: "Save the addresses and keys of a cluster under a name.",
         discussion: """
+            Commands use the current context when no flag, variable or local `quell dev` cluster \
+            selects another cluster.
+
             EXAMPLE
               quell context add prod --url n1:8100,n2:8100 --key @worker.key
               quell check ada@example.com --stream marketing
@@ -92,20 +106,23 @@ struct ContextVerb: ParsableCommand {
 struct ContextAdd: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "add",
-        abstract: "Add a cluster, or replace it; from then on it is the current one."
+        abstract: "Add or replace a context and make it the current one."
     )
 
-    @Argument(help: "Its name here.") var name: String
-    @Option(name: .long, help: "Public listeners of its nodes, n1:8100,n2:8100.")
+    @Argument(help: "Name of the context.")
+    var name: String
+    @Option(name: .long, help: "Public listeners of the nodes, such as n1:8100,n2:8100.")
     var url: String?
-    @Option(name: .long, help: "File with the API key, @FILE; - reads standard input.")
+    @Option(name: .long, help: "File with the API key, as @FILE; - reads standard input.")
     var key: String?
-    @Option(name: .long, help: "Admin listeners of its nodes, 127.0.0.1:8101.")
+    @Option(name: .long, help: "Admin listeners of the nodes, such as 127.0.0.1:8101.")
     var adminURL: String?
-    @Option(name: .long, help: "File with the admin key, @FILE; - reads standard input.")
+    @Option(name: .long, help: "File with the admin key, as @FILE; - reads standard input.")
     var adminKey: String?
-    @Option(name: .long, help: "Tenant of verbs that need one.")
+    @Option(name: .long, help: "Default tenant for commands that take --tenant.")
     var tenant: String?
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     func run() throws {
         let context = Context(
@@ -122,13 +139,13 @@ struct ContextAdd: ParsableCommand {
             (context.nodes, context.key, "--url and --key"),
             (context.adminNodes, context.adminKey, "--admin-url and --admin-key"),
         ] where nodes.isEmpty != (key == nil) {
-            throw Failure(.usage, "\(flags) belong together; pass both or neither")
+            throw Failure(.usage, "\(flags) must be used together")
         }
         var file = try ContextFile.read()
         file.contexts[name] = context
         file.current = name
         try file.write()
-        print("\(name) is the current context")
+        print(json ? file.json : "\(name) is the current context")
     }
 
     /// The file's absolute path, or the key from standard input; never a key from the command line.
@@ -148,25 +165,32 @@ struct ContextUse: ParsableCommand {
         abstract: "Make a context the current one."
     )
 
-    @Argument(help: "Its name.") var name: String
+    @Argument(help: "Name of the context.")
+    var name: String
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     func run() throws {
         var file = try ContextFile.read()
         _ = try file.named(name)
         file.current = name
         try file.write()
-        print("\(name) is the current context")
+        print(json ? file.json : "\(name) is the current context")
     }
 }
 
 struct ContextList: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "Show all contexts; * marks the current one."
+        abstract: "List all contexts; * marks the current one."
     )
+
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     func run() throws {
         let file = try ContextFile.read()
+        if json { return print(file.json) }
         for (name, context) in file.contexts.sorted(by: { $0.key < $1.key }) {
             let nodes = context.nodes + context.adminNodes
             print("\(name == file.current ? "*" : " ") \(name)\t\(nodes.joined(separator: ","))")
@@ -177,10 +201,13 @@ struct ContextList: ParsableCommand {
 struct ContextRemove: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rm",
-        abstract: "Forget a context; nothing changes in its cluster."
+        abstract: "Delete a context; the cluster itself is not changed."
     )
 
-    @Argument(help: "Its name.") var name: String
+    @Argument(help: "Name of the context.")
+    var name: String
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     func run() throws {
         var file = try ContextFile.read()
@@ -188,6 +215,6 @@ struct ContextRemove: ParsableCommand {
         file.contexts[name] = nil
         if file.current == name { file.current = nil }
         try file.write()
-        print("\(name) is forgotten")
+        print(json ? file.json : "\(name) is forgotten")
     }
 }

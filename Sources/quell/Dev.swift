@@ -4,14 +4,15 @@ import ArgumentParser
 import Client
 import Foundation
 import Glibc
+import Node
 
 struct Dev: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Start a local cluster of real processes with a demo tenant.",
+        abstract: "Start or stop a local development cluster with a demo tenant.",
         discussion: """
-            Nodes listen on loopback. The tenant `demo` has the streams `marketing` (topics \
-            news and offers) and `transactional` (topic receipts). Running it again on the same \
-            directory starts the same cluster again.
+            The nodes listen on loopback. The tenant `demo` has the streams `marketing` (topics \
+            news and offers) and `transactional` (topic receipts). Running the command again with \
+            the same directory restarts the same cluster.
 
             EXAMPLE
               quell dev --detach
@@ -26,46 +27,87 @@ struct Dev: ParsableCommand {
 struct DevStart: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "start",
-        abstract: "Start the cluster. (default)"
+        abstract: "Start the local cluster."
     )
 
-    @Option(name: .long, help: "Number of nodes, 1 to 9; the first 1, 3 or 5 vote.")
+    @Option(name: .long, help: "Number of nodes, 1 to 9; the first 1, 3 or 5 are voters.")
     var nodes = 3
-    @Option(name: .long, help: "Nodes that hold a cache and no marks, 0 to 9, behind the others.")
+    @Option(name: .long, help: "Number of additional cache nodes, 0 to 9.")
     var caches = 0
-    @Option(name: .long, help: "Directory of keys, data, logs and cluster.json.")
+    @Option(name: .long, help: "Directory for keys, data, logs and cluster.json.")
     var dir = ".quell/dev"
     @Option(
         name: .long,
-        help: "First port; node i gets ten ports from base + 10 i. (default: as before, else 8100)"
+        help: """
+            First port; each node uses a block of ten ports. (default: as in the last run, else \
+            8100)
+            """
     )
     var basePort: Int?
-    @Flag(name: .long, help: "Return when all nodes are ready.")
+    @Flag(name: .long, help: "Run in the background; return when all nodes are ready.")
     var detach = false
-    @Option(name: .long, help: "As in `quell serve`.")
+    @Option(
+        name: .long,
+        help: """
+            How long a node that is cut off from the voters may still allow mail before it returns \
+            `unknown`. (default: 60s)
+            """
+    )
     var stalenessBound: String?
-    @Option(name: .long, help: "As in `quell serve`.")
-    var policy: String?
-    @Option(name: .long, help: "As in `quell serve`.")
+    @Option(
+        name: .long,
+        help: """
+            Response to an unsubscribe that a majority of voters has not stored within 2 s: \
+            `available` returns 200, `strict` returns 503. (default: available)
+            """
+    )
+    var writePolicy: String?
+    @Option(name: .long, help: "Base URL of unsubscribe links, such as https://u.example.com.")
     var publicURL: String?
-    @Option(name: .long, help: "As in `quell serve`.")
-    var loops: String?
-    @Option(name: .long, help: "As in `quell serve`.")
+    @Option(name: .long, help: "Number of threads that serve requests. (default: number of cores)")
+    var workerThreads: String?
+    @Option(name: .long, help: "Time between background repairs; 0 disables them. (default: 60s)")
     var repairInterval: String?
-    @Option(name: .long, help: "As in `quell serve`.")
-    var holds: String?
-    @Option(name: .long, help: "As in `quell serve`.")
+    @Option(name: .long, help: "Only `all` is accepted here; use --caches to add cache nodes.")
+    var storageMode: String?
+    @Option(name: .long, help: "Domain whose mail is delivered to the LMTP listener.")
     var mailDomain: String?
-    @Option(name: .long, help: "As in `quell serve`.")
+    @Option(
+        name: .long,
+        help: "Name of the mail server whose Authentication-Results headers are trusted."
+    )
     var authservID: String?
-    @Option(name: .long, help: "As in `quell serve`.")
+    @Option(
+        name: .long,
+        help: """
+            Number of recipients of one domain that must hard-bounce within ten minutes to put the \
+            domain on probation; 0 disables this. (default: 1000)
+            """
+    )
     var massBounces: String?
-    @Option(name: .long, help: "As in `quell serve`.")
+    @Option(
+        name: .long,
+        help: """
+            Microseconds that a thread busy-waits for the next step of a write; 0 disables this. \
+            (default: 1000; 0 with one core or a CPU quota)
+            """
+    )
     var busyWaitUs: String?
-    @Option(name: .long, help: "As in `quell serve`.")
+    @Option(
+        name: .long,
+        help: """
+            How the shipped functions run: `built-in` as native code, or `wasm` in the sandbox. \
+            (default: built-in)
+            """
+    )
     var functions: String?
-    @Option(name: .long, help: "As in `quell serve`.")
+    @Option(name: .long, help: "Directory with the .wasm modules of the shipped functions.")
     var functionsDir: String?
+
+    // The names before release 0.3.0; see `ConfigKey.alias`.
+    @Option(name: .long, help: .hidden) var policy: String?
+    @Option(name: .long, help: .hidden) var loops: String?
+    @Option(name: .long, help: .hidden) var holds: String?
 
     func run() throws {
         guard (1...9).contains(nodes) else {
@@ -74,8 +116,13 @@ struct DevStart: ParsableCommand {
         guard (0...9).contains(caches) else {
             throw Failure(.usage, "--caches \(caches): choose 0 to 9")
         }
-        guard holds != "cache" else {
-            throw Failure(.usage, "--holds cache: use --caches N; some nodes must hold all")
+        for (key, value, old) in renamed where value != nil && old != nil {
+            let error = ConfigError.setTwice(as: key.flag, and: key.aliasFlag ?? "")
+            throw Failure(.configuration, error.description)
+        }
+        guard (storageMode ?? holds) != "cache" else {
+            let flag = holds == nil ? "--storage-mode" : "--holds"
+            throw Failure(.usage, "\(flag) cache: use --caches N; some nodes must store all data")
         }
         var cluster = DevCluster(
             directory: dir,
@@ -89,11 +136,22 @@ struct DevStart: ParsableCommand {
         if !detach { try cluster.watch() }
     }
 
+    /// Options that have an alias, with the value given under each name.
+    private var renamed: [(key: ConfigKey, value: String?, old: String?)] {
+        [
+            (.policy, writePolicy, policy), (.loops, workerThreads, loops),
+            (.holds, storageMode, holds),
+        ]
+    }
+
+    /// An alias is passed on as typed, so that a node's error names the flag that the user wrote.
     private var forwarded: [(flag: String, value: String?)] {
         [
-            ("--staleness-bound", stalenessBound), ("--policy", policy),
-            ("--public-url", publicURL), ("--loops", loops),
-            ("--repair-interval", repairInterval), ("--holds", holds),
+            ("--staleness-bound", stalenessBound), ("--write-policy", writePolicy),
+            ("--policy", policy), ("--public-url", publicURL),
+            ("--worker-threads", workerThreads), ("--loops", loops),
+            ("--repair-interval", repairInterval), ("--storage-mode", storageMode),
+            ("--holds", holds),
             ("--mail-domain", mailDomain), ("--authserv-id", authservID),
             ("--mass-bounces", massBounces), ("--busy-wait-us", busyWaitUs),
             ("--functions", functions), ("--functions-dir", functionsDir.map(DevCluster.absolute)),
@@ -104,10 +162,10 @@ struct DevStart: ParsableCommand {
 struct DevStop: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "stop",
-        abstract: "Stop the cluster's nodes, also restarted or suspended ones."
+        abstract: "Stop all nodes of the local cluster, including suspended ones."
     )
 
-    @Option(name: .long, help: "Directory of the cluster.")
+    @Option(name: .long, help: "Directory of the local cluster.")
     var dir = ".quell/dev"
 
     func run() throws {

@@ -86,8 +86,8 @@ struct DevCluster {
             guard oldCount == nodesCount else {
                 throw Failure(
                     .configuration,
-                    "\(directory) holds a cluster of \(oldCount) nodes, not \(nodesCount); "
-                        + "pass --nodes \(oldCount), or another --dir"
+                    "\(directory) contains a cluster of \(oldCount) nodes, not "
+                        + "\(nodesCount); pass --nodes \(oldCount), or another --dir"
                 )
             }
             file = old
@@ -117,7 +117,7 @@ struct DevCluster {
         var command = [
             try executable(), "serve", "--name", name, "--data", home, "--base-port", "\(base)",
             "--zone", "z\(isCache ? (index - nodesCount) % nodesCount + 1 : index + 1)",
-            "--cluster-key", directory + "/keys/cluster.key", "--mail-listen", "127.0.0.1",
+            "--cluster-key", directory + "/keys/cluster.key", "--postfix-listen", "127.0.0.1",
             "--lmtp-listen", "127.0.0.1",
         ]
         if voters.contains(name) {
@@ -129,13 +129,14 @@ struct DevCluster {
             ? (0..<nodesCount).map { ($0 + index - nodesCount) % nodesCount }
             : (0..<nodesCount).filter { $0 != index }
         let isAlone = voters == [name]
-        if isCache { command += ["--holds", "cache"] }
+        if isCache { command += ["--storage-mode", "cache"] }
         if !others.isEmpty, !isAlone {
             let peers = others.map { "127.0.0.1:\(basePort + 10 * $0 + 3)" }
             command += ["--join", peers.joined(separator: ",")]
         }
         for (flag, value) in forwarded {
-            if let value, !(isCache && flag == "--holds") { command += [flag, value] }
+            let isStorageMode = flag == "--storage-mode" || flag == "--holds"
+            if let value, !(isCache && isStorageMode) { command += [flag, value] }
         }
         func port(_ offset: Int) -> String { "127.0.0.1:\(base + offset)" }
         return ClusterFile.Node(
@@ -179,8 +180,8 @@ struct DevCluster {
         }
         throw Failure(
             .internal,
-            "all nodes were stopped, as not all answered \(path) within \(seconds) s "
-                + "(\(against.joined(separator: "; "))); see \(directory)/*.log"
+            "all nodes were stopped, because not all responded to \(path) within \(seconds) "
+                + "s (\(against.joined(separator: "; "))); see \(directory)/*.log"
         )
     }
 
@@ -242,8 +243,8 @@ struct DevCluster {
             guard isKnown else {
                 throw Failure(
                     .internal,
-                    "\(node.name) did not learn the demo tenant within \(seconds) s; "
-                        + "see \(logPath(node))"
+                    "\(node.name) did not receive the demo tenant within \(seconds) s; see "
+                        + "\(logPath(node))"
                 )
             }
         }
@@ -321,7 +322,7 @@ struct DevCluster {
             if reported.count == pids.count {
                 // Told to end by `quell dev stop`, it did as it was told.
                 guard lastCode != 0 else { return print("all nodes have ended") }
-                throw Failure(.internal, "no node is left; see \(directory)/*.log")
+                throw Failure(.internal, "all nodes have exited; see \(directory)/*.log")
             }
         }
         stop()

@@ -29,9 +29,13 @@ struct Finding {
 
 struct Doctor: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Look for what will hurt: on this machine, and in the cluster.",
+        abstract: "Diagnose problems on this machine and in the cluster.",
         discussion: """
-            Exit code 0: nothing was found. 1: something was. 2: a part could not be looked at.
+            Checks key file permissions, the disk, the clock, QUELL_ variables, node health, voter \
+            placement, backups and certificates.
+
+            Exit code 0: no problem was found. 1: a problem was found. 2: a check could not be \
+            run.
 
             EXAMPLE
               quell doctor
@@ -40,9 +44,12 @@ struct Doctor: ParsableCommand {
     )
 
     @OptionGroup var target: Target
-    @Option(name: .long, help: "Configuration of this machine's node. (default: /etc/quell/...)")
+    @Option(
+        name: .long,
+        help: "Configuration file of the node on this machine. (default: /etc/quell/quell.yaml)"
+    )
     var config: String?
-    @Flag(name: .long, help: "Print JSON.")
+    @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
 
     func run() throws {
@@ -51,7 +58,7 @@ struct Doctor: ParsableCommand {
         if config != nil || FileManager.default.fileExists(atPath: path) {
             found += MachineCheck.findings(configuration: path)
         } else if !json {
-            note("note: keys, disk and clock of a node are looked at with --config FILE")
+            note("note: pass --config FILE to also check a node's keys, disk and clock")
         }
         found += MachineCheck.variables() + MachineCheck.engine()
         do { found += try ClusterCheck.findings(try target.adminDoors()) } catch {

@@ -6,11 +6,11 @@ import Foundation
 
 struct Export: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Write every mark as NDJSON.",
+        abstract: "Export all suppression records of a tenant as NDJSON.",
         discussion: """
-            Addresses are not stored, so a row names its person by the keyed digest. Exit code 0 \
-            means that the export is whole. When a node goes away in the middle, the next one goes \
-            on where it was.
+            Quell does not store addresses, so each row identifies its recipient by a hash. If a \
+            node fails during the export, the command resumes on the next node. Exit code 0 means \
+            that the export is complete.
 
             EXAMPLE
               quell export > marks.ndjson
@@ -18,7 +18,7 @@ struct Export: ParsableCommand {
     )
 
     @OptionGroup var target: Target
-    @Flag(name: .long, help: "As always: one JSON object a line.")
+    @Flag(name: .long, help: "No effect; the output is always one JSON object per line.")
     var json = false
 
     func run() throws {
@@ -30,7 +30,9 @@ struct Export: ParsableCommand {
         var hasBegun = false
         do {
             try target.publicDoors().call(limits: limits) { client throws(ClientError) in
-                if hasBegun, !join.canResume { throw .malformedAnswer("the export broke off") }
+                if hasBegun, !join.canResume {
+                    throw .malformedAnswer("the export was interrupted")
+                }
                 join.restart()
                 try client.export { bytes in
                     let rows = join.take(bytes)
@@ -41,7 +43,7 @@ struct Export: ParsableCommand {
             }
         } catch {
             guard hasBegun else { throw error }
-            throw Failure(error.code, "\(error); what was written is not whole, so export again")
+            throw Failure(error.code, "\(error); the export is incomplete, so run it again")
         }
         output.write(Data(join.finish()))
     }

@@ -6,16 +6,17 @@ import Foundation
 
 struct Leave: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Let a node leave the cluster: it tells the others and ends.",
+        abstract: "Remove a running node from the cluster and shut it down.",
         discussion: """
-            A voter is replaced or removed first. A node whose writes are not yet on a majority of
-            the voters stays, and says how many.
+            Replace or remove a voter with `quell voters` first. If some of the node's writes have \
+            not reached a majority of voters, the node stays and reports how many.
 
             EXAMPLE
               quell leave n4
             """
     )
-    @Argument(help: "The node.") var name: String
+    @Argument(help: "Name of the node.")
+    var name: String
     @OptionGroup var options: RegisterOptions
 
     func run() throws {
@@ -40,27 +41,31 @@ struct Leave: ParsableCommand {
         if state == "alive" {
             throw Failure(
                 .unreachable,
-                "\(name) is alive, but its admin address was not asked; name it by QUELL_ADMIN_URL"
+                "\(name) is alive, but its admin address is unknown; add it to QUELL_ADMIN_URL"
             )
         }
         let hint = missed.map { " (not reached: \($0))" } ?? ""
-        throw Failure(.unreachable, "no node called \(name) answers\(hint); a dead one is evicted")
+        throw Failure(
+            .unreachable,
+            "no node called \(name) responds\(hint); use `quell evict` for a node that is down"
+        )
     }
 }
 
 struct Evict: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Rule a node out for ever, such as one whose disk is gone.",
+        abstract: "Permanently remove a lost node, such as one whose disk failed.",
         discussion: """
-            Says how many of its writes no majority of the voters is known to hold. A voter is
-            refused: replace or remove it first. An evicted id never comes back; an empty directory
-            makes a new one.
+            Reports how many of the node's writes are not known to be on a majority of voters. \
+            Replace or remove a voter with `quell voters` first. An evicted node ID can never \
+            rejoin; starting with an empty data directory creates a new ID.
 
             EXAMPLE
               quell evict n4
             """
     )
-    @Argument(help: "The node's name, or its id in 16 hex digits.") var name: String
+    @Argument(help: "Name of the node, or its ID as 16 hexadecimal digits.")
+    var name: String
     @OptionGroup var options: RegisterOptions
 
     func run() throws {

@@ -44,7 +44,7 @@ struct FaultNames {
             for (name, _) in aged.sorted(by: { $0.1 < $1.1 }).dropLast(keptCount) {
                 try files.removeItem(atPath: "\(folder)/\(name)")
             }
-        } catch { note("names of this version are not kept: \(error)") }
+        } catch { note("debug symbols of this version were not saved: \(error)") }
     }
 
     /// The same for an artifact that is another one now, as something was said of it.

@@ -10,7 +10,7 @@ enum Files {
             throw Failure(.configuration, "\(path): cannot be read; check the path and permissions")
         }
         guard bytes.count <= limitBytes else {
-            throw Failure(.configuration, "\(path): is too long to be what it should be")
+            throw Failure(.configuration, "\(path): the file is too large")
         }
         return Array(bytes)
     }

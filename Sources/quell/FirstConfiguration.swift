@@ -14,21 +14,36 @@ import Glibc
 import Node
 
 struct FirstConfiguration: ParsableArguments {
-    @Option(name: .long, help: "The node's name. (default: the first voter, or n1)")
+    @Option(name: .long, help: "Name of this node. (default: the first voter, or n1)")
     var name: String?
-    @Option(name: .long, help: "Every voter with its host, n1=10.0.0.1,n2=...; 1, 3 or 5.")
+    @Option(
+        name: .long,
+        help: "The 1, 3 or 5 voters of a new cluster with their hosts: n1=10.0.0.1,n2=..."
+    )
     var voters: String?
-    @Option(name: .long, help: "Nodes of a cluster that runs, to join it: n1.example.com,...")
+    @Option(name: .long, help: "Hosts of an existing cluster to join, separated by commas.")
     var join: String?
-    @Option(name: .long, help: "Where other nodes reach this one. (default: by nobody)")
+    @Option(
+        name: .long,
+        help: "Address or host name at which other nodes reach this node. (default: loopback only)"
+    )
     var host: String?
-    @Flag(name: .long, help: "With --join: keep no copy, ask the others (a cache node).")
+    @Flag(
+        name: .long,
+        help: "With --join: configure a cache node, which stores no full copy of the data."
+    )
     var cache = false
-    @Option(name: .long, help: "What fails together with this node. (default: z1)")
+    @Option(
+        name: .long,
+        help: "Failure domain of this node, such as an availability zone. (default: z1)"
+    )
     var zone: String?
-    @Option(name: .long, help: "Base of unsubscribe links, such as https://u.example.com.")
+    @Option(name: .long, help: "Base URL of unsubscribe links, such as https://u.example.com.")
     var publicURL: String?
-    @Option(name: .long, help: "File to write. (default: /etc/quell/quell.yaml or ./quell.yaml)")
+    @Option(
+        name: .long,
+        help: "Configuration file to write. (default: /etc/quell/quell.yaml or ./quell.yaml)"
+    )
     var config: String?
 
     /// Writes the keys, where there are none, and the configuration; says how to start.
@@ -37,7 +52,7 @@ struct FirstConfiguration: ParsableArguments {
         try checkJoining()
         let own = name ?? hosts.first?.name ?? "n1"
         if !hosts.isEmpty, !hosts.contains(where: { $0.name == own }) {
-            throw Failure(.usage, "--name: \(own) is none of the voters; name it in --voters")
+            throw Failure(.usage, "--name: \(own) is not one of the voters; add it to --voters")
         }
         let place = absolute(config ?? defaultPath)
         let folder = (place as NSString).deletingLastPathComponent
@@ -103,13 +118,16 @@ struct FirstConfiguration: ParsableArguments {
                 $0.trimmingCharacters(in: .whitespaces)
             }
             guard parts.count == 2, parts.allSatisfy({ !$0.isEmpty }) else {
-                throw Failure(.usage, "--voters: `\(item)` is no voter; write n1=10.0.0.1,n2=...")
+                throw Failure(
+                    .usage,
+                    "--voters: `\(item)` is not a valid voter; write n1=10.0.0.1,n2=..."
+                )
             }
             guard parts[1].count(where: { $0 == ":" }) != 1 else {
                 throw Failure(
                     .usage,
-                    "--voters: `\(item)` has a port; write hosts alone, on one machine 127.0.0.11 "
-                        + "and so on"
+                    "--voters: `\(item)` has a port; give hosts without ports (on one "
+                        + "machine, use 127.0.0.11, 127.0.0.12 and so on)"
                 )
             }
             found.append((parts[0], parts[1]))
@@ -172,7 +190,9 @@ struct FirstConfiguration: ParsableArguments {
     /// What `--join` needs, and what makes no sense without it.
     private func checkJoining() throws(Failure) {
         guard join != nil else {
-            guard !cache else { throw Failure(.usage, "--cache: name nodes to ask with --join") }
+            guard !cache else {
+                throw Failure(.usage, "--cache: list the upstream nodes with --join")
+            }
             guard host == nil || voters == nil else {
                 throw Failure(.usage, "--voters names this node's host already; leave out --host")
             }
@@ -181,14 +201,14 @@ struct FirstConfiguration: ParsableArguments {
         guard voters == nil else {
             throw Failure(
                 .usage,
-                "--voters founds a cluster and --join joins one that runs; leave out either"
+                "--voters creates a cluster and --join joins an existing one; use either, not both"
             )
         }
         guard name != nil else {
-            throw Failure(.usage, "--name: a node that joins needs a name that no other has")
+            throw Failure(.usage, "--name: a node that joins needs a unique name")
         }
         guard host != nil || cache else {
-            throw Failure(.usage, "--host: name where the others reach this node")
+            throw Failure(.usage, "--host: give the address at which other nodes reach this node")
         }
     }
 
@@ -198,8 +218,8 @@ struct FirstConfiguration: ParsableArguments {
         guard own == founder else {
             throw Failure(
                 .configuration,
-                "\(folder)/cluster.key: is not there; copy it from \(founder), as all nodes have "
-                    + "the same"
+                "\(folder)/cluster.key: does not exist; copy it from \(founder), because "
+                    + "all nodes share one cluster key"
             )
         }
         try KeyFiles.create(in: folder)

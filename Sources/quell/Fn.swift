@@ -11,7 +11,7 @@ import Node
 struct Fn: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fn",
-        abstract: "Write, test and deploy functions.",
+        abstract: "Write, test and deploy WebAssembly functions.",
         discussion: """
             EXAMPLE
               quell fn new greet
@@ -30,9 +30,12 @@ struct Fn: ParsableCommand {
 
 /// The folder of a function.
 struct FnFolder: ParsableArguments {
-    @Argument(help: "Folder with function.yaml; publish and deploy also take a .qfn.")
+    @Argument(
+        help: "Directory that contains function.yaml; publish and deploy also accept a .qfn file."
+    )
     var folder: String
-    @Flag(name: .long, help: "Print JSON.") var json = false
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     /// Its manifest; the error names file, line and key.
     func project() throws(Failure) -> FunctionProject {
@@ -112,20 +115,27 @@ struct BuiltFunction {
 struct FnBegin: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "new",
-        abstract: "Write the folder of a new function.",
+        abstract: "Create the directory of a new function from a template.",
         discussion: """
-            It answers at /f/NAME/. With --like it begins as one of those that Quell comes with: \
-            cap, check, preferences, unsubscribe or webhook.
+            By default, the new function handles HTTP requests at /f/NAME/. With --like, it starts \
+            as a copy of a function that ships with Quell.
 
             EXAMPLE
               quell fn new greet
               quell fn new our-page --like unsubscribe
             """
     )
-    @Argument(help: "1 to 32 of a-z 0-9 -, a letter first.") var name: String
-    @Option(name: .long, help: "A function that Quell comes with, to begin as.")
+    @Argument(
+        help: "Name of the function: 1 to 32 characters of a-z 0-9 -, starting with a letter."
+    )
+    var name: String
+    @Option(
+        name: .long,
+        help: "Shipped function to copy: cap, check, preferences, unsubscribe or webhook."
+    )
     var like: String?
-    @Flag(name: .long, help: "Print JSON.") var json = false
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     func run() throws {
         guard name.range(of: "^[a-z][a-z0-9-]{0,31}$", options: .regularExpression) != nil else {
@@ -180,7 +190,7 @@ struct FnBegin: ParsableCommand {
                 atPath: folder,
                 withIntermediateDirectories: true
             )
-        } catch { throw Failure(.configuration, "\(folder): cannot be made") }
+        } catch { throw Failure(.configuration, "\(folder): cannot be created") }
         try Files.create(path, Array(text.utf8), mode: 0o644)
     }
 }
@@ -188,7 +198,7 @@ struct FnBegin: ParsableCommand {
 struct FnBuild: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "build",
-        abstract: "Build a function's module and its artifact, unsigned.",
+        abstract: "Compile a function to WebAssembly and write an unsigned .qfn file.",
         discussion: "EXAMPLE\n  quell fn build greet"
     )
     @OptionGroup var folder: FnFolder
@@ -217,7 +227,7 @@ struct FnBuild: ParsableCommand {
 struct FnTest: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "test",
-        abstract: "Build a function and ask its fixtures, under the limits of production.",
+        abstract: "Build a function and run its fixtures under production limits.",
         discussion: "Exit code 1: a fixture failed.\n\nEXAMPLE\n  quell fn test greet"
     )
     @OptionGroup var folder: FnFolder

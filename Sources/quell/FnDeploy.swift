@@ -16,8 +16,8 @@ struct DeployOptions: ParsableArguments {
     @Option(
         name: .long,
         help: """
-            File of the deployer's key, - for standard input. (default: QUELL_DEPLOYER_KEY, else \
-            keys/ beside cluster.json)
+            File with the deployer key; - reads standard input. (default: QUELL_DEPLOYER_KEY, else \
+            keys/deployer.key next to cluster.json)
             """
     )
     var deployerKey: String?
@@ -37,7 +37,10 @@ struct DeployOptions: ParsableArguments {
         let place = deployerKey == nil && named != nil ? variable : "--deployer-key"
         let text = try Given.keyFile(path, in: place)
         guard FunctionProject.publicKey(of: text) != nil else {
-            throw Failure(.configuration, "\(place): no deployer key; `quell init DIR` makes one")
+            throw Failure(
+                .configuration,
+                "\(place): not a deployer key; `quell init DIR` creates one"
+            )
         }
         return text
     }
@@ -48,7 +51,7 @@ struct VersionNote: ParsableArguments {
     @Option(
         name: .long,
         parsing: .unconditional,
-        help: "What to say of this version to whoever looks at it."
+        help: "Description of this version, shown by `quell fn versions`."
     )
     var message: String?
 }
@@ -158,7 +161,7 @@ struct Deployer {
             for place in places where place.state == "failed" {
                 throw Failure(
                     .configuration,
-                    "\(place.node) refuses \(published.name): \(place.why ?? "no word")"
+                    "\(place.node) refuses \(published.name): \(place.why ?? "no reason given")"
                 )
             }
             let live = places.filter { $0.state != "unreachable" }
@@ -223,7 +226,7 @@ struct Deployer {
 struct FnPublish: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "publish",
-        abstract: "Build, test, sign and hand a version to the nodes, without activating it.",
+        abstract: "Build, test, sign and upload a version without activating it.",
         discussion: "EXAMPLE\n  quell fn publish greet"
     )
     @OptionGroup var folder: FnFolder
@@ -242,14 +245,13 @@ struct FnPublish: ParsableCommand {
 struct FnDeploy: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "deploy",
-        abstract: "Build, test, sign, publish and activate a version on every node.",
+        abstract: "Build, test, sign, upload and activate a version on every node.",
         discussion: """
-            Every live node verifies, compiles and tries the version before it is activated; then \
-            every serving loop of every node is asked whether it runs it.
+            Every live node verifies, compiles and tests the version before it is activated. The \
+            command then confirms that every worker thread of every node runs it. Exit code 2: the \
+            version is active, but a live node does not run it yet.
 
-            Exit code 2: it is active, and a live node does not run it yet.
-
-            With --canary or --shadow the version that serves goes on; see `quell fn canary` and \
+            With --canary or --shadow, the current version stays active; see `quell fn canary` and \
             `quell fn shadow`.
 
             EXAMPLE
@@ -261,15 +263,18 @@ struct FnDeploy: ParsableCommand {
     @OptionGroup var folder: FnFolder
     @OptionGroup var options: DeployOptions
     @OptionGroup var note: VersionNote
-    @Option(name: .long, help: "Let it answer this share of recipients only, in percent.")
+    @Option(name: .long, help: "Deploy as a canary that serves this percentage of recipients.")
     var canary: Int?
-    @Option(name: .long, help: "Ask it this share of requests beside what serves, in percent.")
+    @Option(
+        name: .long,
+        help: "Deploy as a shadow that also runs on this percentage of requests, for comparison."
+    )
     var shadow: Int?
 
     func validate() throws {
         if canary != nil, shadow != nil { throw ValidationError("use --canary or --shadow") }
         for percent in [canary, shadow].compactMap({ $0 }) where !(1...100).contains(percent) {
-            throw ValidationError("\(percent): a share is 1 to 100 percent")
+            throw ValidationError("\(percent): the percentage must be from 1 to 100")
         }
     }
 
@@ -286,19 +291,21 @@ struct FnDeploy: ParsableCommand {
 struct FnRollback: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rollback",
-        abstract: "Let the version serve again that served before, or end a trial.",
+        abstract: "Reactivate the previous version, or stop a canary or shadow.",
         discussion: """
-            It compiles nothing. The next rollback goes further back, never to what this one left.
+            A rollback compiles nothing. A second rollback goes one version further back; it does \
+            not undo the first.
 
             EXAMPLE
               quell fn rollback greet
               quell fn rollback greet --to 1acd071cca60
             """
     )
-    @Argument(help: "The function.") var name: String
+    @Argument(help: "Name of the function.")
+    var name: String
     @Option(
         name: .long,
-        help: "A published version, by 8 digits or more. (default: the one before)"
+        help: "Digest of a published version, at least 8 digits. (default: the previous version)"
     )
     var to: String?
     @OptionGroup var change: FnChange
@@ -313,16 +320,18 @@ struct FnRollback: ParsableCommand {
 struct FnRemove: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rm",
-        abstract: "Have no version of a function serve.",
+        abstract: "Deactivate a function.",
         discussion: """
-            /f/NAME/ answers 404 then. `check`, `preferences` and `unsubscribe` are again what the \
-            nodes came with. `quell fn rollback` brings back what served.
+            Afterwards, /f/NAME/ returns 404. For `check`, `preferences` and `unsubscribe`, the \
+            version that ships with the nodes takes over. `quell fn rollback` reactivates the \
+            removed version.
 
             EXAMPLE
               quell fn rm greet
             """
     )
-    @Argument(help: "The function.") var name: String
+    @Argument(help: "Name of the function.")
+    var name: String
     @OptionGroup var change: FnChange
 
     func run() throws {
@@ -333,16 +342,18 @@ struct FnRemove: ParsableCommand {
 struct FnBan: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ban",
-        abstract: "End a version for ever, on every node.",
+        abstract: "Permanently block a version on every node.",
         discussion: """
-            It ends at once, and neither a rollback nor voters bring it back. In its place serves \
-            the version before, or what the nodes came with.
+            The version stops serving immediately, and no manual or automatic rollback can \
+            reactivate it. The previous version takes over, or else the version that ships with \
+            the nodes.
 
             EXAMPLE
               quell fn ban 1acd071cca60
             """
     )
-    @Argument(help: "The version, by 8 digits of its digest or more.") var digest: String
+    @Argument(help: "Digest of the version, at least 8 digits.")
+    var digest: String
     @OptionGroup var look: FnLook
 
     func run() throws {

@@ -12,10 +12,10 @@ import Node
 struct FnDev: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dev",
-        abstract: "Build, test and deploy a function on every save, to a local cluster.",
+        abstract: "Build, test and deploy a function each time you save a file.",
         discussion: """
-            Keeps the version that serves when a build or a fixture fails. Ctrl-C ends it; the \
-            last version goes on serving.
+            Use this with a local cluster. If the build or a fixture fails, the active version \
+            keeps serving. Press Ctrl-C to exit; the last deployed version stays active.
 
             EXAMPLE
               quell dev --detach
@@ -24,7 +24,7 @@ struct FnDev: ParsableCommand {
     )
     @OptionGroup var folder: FnFolder
     @OptionGroup var options: DeployOptions
-    @Option(name: .long, help: "End after so many deploys or failures; 0: never.")
+    @Option(name: .long, help: "Exit after this many deploy attempts; 0 means never.")
     var rounds = 0
 
     func run() throws {

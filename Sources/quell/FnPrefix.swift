@@ -6,21 +6,22 @@ import Client
 struct FnPrefix: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "prefix",
-        abstract: "Allow, list or end paths below which functions may have their own.",
+        abstract: "Manage the URL prefixes under which functions may define routes.",
         subcommands: [Add.self, List.self, Remove.self]
     )
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Let functions have paths of their own below this one.",
+            abstract: "Allow functions to define routes under a URL prefix.",
             discussion: """
-                A function's manifest names them: `routes: [{path: /pages/*}]`.
+                A function declares its routes in function.yaml: `routes: [{path: /pages/*}]`.
 
                 EXAMPLE
                   quell fn prefix add /pages
                 """
         )
-        @Argument(help: "Such as /pages.") var prefix: String
+        @Argument(help: "URL prefix, such as /pages.")
+        var prefix: String
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
@@ -33,7 +34,7 @@ struct FnPrefix: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List paths below which functions may have their own.",
+            abstract: "List the allowed URL prefixes.",
             aliases: ["ls"]
         )
         @OptionGroup var options: RegisterOptions
@@ -47,9 +48,10 @@ struct FnPrefix: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "End all paths of functions below one: they answer 404 at once."
+            abstract: "Remove a URL prefix; routes under it return 404 immediately."
         )
-        @Argument(help: "Such as /pages.") var prefix: String
+        @Argument(help: "URL prefix, such as /pages.")
+        var prefix: String
         @OptionGroup var options: RegisterOptions
 
         func run() throws {

@@ -9,16 +9,16 @@ import Glibc
 struct FnSecret: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "secret",
-        abstract: "Set, list or delete what functions may use and nobody reads.",
+        abstract: "Set, list or delete the secrets that functions use.",
         subcommands: [Set.self, List.self, Remove.self]
     )
 
     struct Set: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Set a secret, or replace it.",
+            abstract: "Create or replace a secret.",
             discussion: """
-                The value comes from standard input, from a file or from a variable. A last line \
-                end does not count.
+                The value is read from standard input, a file or an environment variable. One \
+                trailing newline is removed. No command prints the value again.
 
                 EXAMPLE
                   quell fn secret set MAILGUN_SIGNING_KEY
@@ -26,9 +26,14 @@ struct FnSecret: ParsableCommand {
                   quell fn secret set SHOP_KEY --env SHOP_KEY
                 """
         )
-        @Argument(help: "1 to 64 of A-Z 0-9 _, a letter first.") var name: String
-        @Argument(help: "@FILE; - for standard input.") var source = "-"
-        @Option(name: .long, help: "The variable that holds the value.") var env: String?
+        @Argument(
+            help: "Name of the secret: 1 to 64 characters of A-Z 0-9 _, starting with a letter."
+        )
+        var name: String
+        @Argument(help: "Where to read the value: @FILE, or - for standard input.")
+        var source = "-"
+        @Option(name: .long, help: "Read the value from this environment variable.")
+        var env: String?
         @OptionGroup var options: TenantOptions
 
         func run() throws {
@@ -39,7 +44,10 @@ struct FnSecret: ParsableCommand {
             }
             options.register.say(done, "\(name) is set")
             guard tenant != "*" else { return }
-            note("note: for callers of \(tenant); pages without a key see those of --tenant '*'")
+            note(
+                "note: functions see this secret only in requests authenticated as "
+                    + "\(tenant); other requests see the secrets of --tenant '*'"
+            )
         }
 
         private func value() throws(Failure) -> String {
@@ -58,11 +66,11 @@ struct FnSecret: ParsableCommand {
             } else {
                 throw Failure(
                     .usage,
-                    "a value has no place on the command line; write @FILE, or pipe it in"
+                    "do not put a secret on the command line; pass @FILE, or pipe it in"
                 )
             }
             guard var value = text, !value.isEmpty else {
-                throw Failure(.usage, "the value is empty, or no text")
+                throw Failure(.usage, "the value is empty or is not UTF-8 text")
             }
             if value.last?.isNewline == true { value.removeLast() }
             return value
@@ -82,7 +90,9 @@ struct FnSecret: ParsableCommand {
     }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List secrets, not their values.")
+        static let configuration = CommandConfiguration(
+            abstract: "List the names of secrets."
+        )
         @OptionGroup var options: TenantOptions
 
         func run() throws {
@@ -97,9 +107,10 @@ struct FnSecret: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Forget a secret; its name may be set again."
+            abstract: "Delete a secret; its name can be used again."
         )
-        @Argument(help: "The secret.") var name: String
+        @Argument(help: "Name of the secret.")
+        var name: String
         @OptionGroup var options: TenantOptions
 
         func run() throws {

@@ -9,7 +9,8 @@ import Node
 /// Options of verbs that only look.
 struct FnLook: ParsableArguments {
     @OptionGroup var target: Target
-    @Flag(name: .long, help: "Print JSON.") var json = false
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     /// What the first reachable node says.
     func listing() throws(Failure) -> FunctionListing {
@@ -20,7 +21,7 @@ struct FnLook: ParsableArguments {
 struct FnList: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List functions, what serves of each and where, and banned versions.",
+        abstract: "List functions with their active versions, routes and banned versions.",
         discussion: "EXAMPLE\n  quell fn list",
         aliases: ["ls"]
     )
@@ -45,10 +46,11 @@ struct FnList: ParsableCommand {
 struct FnVersions: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "versions",
-        abstract: "List the versions that nodes have: when, by whom, and what was said of each.",
+        abstract: "List published versions with their date, signer and description.",
         discussion: "EXAMPLE\n  quell fn versions greet"
     )
-    @Argument(help: "One function. (default: all)") var name: String?
+    @Argument(help: "Name of a function. (default: all)")
+    var name: String?
     @OptionGroup var look: FnLook
 
     func run() throws {
@@ -98,10 +100,11 @@ struct FnVersions: ParsableCommand {
 struct FnStatus: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Show every version on every node, and why one cannot serve.",
+        abstract: "Show the state of each version on each node, including errors.",
         discussion: "EXAMPLE\n  quell fn status greet"
     )
-    @Argument(help: "One function. (default: all)") var name: String?
+    @Argument(help: "Name of a function. (default: all)")
+    var name: String?
     @OptionGroup var look: FnLook
 
     func run() throws {
@@ -141,7 +144,7 @@ extension FunctionListing {
 
     fileprivate func checkSight(of name: String) throws(Failure) {
         guard functions.contains(where: { $0.name == name && $0.isHidden }) else { return }
-        throw Failure(.notPermitted, "\(name) is none of the functions that this key deploys")
+        throw Failure(.notPermitted, "\(name) is not one of the functions that this key may deploy")
     }
 }
 
@@ -177,7 +180,7 @@ extension FnStatus {
 struct FnLogs: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "logs",
-        abstract: "Show what a function logged last and how its calls failed, on all nodes.",
+        abstract: "Show a function's recent log lines and failures from all nodes.",
         discussion: "EXAMPLE\n  quell fn logs greet --follow"
     )
     private static let pauseSeconds = 0.5
@@ -191,8 +194,9 @@ struct FnLogs: ParsableCommand {
         let source: String
     }
 
-    @Argument(help: "The function.") var name: String
-    @Flag(name: .long, help: "Go on with what comes, across deploys and restarts.")
+    @Argument(help: "Name of the function.")
+    var name: String
+    @Flag(name: .long, help: "Keep printing new lines, across deploys and restarts.")
     var follow = false
     @OptionGroup var look: FnLook
 
@@ -205,7 +209,9 @@ struct FnLogs: ParsableCommand {
         }
         guard let runners = start.runners else { throw Failure(unknown: name) }
         for node in runners.subtracting(found.keys).sorted() {
-            note("note: without \(node), which is not reached or not named in QUELL_ADMIN_URL")
+            note(
+                "note: no logs from \(node), which is unreachable or not listed in QUELL_ADMIN_URL"
+            )
         }
         let first = sorted(found.flatMap(\.value))
         guard follow else {
@@ -292,24 +298,26 @@ struct FnLogs: ParsableCommand {
 struct DeployerVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "deployer",
-        abstract: "Add, list or end the keys whose signature makes a function worth running.",
+        abstract: "Add, list or revoke the keys that may sign functions.",
         subcommands: [Add.self, List.self, Remove.self]
     )
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Trust a deployer key.",
+            abstract: "Allow a deployer key to sign functions.",
             discussion: "EXAMPLE\n  quell deployer add keys/deployer.key --name ci"
         )
         @Argument(
             help: """
-                File of the deployer's key, - for standard input; or the 64 hexadecimal digits of \
-                a public key.
+                File with the deployer key (- reads standard input), or a public key as 64 \
+                hexadecimal digits.
                 """
         )
         var key: String
-        @Option(name: .long, help: "What people call the key.") var name = "deployer"
-        @Flag(name: .long, help: "Make a new key in that file first.") var make = false
+        @Option(name: .long, help: "Display name of the key.")
+        var name = "deployer"
+        @Flag(name: .long, help: "Generate a new key and write it to the file first.")
+        var make = false
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
@@ -319,7 +327,10 @@ struct DeployerVerb: ParsableCommand {
                 isPublic
                 ? key : FunctionProject.publicKey(of: try Given.keyFile(key, in: "deployer add"))
             guard let text else {
-                throw Failure(.configuration, "that is no deployer key; `quell init` makes one")
+                throw Failure(
+                    .configuration,
+                    "that is not a deployer key; `quell init` creates one"
+                )
             }
             let done = try options.call { client throws(ClientError) in
                 try client.addDeployer(key: text, name: name)
@@ -327,13 +338,18 @@ struct DeployerVerb: ParsableCommand {
             options.say(done, "\(text) may deploy")
             // Both halves of a key are 64 digits, and nobody could deploy with the wrong one.
             if isPublic {
-                note("note: taken as a public key; for the text of a deployer.key pass its file")
+                note(
+                    "note: interpreted as a public key; to add a deployer.key, pass its "
+                        + "path instead"
+                )
             }
         }
     }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List deployer keys.")
+        static let configuration = CommandConfiguration(
+            abstract: "List deployer keys."
+        )
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
@@ -347,9 +363,10 @@ struct DeployerVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "End a deployer key for ever; what it signed and is active goes on."
+            abstract: "Revoke a deployer key permanently; its active versions keep running."
         )
-        @Argument(help: "The 64 hexadecimal digits of the public key.") var key: String
+        @Argument(help: "The public key, as 64 hexadecimal digits.")
+        var key: String
         @OptionGroup var options: RegisterOptions
 
         func run() throws {

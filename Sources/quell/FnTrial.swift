@@ -12,7 +12,8 @@ import Node
 /// Options of verbs that change what serves.
 struct FnChange: ParsableArguments {
     @OptionGroup var options: DeployOptions
-    @Flag(name: .long, help: "Print JSON.") var json = false
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     /// Does it, and proves it on every node.
     ///
@@ -45,19 +46,24 @@ struct FnChange: ParsableArguments {
 struct FnCanary: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "canary",
-        abstract: "Let the version on trial answer another share of recipients.",
+        abstract: "Set the percentage of recipients that a canary version serves.",
         discussion: """
-            Whoever is in the share stays in it as it grows. 0 ends the trial. Where the canary \
-            fails, what serves answers in the same request; when a majority of voters finds it \
-            broken, it is taken back.
+            Recipients on the canary stay on it as the percentage grows. If a canary call fails, \
+            the active version handles the same request. If a majority of voters finds the canary \
+            broken, they roll it back automatically.
 
             EXAMPLE
               quell fn canary greet 50
             """
     )
-    @Argument(help: "The function.") var name: String
-    @Argument(help: "Of 100 recipients.") var percent: Int
-    @Option(name: .long, help: "A published version. (default: the one on trial)")
+    @Argument(help: "Name of the function.")
+    var name: String
+    @Argument(help: "Percentage of recipients; 0 stops the canary.")
+    var percent: Int
+    @Option(
+        name: .long,
+        help: "Digest of a published version. (default: the current canary or shadow)"
+    )
     var digest: String?
     @OptionGroup var change: FnChange
 
@@ -71,20 +77,24 @@ struct FnCanary: ParsableCommand {
 struct FnShadow: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "shadow",
-        abstract: "Ask a version a share of requests, beside the one that serves.",
+        abstract: "Run a version alongside the active one and compare the results.",
         discussion: """
-            Its answers are compared and thrown away, as is all that it would stage. \
-            `quell fn status` counts the differences.
+            The shadow's responses are compared with those of the active version and then \
+            discarded, along with its writes. `quell fn status` shows the number of differences.
 
             EXAMPLE
               quell fn shadow check ./check
               quell fn shadow check 5c0e... --percent 50
             """
     )
-    @Argument(help: "The function.") var name: String
-    @Argument(help: "Folder with function.yaml, or a published version by 8 digits or more.")
+    @Argument(help: "Name of the function.")
+    var name: String
+    @Argument(
+        help: "Directory that contains function.yaml, or at least 8 digits of a version's digest."
+    )
     var version: String?
-    @Option(name: .long, help: "Of 100 requests; 0 ends the trial.") var percent = 10
+    @Option(name: .long, help: "Percentage of requests; 0 stops the shadow.")
+    var percent = 10
     @OptionGroup var change: FnChange
 
     func run() throws {
@@ -109,16 +119,17 @@ struct FnShadow: ParsableCommand {
 struct FnPromote: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "promote",
-        abstract: "Let the version serve that is on trial.",
+        abstract: "Make the canary or shadow the active version.",
         discussion: """
-            Exit code 1: as a shadow it has allowed what the version that serves denies, or \
-            another activation is under way; nothing was changed.
+            Exit code 1: nothing was changed, because the shadow allowed mail that the active \
+            version denied, or because another activation is in progress.
 
             EXAMPLE
               quell fn promote greet
             """
     )
-    @Argument(help: "The function.") var name: String
+    @Argument(help: "Name of the function.")
+    var name: String
     @OptionGroup var change: FnChange
 
     func run() throws {

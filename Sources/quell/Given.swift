@@ -21,7 +21,8 @@ struct GivenAddress {
 
 /// The address of a verb about one person, or a file of them.
 struct AddressArgument: ParsableArguments {
-    @Argument(help: "The address; - reads standard input, one a line.") var address: String?
+    @Argument(help: "Recipient address; - reads addresses from standard input, one per line.")
+    var address: String?
     @Option(name: .long, help: Given.fileHelp) var file: String?
 
     private var words: [String] { address.map { [$0] } ?? [] }
@@ -33,14 +34,14 @@ struct AddressArgument: ParsableArguments {
     func one() throws(Failure) -> GivenAddress {
         let found = try all()
         guard found.count == 1 else {
-            throw Failure(.usage, "this verb takes one address, not \(found.count)")
+            throw Failure(.usage, "this command takes one address, not \(found.count)")
         }
         return found[0]
     }
 }
 
 enum Given {
-    static let fileHelp: ArgumentHelp = "A file with addresses, one a line, in place of ADDRESS."
+    static let fileHelp: ArgumentHelp = "Read addresses from this file, one per line."
 
     /// Addresses come from one place.
     static func validate(_ words: [String], file: String?) throws {
@@ -76,7 +77,7 @@ enum Given {
             GivenAddress(text: $0.element, name: "the address in line \($0.offset + 1)")
         }
         guard !found.isEmpty else {
-            throw Failure(.usage, "\(place) holds no address; write one a line")
+            throw Failure(.usage, "\(place) contains no address; write one per line")
         }
         return found
     }
@@ -104,7 +105,8 @@ enum Given {
         guard let bytes = KeyFile.read(path) else {
             throw Failure(
                 .configuration,
-                "\(place): \(KeyFile.spoken(path)) holds no readable key; name the key's file"
+                "\(place): \(KeyFile.spoken(path)) contains no readable key; pass the path "
+                    + "of the key file"
             )
         }
         return bytes

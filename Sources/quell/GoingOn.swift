@@ -20,13 +20,16 @@ struct GoingOn {
                 let listed = lost.names.joined(separator: ",")
                 throw Failure(
                     .passing,
-                    "\(listed): not away for long enough; try again in \(lost.waitSeconds) s"
+                    "\(listed): not offline for long enough; try again in \(lost.waitSeconds) s"
                 )
             }
             say(lost)
             names = words(readLine() ?? "")
             guard !names.isEmpty else {
-                throw Failure(.usage, "nothing was changed; name those that are gone, or --lost")
+                throw Failure(
+                    .usage,
+                    "nothing was changed; type the names of the lost voters, or pass --lost"
+                )
             }
         }
         // Where a majority is there the node says so, whoever is named.
@@ -67,7 +70,7 @@ struct GoingOn {
             }
         }
         let hint = missed.isEmpty ? "" : " (not reached: \(missed.joined(separator: "; ")))"
-        throw Failure(.unreachable, "no node called \(name) answers\(hint)")
+        throw Failure(.unreachable, "no node called \(name) responds\(hint)")
     }
 
     private func asking<R>(_ body: () throws(ClientError) -> R) throws(Failure) -> R {

@@ -34,7 +34,7 @@ struct HistoryReport {
             HistoryReport.writeExtent(of: history)
         }
         guard nodes.unreached.isEmpty else {
-            note("not reached: \(nodes.unreached.joined(separator: ", ")); ask again later")
+            note("not reached: \(nodes.unreached.joined(separator: ", ")); try again later")
             finish(.unknown)
         }
     }

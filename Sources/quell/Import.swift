@@ -6,16 +6,18 @@ import Foundation
 
 struct Import: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Suppress everybody in a list.",
+        abstract: "Import a suppression list.",
         discussion: """
-            The list is what an e-mail service or a spreadsheet saves: CSV with any separator, \
-            one address a line, JSON or NDJSON, also compressed by gzip. --dry-run says what would \
-            be read from which column. Rejected rows are printed with their line, and the exit \
-            code is then 65; all others are durable. An import that was cut off goes on where it \
-            was when the same command runs again.
+            Reads exports from email providers and spreadsheets: CSV with any separator, one \
+            address per line, JSON or NDJSON, optionally compressed with gzip. Use --dry-run to \
+            see how the columns are interpreted. To resume an interrupted import, run the same \
+            command again.
 
-            What `quell export` wrote is taken back into a tenant with the same pepper, each row \
-            into its own stream and topic; --stream is then not needed.
+            Rejected rows are printed with their line numbers and cause exit code 65. All other \
+            rows are stored durably.
+
+            The output of `quell export` can be imported into a tenant with the same hashing key. \
+            Each row keeps its stream and topic, so --stream is not needed.
 
             EXAMPLE
               quell import unsubscribed.csv --dry-run
@@ -26,42 +28,48 @@ struct Import: ParsableCommand {
             """
     )
 
-    @Argument(help: "The list; - reads standard input.")
+    @Argument(help: "The list to import; - reads standard input.")
     var file: String
-    @Option(name: .long, help: "Stream of rows that name none; * for every stream.")
+    @Option(name: .long, help: "Stream for rows that do not name one; * means every stream.")
     var stream: String?
-    @Option(name: .long, help: "Topic of the stream; * for every topic.")
+    @Option(name: .long, help: "Topic within the stream; * means every topic.")
     var topic = "*"
-    @Option(name: .long, help: "Reason of rows that name none. (default: import)")
+    @Option(name: .long, help: "Reason for rows that do not name one. (default: import)")
     var reason: String?
-    @Option(name: .long, help: "Column of the addresses, by name or number. (default: found)")
+    @Option(name: .long, help: "Name or number of the address column. (default: detected)")
     var column: String?
     @Option(
         name: .long,
-        help: "Column of your own name for each person, such as a number; told with changes."
+        help: "Column with each recipient's external ID, which the change feed reports as `ref`."
     )
     var refColumn: String?
-    @Option(name: .long, help: "csv or ndjson. (default: by what the list is)")
+    @Option(name: .long, help: "Input format: csv or ndjson. (default: detected)")
     var format: String?
-    @Flag(name: .long, help: "Say what would be read, and send nothing; needs no cluster.")
+    @Flag(
+        name: .long,
+        help: "Show how the list would be read, without importing it; needs no cluster."
+    )
     var dryRun = false
     @Option(
         name: .long,
         help: """
-            Take the list back: lift what lists have written about its people from this time on, \
-            such as 2030-01-31T12:00:00Z.
+            Undo an import: for the recipients in this list, remove the suppressions imported \
+            since this time, such as 2030-01-31T12:00:00Z.
             """
     )
     var undo: String?
-    @Flag(name: .long, help: "Begin at the first row, whatever an earlier run has done.")
+    @Flag(name: .long, help: "Start at the first row instead of resuming an interrupted import.")
     var restart = false
     @Option(
         name: .long,
-        help: "Rows that go as they stand; those behind them are sorted first, in a file in TMPDIR."
+        help: """
+            Number of rows to send in file order. Later rows are first sorted in TMPDIR, which \
+            makes large imports faster.
+            """
     )
     var sortBehind = 1_000_000
     @OptionGroup var target: Target
-    @Flag(name: .long, help: "Print one line of JSON at the end.")
+    @Flag(name: .long, help: "Print the summary as JSON.")
     var json = false
 
     func run() throws {
@@ -77,11 +85,11 @@ struct Import: ParsableCommand {
             run.meter.clear()
             let count = run.total.people
             let done = undo == nil ? "suppressed" : "done"
-            let rest = count == 0 ? "" : "; \(count) people before that are \(done)"
+            let rest = count == 0 ? "" : "; \(count) recipients before that point are \(done)"
             throw Failure(.rejectedRows, fault.description + rest)
         } catch {
             run.meter.clear()
-            if run.journal.isKept { note("run the same command again to go on") }
+            if run.journal.isKept { note("run the same command again to resume") }
             throw error
         }
         run.meter.clear()
@@ -89,12 +97,18 @@ struct Import: ParsableCommand {
         run.write()
         if undo != nil, run.total.invalid == 0, run.total.already > 0 || run.total.accepted == 0 {
             if run.total.people == 0 {
-                note("no list stands against these people there; look at --stream and --topic")
+                note(
+                    "these recipients have no imported suppressions there; check --stream "
+                        + "and --topic"
+                )
             }
             finish(.no)
         }
         guard run.total.people > 0 || undo != nil else {
-            throw Failure(.rejectedRows, "\(file): suppresses nobody; read as \(run.summary)")
+            throw Failure(
+                .rejectedRows,
+                "\(file): contains no recipient to suppress; read as \(run.summary)"
+            )
         }
         if run.total.invalid > 0 { finish(.rejectedRows) }
     }

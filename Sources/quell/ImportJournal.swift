@@ -107,16 +107,16 @@ struct ImportJournal {
         }
         let record: Record
         do { record = try JSONDecoder().decode(Record.self, from: bytes) } catch {
-            return anew("the earlier run did not note where its rows went")
+            return anew("the earlier run did not record its target cluster")
         }
-        guard let place else { return anew("this node does not say of which cluster it is") }
+        guard let place else { return anew("this node does not report its cluster ID") }
         guard record.place.cluster == place.cluster else {
             return anew("the earlier run was into another cluster")
         }
         guard record.place == place else { return anew("the earlier run was for another tenant") }
         guard record.list == list else { return anew("the list has changed since the earlier run") }
         guard record.options == options else {
-            return anew("the earlier run had other options, or was of another build")
+            return anew("the earlier run had other options, or used another build of quell")
         }
         return record.progress
     }
@@ -133,7 +133,7 @@ struct ImportJournal {
             try JSONEncoder().encode(record).write(to: URL(fileURLWithPath: path), options: .atomic)
         } catch {
             isBroken = true
-            note("\(path): cannot be written; the import goes on, but cannot be resumed")
+            note("\(path): cannot be written; the import continues, but cannot be resumed")
         }
     }
 

@@ -80,7 +80,10 @@ struct ImportPieces: ~Copyable {
             if let obstacle = sorter?.obstacle, !hasSaidObstacle {
                 hasSaidObstacle = true
                 meter.clear()
-                note("\(obstacle); the rest goes unsorted, which is slower: set TMPDIR")
+                note(
+                    "\(obstacle); the remaining rows are sent unsorted, which is slower: "
+                        + "set TMPDIR"
+                )
             }
             if rest.count > 0 { return rest }
         }

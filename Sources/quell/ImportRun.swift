@@ -42,7 +42,7 @@ struct ImportRun {
         )
         if command.restart { journal.remove() }
         earlier = journal.read()
-        if earlier.rows > 0 { note("going on behind row \(earlier.rows)") }
+        if earlier.rows > 0 { note("resuming after row \(earlier.rows)") }
         meter = Meter(totalBytes: journal.fileBytes, isShown: isatty(2) == 1 && !command.json)
     }
 
@@ -120,14 +120,14 @@ struct ImportRun {
         if piece.addressesCount > 0, command.stream == nil {
             throw Failure(
                 .usage,
-                "--stream is missing: where shall nothing be sent any more? * is every stream"
+                "--stream is missing: name the stream to suppress, or * for every stream"
             )
         }
         if piece.exportedCount > 0, place == nil {
             throw Failure(
                 .rejectedRows,
-                "\(command.file) is an export, and this node's release cannot take one back; "
-                    + "upgrade it first"
+                "\(command.file) is an export, and this node's release cannot import "
+                    + "exports; upgrade it first"
             )
         }
     }
@@ -170,10 +170,24 @@ extension ImportProgress {
         func say(_ what: LeftOut, _ words: String) {
             if what.count > 0 { note("\(file):\(what.line): \(what.count) \(words)") }
         }
-        say(skipped, "skipped from here on: the row says that mail is wanted, or it has ended")
-        say(datesLeftOut, "suppressed from here on without their date, which cannot be read")
-        say(reasonsLeftOut, "suppressed from here on as `\(reason)`: their reason cannot be read")
-        say(refsLeftOut, "suppressed from here on without their `ref`: 1 to 64 bytes, no @")
+        say(
+            skipped,
+            "skipped, starting at this line: the recipient is subscribed, or the "
+                + "suppression has expired"
+        )
+        say(
+            datesLeftOut,
+            "suppressed without their date, starting at this line: the date cannot be read"
+        )
+        say(
+            reasonsLeftOut,
+            "suppressed as `\(reason)`, starting at this line: their reason cannot be read"
+        )
+        say(
+            refsLeftOut,
+            "suppressed without their `ref`, starting at this line: it must be 1 to 64 "
+                + "bytes, without @"
+        )
     }
 
     fileprivate func json(earlier: ImportProgress, seconds: Double) -> String {

@@ -23,8 +23,8 @@ struct ImportSurvey {
         }
         if digests > 0 {
             note(
-                "\(digests) rows name people by digest: only the cluster that exported them, or a "
-                    + "restored one, takes them"
+                "\(digests) rows identify recipients by hash: only the cluster that "
+                    + "exported them, or one restored from it, can import them"
             )
         }
         write(found, reasons.sorted { ($1.value, $0.key) < ($0.value, $1.key) }, reader)

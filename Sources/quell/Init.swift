@@ -7,9 +7,10 @@ import Token
 
 struct Init: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Make the configuration and the keys of a new cluster.",
+        abstract: "Create the configuration file and keys for a node.",
         discussion: """
-            With DIR it makes the keys alone.
+            With a directory argument, the command creates only the keys. It never overwrites a \
+            file.
 
             EXAMPLE
               quell init
@@ -17,16 +18,19 @@ struct Init: ParsableCommand {
             """
     )
 
-    @Argument(help: "Directory for keys alone; created if it is missing.")
+    @Argument(help: "Create only the keys, in this directory.")
     var directory: String?
-    @Flag(name: .long, help: "Only the recovery key, for a cluster that has none; with DIR.")
+    @Flag(
+        name: .long,
+        help: "With a directory: create only a recovery key, for a cluster that has none."
+    )
     var recovery = false
     @OptionGroup var first: FirstConfiguration
 
     func run() throws {
         if recovery {
             guard let directory else {
-                throw Failure(.usage, "--recovery: name the folder for the key")
+                throw Failure(.usage, "--recovery: name the directory for the key")
             }
             try KeyFiles.create(KeyFiles.recovery(), in: directory)
             print("\(directory)/recovery.key  opens backups; move it away from every node, now")

@@ -10,6 +10,17 @@ enum JSONText {
         case flag(Bool)
         /// Texts that are JSON already.
         case list([String])
+
+        /// A number of things.
+        static func count(_ count: some BinaryInteger) -> Value { .number(Int64(clamping: count)) }
+
+        /// A list of strings.
+        static func texts(_ texts: [String]) -> Value { .list(texts.map(JSONText.quoted)) }
+
+        /// An RFC 3339 time; null for a phrase that says that the time is unknown.
+        static func time(_ text: String) -> Value {
+            .maybe(text.first?.isNumber == true ? text : nil)
+        }
     }
 
     /// One object on one line.

@@ -6,10 +6,11 @@ import Client
 struct LinkKeyVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "link-key",
-        abstract: "Change the keys that seal unsubscribe links.",
+        abstract: "Rotate the keys that encrypt a tenant's unsubscribe links.",
         discussion: """
-            Links that were sent go on working, whatever happens to their key. When one has \
-            leaked, add another and retire it: its thief can stop mail, and lift nothing.
+            Links in mail that you have already sent keep working after their key is retired. If a \
+            key leaks, add a new one and retire the old one. A retired key can still be used to \
+            unsubscribe, but not to resubscribe.
 
             EXAMPLE
               quell link-key add
@@ -21,7 +22,7 @@ struct LinkKeyVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Seal new links with a new key."
+            abstract: "Create a link key and use it for all new links."
         )
         @OptionGroup var options: TenantOptions
 
@@ -36,7 +37,7 @@ struct LinkKeyVerb: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the keys; the newest that is not retired seals."
+            abstract: "List link keys; new links use the newest key that is not retired."
         )
         @OptionGroup var options: TenantOptions
 
@@ -54,9 +55,10 @@ struct LinkKeyVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Retire a key: it opens links, and nothing else, for ever."
+            abstract: "Retire a link key permanently; its links can then only unsubscribe."
         )
-        @Argument(help: "The key, as `list` shows it.") var id: String
+        @Argument(help: "ID of the key, from `quell link-key list`.")
+        var id: String
         @OptionGroup var options: TenantOptions
 
         func run() throws {

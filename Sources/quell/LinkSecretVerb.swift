@@ -6,11 +6,12 @@ import Client
 struct LinkSecretVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "link-secret",
-        abstract: "Change what the keys of links are derived from.",
+        abstract: "Rotate the secret from which all link keys are derived.",
         discussion: """
-            Whoever had the cluster key, or a backup with its recovery key, can work out every \
-            key of links, also those to come. A new secret ends that. It is used once `quell \
-            backup` has it, so that no restore loses a link.
+            An attacker with the cluster key, or with a backup and its recovery key, can derive \
+            all current and future link keys. Rotate the link secret after such a leak. Nodes \
+            start to use a new secret only after a backup contains it, so that links still work \
+            after a restore.
 
             EXAMPLE
               quell link-secret add
@@ -22,7 +23,7 @@ struct LinkSecretVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Make a secret; it waits for `quell backup`."
+            abstract: "Create a link secret; it takes effect after the next `quell backup`."
         )
         @OptionGroup var options: RegisterOptions
 
@@ -33,7 +34,9 @@ struct LinkSecretVerb: ParsableCommand {
     }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List secrets, the oldest first.")
+        static let configuration = CommandConfiguration(
+            abstract: "List link secrets, oldest first."
+        )
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
@@ -45,9 +48,10 @@ struct LinkSecretVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Give every tenant a new key; those of this secret only open links."
+            abstract: "Retire a link secret and its keys, and give every tenant a new key."
         )
-        @Argument(help: "The secret, as `list` shows it.") var id: String
+        @Argument(help: "ID of the secret, from `quell link-secret list`.")
+        var id: String
         @OptionGroup var options: RegisterOptions
 
         func run() throws {

@@ -6,20 +6,23 @@ import Token
 
 struct Lint: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Say why a provider would show no Unsubscribe button for a message.",
+        abstract: "Check a message for the headers that one-click unsubscribe needs.",
         discussion: """
-            Send a message to yourself and save its source. It needs no node, and whether the \
-            signature holds is not checked: Authentication-Results in that source says so.
+            Explains why a mailbox provider would show no Unsubscribe button. Send a message to \
+            yourself, save its source and pass the file. The command needs no node. It does not \
+            verify the DKIM signature; see the message's Authentication-Results header for that.
 
-            The exit code is 1 where something stands against a button.
+            Exit code 1: a problem was found.
 
             EXAMPLE
               quell lint message.eml
             """
     )
 
-    @Argument(help: "The source of a message, or - for standard input.") var file: String
-    @Flag(name: .long, help: "Print JSON.") var json = false
+    @Argument(help: "File with the message source; - reads standard input.")
+    var file: String
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     func run() throws {
         guard file == "-" || FileManager.default.fileExists(atPath: file) else {

@@ -6,12 +6,13 @@ import Foundation
 
 struct Suppress: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Stop mail to an address; returns when that is durable.",
+        abstract: "Stop mail to an address; returns once the suppression is durable.",
         discussion: """
             EXAMPLE
               quell suppress ada@example.com --stream marketing --topic news
               quell suppress ada@example.com --stream '*' --reason complaint
-              quell suppress ada@example.com --stream marketing --reason pause --until 2030-01-31
+              quell suppress ada@example.com --stream marketing --reason pause \\
+                --until 2030-01-31
             """
     )
 
@@ -20,26 +21,35 @@ struct Suppress: ParsableCommand {
     @Option(
         name: .long,
         help: """
-            unsubscribe, complaint, hard_bounce, soft_bounce, manual, import, legal, erasure, \
-            pause. (default: unsubscribe; manual in a transactional stream, which nothing less \
-            stops)
+            One of unsubscribe, complaint, hard_bounce, soft_bounce, manual, import, legal, \
+            erasure or pause. (default: unsubscribe; manual for a transactional stream, which an \
+            unsubscribe does not stop)
             """
     )
     var reason: String?
     @Option(
         name: .long,
         help: """
-            When a soft_bounce or a pause ends, such as 2030-01-31T12:00:00Z; a day alone counts \
-            to its end in UTC. Left out: after 14 and 30 days. Nothing else ends by itself.
+            When a soft_bounce or pause expires, such as 2030-01-31T12:00:00Z. A date means the \
+            end of that day in UTC. Other reasons never expire. (default: 14 days for soft_bounce, \
+            30 days for pause)
             """
     )
     var until: String?
-    @Option(name: .long, help: "Your own name for the person, told with each change. One address.")
+    @Option(
+        name: .long,
+        help: """
+            The recipient's external ID, reported in the change feed. Requires a single address.
+            """
+    )
     var ref: String?
-    @Flag(name: .long, help: "Print a signed receipt for each, which `quell verify` checks.")
+    @Flag(
+        name: .long,
+        help: "Print a signed receipt for each address, which `quell verify` can check."
+    )
     var receipt = false
     @OptionGroup var target: Target
-    @Flag(name: .long, help: "Print the node's JSON.")
+    @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
 
     func run() throws {
@@ -100,14 +110,17 @@ struct Suppress: ParsableCommand {
             )
         }
         guard unsignedCount == 0 else {
-            throw Failure(.unknown, "\(unsignedCount) came without a receipt; is the node older?")
+            throw Failure(
+                .unknown,
+                "\(unsignedCount) suppressions have no receipt; the node may run an older release"
+            )
         }
     }
 }
 
 struct Show: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Show every mark of an address, or all that happened to it.",
+        abstract: "Show the suppression records or the history of an address.",
         discussion: """
             EXAMPLE
               quell show ada@example.com
@@ -116,10 +129,10 @@ struct Show: ParsableCommand {
     )
 
     @OptionGroup var given: AddressArgument
-    @Flag(name: .long, help: "What happened, in order, as all nodes together saw it.")
+    @Flag(name: .long, help: "Show all changes in chronological order, merged from all nodes.")
     var history = false
     @OptionGroup var target: Target
-    @Flag(name: .long, help: "Print the node's JSON.")
+    @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
 
     func run() throws {
@@ -163,31 +176,35 @@ struct Show: ParsableCommand {
 
 struct Consent: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Lift marks by naming them; the only verb that does.",
+        abstract: "Resubscribe an address by recording the recipient's consent.",
         discussion: """
-            Without --observed nothing is lifted: the ids are printed, and the exit code is 1. \
-            Look at them, then pass each one that the person agreed to lift. The exit code is 1 \
-            as well where something still stands that was not named.
+            Run the command first without --observed. It changes nothing, prints the IDs of the \
+            matching suppressions and exits with code 1. Then run it again with --observed for \
+            each suppression that the recipient agreed to remove. The exit code is also 1 if a \
+            matching suppression remains because you did not name it.
 
             EXAMPLE
               quell consent ada@example.com --stream marketing --topic news --method phone
-              quell consent ada@example.com --stream marketing --topic news --method phone \\
-                --observed ID
+              quell consent ada@example.com --stream marketing --topic news \\
+                --method phone --observed ID
             """
     )
 
     @OptionGroup var given: AddressArgument
     @OptionGroup var scope: ScopeOptions
-    @Option(name: .long, help: "Reason of the mark to lift.")
+    @Option(name: .long, help: "Reason of the suppression to remove.")
     var reason = "unsubscribe"
-    @Option(name: .long, help: "An id that `quell show` or this verb printed; repeatable.")
+    @Option(
+        name: .long,
+        help: "ID of a suppression to remove, from this command or `quell show`; repeatable."
+    )
     var observed: [String] = []
-    @Option(name: .long, help: "How the person agreed, such as double-opt-in or phone.")
+    @Option(name: .long, help: "How the recipient gave consent, such as double-opt-in or phone.")
     var method: String
-    @Option(name: .long, help: "More evidence, NAME=VALUE; repeatable.")
+    @Option(name: .long, help: "Additional evidence of consent, as NAME=VALUE; repeatable.")
     var evidence: [String] = []
     @OptionGroup var target: Target
-    @Flag(name: .long, help: "Print JSON.")
+    @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
 
     func run() throws {
@@ -265,16 +282,21 @@ extension Consent {
 struct MakeLink: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "link",
-        abstract: "Make an unsubscribe link and the headers for a message.",
+        abstract: "Create an unsubscribe link and List-Unsubscribe headers.",
         discussion: "EXAMPLE\n  quell link ada@example.com --stream marketing --topic news"
     )
 
     @OptionGroup var given: AddressArgument
     @OptionGroup var scope: ScopeOptions
-    @Option(name: .long, help: "Your own name for the person, sealed in the link. One address.")
+    @Option(
+        name: .long,
+        help: """
+            The recipient's external ID, stored encrypted in the link. Requires a single address.
+            """
+    )
     var ref: String?
     @OptionGroup var target: Target
-    @Flag(name: .long, help: "Print the node's JSON.")
+    @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
 
     func run() throws {
@@ -306,6 +328,6 @@ extension Failure {
     /// One name for several people.
     fileprivate static let refOfMany = Failure(
         .usage,
-        "--ref names one person; for many, import a list with --ref-column"
+        "--ref requires a single address; for several, import a list with --ref-column"
     )
 }

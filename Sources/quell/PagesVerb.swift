@@ -8,9 +8,10 @@ import Node
 struct PagesVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "pages",
-        abstract: "Set name, logo, colour, contact and words of a tenant's pages, or show them.",
+        abstract: "Show or set the branding and text of a tenant's unsubscribe pages.",
         discussion: """
-            What is not named stays; '' ends a setting.
+            Settings that you omit keep their values. Pass '' to clear a setting. Without options, \
+            the command prints the current settings.
 
             EXAMPLE
               quell pages --name 'Acme Books' --color '#7a1f5c' --contact help@acme.example
@@ -21,13 +22,23 @@ struct PagesVerb: ParsableCommand {
     /// More than a node takes, which says how much that is.
     private static let fileBytes: Int = 32_768
 
-    @Option(name: .long, help: "What people call the sender.") var name: String?
-    @Option(name: .long, help: "A PNG or JPEG file of about 10 KiB at most.") var logo: String?
-    @Option(name: .long, help: "Of the first button and of links, as #rrggbb.") var color: String?
-    @Option(name: .long, help: "Who helps: an address, or an https:// URL.") var contact: String?
-    @Option(name: .long, help: "A JSON file: for each language, English words and your own.")
+    @Option(name: .long, help: "Sender name that recipients see.")
+    var name: String?
+    @Option(name: .long, help: "Logo, as a PNG or JPEG file of at most about 10 KiB.")
+    var logo: String?
+    @Option(name: .long, help: "Color of the primary button and of links, as #rrggbb.")
+    var color: String?
+    @Option(
+        name: .long,
+        help: "Support contact for recipients: an email address or an https:// URL."
+    )
+    var contact: String?
+    @Option(
+        name: .long,
+        help: "JSON file that maps the English sentences to your own text, per language."
+    )
     var words: String?
-    @Flag(name: .long, help: "Print the English words as a file for --words.")
+    @Flag(name: .long, help: "Print the English sentences as a template for --words.")
     var sentences: Bool = false
     @OptionGroup var options: TenantOptions
 

@@ -105,7 +105,7 @@ extension Target.Doors {
         while isWanted: () -> Bool,
         _ call: (QuellClient) throws(ClientError) -> R
     ) throws(Failure) -> R {
-        var last = Failure(.unreachable, "no node is named")
+        var last = Failure(.unreachable, "no node address is configured")
         let began = Date()
         var hasSaid = false
         // Where nodes are reached and cannot store, each has waited for a minute already.

@@ -8,18 +8,62 @@ import Node
 @main struct Quell: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "quell",
-        abstract: "Make \"stop writing to me\" certain.",
+        abstract: "A self-hosted function runtime for unsubscribe and suppression checks.",
+        discussion: """
+            Quell stores who has opted out of your mail and tells senders whether they may send. \
+            To try it, start a local cluster with `quell dev`.
+            """,
         version: Build.words,
-        subcommands: [
-            Init.self, Serve.self, Dev.self, Check.self, Suppress.self, Consent.self, Show.self,
-            MakeLink.self, Import.self, Export.self, Status.self, Members.self, Repair.self,
-            TenantVerb.self, StreamVerb.self, TopicVerb.self, KeyVerb.self, LinkKeyVerb.self,
-            LinkSecretVerb.self, AdminKeyVerb.self, ClusterKeyVerb.self, RecoveryKeyVerb.self,
-            ReportVerb.self, Erase.self, ScrubVerb.self, Verify.self, ProofVerb.self,
-            SealVerb.self, TrailVerb.self, PagesVerb.self, RetentionVerb.self,
-            DeployerVerb.self, ContextVerb.self, Doctor.self, Voters.self, Leave.self, Evict.self,
-            UpgradeVerb.self, Backup.self, RestoreVerb.self, Recover.self, Forward.self, Audit.self,
-            UndoVerb.self, Lint.self, Fn.self, FunctionChild.self, MailChildVerb.self,
+        // Hidden: a node runs these itself.
+        subcommands: [FunctionChild.self, MailChildVerb.self],
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Everyday",
+                subcommands: [
+                    Check.self, Suppress.self, Consent.self, Show.self, MakeLink.self, Fn.self,
+                    Status.self, Repair.self, Dev.self,
+                ]
+            ),
+            CommandGroup(
+                name: "List and mail",
+                subcommands: [
+                    Import.self, Export.self, Forward.self, UndoVerb.self, PagesVerb.self,
+                    Lint.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Cluster",
+                subcommands: [
+                    Init.self, Serve.self, Doctor.self, Members.self, Voters.self, Leave.self,
+                    Evict.self, UpgradeVerb.self, ContextVerb.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Backup",
+                subcommands: [
+                    Backup.self, RestoreVerb.self, Recover.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Tenant",
+                subcommands: [
+                    TenantVerb.self, StreamVerb.self, TopicVerb.self, KeyVerb.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Key management",
+                subcommands: [
+                    AdminKeyVerb.self, DeployerVerb.self, ClusterKeyVerb.self, LinkKeyVerb.self,
+                    LinkSecretVerb.self, RecoveryKeyVerb.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Compliance",
+                subcommands: [
+                    ReportVerb.self, Erase.self, ScrubVerb.self, RetentionVerb.self, Audit.self,
+                    TrailVerb.self, SealVerb.self, ProofVerb.self, Verify.self,
+                ]
+            ),
         ]
     )
 

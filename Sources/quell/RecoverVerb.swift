@@ -8,11 +8,14 @@ import Token
 
 struct Recover: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Show what a cluster may lack after the worst day, and let it go on.",
+        abstract: "Resume sending after a restore or the loss of a majority of voters.",
         discussion: """
-            After `quell restore` everybody without a mark is unknown, and opt-outs are taken. \
-            Before accepting, import what still knows more: lists of your mail provider, an export.
-            With a majority of the voters gone for good, one that is left goes on without them.
+            After `quell restore`, the cluster accepts opt-outs but fails closed: a check returns \
+            `unknown` for every recipient who is not suppressed. Import newer opt-outs from other \
+            sources, such as your email provider or an export, then run `quell recover accept`.
+
+            If a majority of voters is permanently lost, use --from to continue with one surviving \
+            voter.
 
             EXAMPLE
               quell recover
@@ -26,13 +29,22 @@ struct Recover: ParsableCommand {
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
-            abstract: "Show from when on opt-outs may be missing, and which keys sleep.",
-            discussion:
-                "Exit code 0: nothing waits for you. 1: nobody is allowed before you accept."
+            abstract: "Show which opt-outs may be missing and which keys are suspended.",
+            discussion: """
+                Exit code 0: no action is needed. 1: the cluster fails closed until you act.
+                """
         )
-        @Option(name: .long, help: "Go on from this voter: a majority is gone for good.")
+        @Option(
+            name: .long,
+            help: """
+                Continue with only this voter, because a majority of voters is permanently lost.
+                """
+        )
         var from: String?
-        @Option(name: .long, help: "Who is gone, by commas, for scripts. (default: asks)")
+        @Option(
+            name: .long,
+            help: "With --from: names of the lost voters, separated by commas. (default: prompt)"
+        )
         var lost: String?
         @OptionGroup var options: RegisterOptions
 
@@ -50,11 +62,11 @@ struct Recover: ParsableCommand {
 
     struct Accept: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Let nodes allow again, whatever the backup lacked.",
+            abstract: "Accept that opt-outs may be missing and allow sending again.",
             discussion: """
-                Whoever opted out after the backup, and is in no list that you have imported \
-                since, gets mail again. API keys and admin keys of the backup count again: revoke \
-                first what was revoked after it.
+                Recipients who opted out after the backup will receive mail again unless you have \
+                imported their opt-outs. The API keys and admin keys in the backup become valid \
+                again, so first revoke any key that was revoked after the backup.
 
                 EXAMPLE
                   quell recover accept
@@ -75,11 +87,11 @@ struct Recover: ParsableCommand {
 
     struct Hold: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Allow nobody: the disks of all nodes were put back from snapshots.",
+            abstract: "Make the cluster fail closed after restoring all disks from snapshots.",
             discussion: """
-                A snapshot does not know who opted out after it, and nothing tells it from a disk \
-                that was off. As after a restore, everybody without a mark is unknown until you \
-                accept what may be missing.
+                A snapshot lacks later opt-outs, and a node cannot distinguish it from a disk that \
+                was merely offline. After this command, a check returns `unknown` for every \
+                recipient who is not suppressed, until you run `quell recover accept`.
 
                 EXAMPLE
                   quell recover hold
@@ -104,21 +116,26 @@ struct Recover: ParsableCommand {
 
     struct Lock: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Name the recovery key of a cluster that has none.",
+            abstract: "Set the recovery key of a cluster that has none.",
             discussion: """
-                Clusters of earlier releases have none, and cannot be backed up without.
+                Clusters created by earlier releases have no recovery key and need one for \
+                backups.
 
                 EXAMPLE
                   quell init --recovery keys
                   quell recover lock keys/recovery.pub
                 """
         )
-        @Argument(help: "The file recovery.pub.") var file: String
+        @Argument(help: "Path of the public recovery key, recovery.pub.")
+        var file: String
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
             guard let lock = RecoveryLock(hex: try Given.keyFile(file, in: "FILE")) else {
-                throw Failure(.configuration, "FILE: no public recovery key; name recovery.pub")
+                throw Failure(
+                    .configuration,
+                    "FILE: not a public recovery key; pass the path of recovery.pub"
+                )
             }
             let done = try options.call { client throws(ClientError) in
                 try client.lockBackups(publicKey: lock.hex)

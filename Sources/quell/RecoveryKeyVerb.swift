@@ -9,10 +9,11 @@ import Token
 struct RecoveryKeyVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recovery-key",
-        abstract: "Change the key that opens backups.",
+        abstract: "Rotate the recovery key, which decrypts backups.",
         discussion: """
-            The key in use signs the next one, so an admin key alone redirects no backup. Each \
-            backup opens with the key that was in use when it was made, for as long as it exists.
+            The current recovery key must sign its successor, so an admin key alone cannot change \
+            who can read backups. Each backup can be decrypted only with the key that was current \
+            when it was made; keep old keys as long as their backups.
 
             EXAMPLE
               quell recovery-key add next --recovery-key recovery.key
@@ -24,11 +25,16 @@ struct RecoveryKeyVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Make a key, and seal backups for it from now on."
+            abstract: "Create a recovery key and encrypt all new backups for it."
         )
-        @Argument(help: "Folder for the new key; one that is there already is taken.")
+        @Argument(
+            help: """
+                Directory for the new key. If it already contains a recovery.key, that key is \
+                used.
+                """
+        )
         var directory: String
-        @Option(name: .long, help: "File of the key in use, if the cluster has one.")
+        @Option(name: .long, help: "File with the current recovery key, if the cluster has one.")
         var recoveryKey: String?
         @OptionGroup var options: RegisterOptions
 
@@ -41,7 +47,10 @@ struct RecoveryKeyVerb: ParsableCommand {
             }
             let next = try RecoveryKey(file: path, in: "DIRECTORY").lock
             guard next != old?.lock else {
-                throw Failure(.usage, "\(directory): has the old key; name an empty folder")
+                throw Failure(
+                    .usage,
+                    "\(directory): contains the old key; choose an empty directory"
+                )
             }
             let signature = old.map { RecoveryWord.signature(naming: next, by: $0) }
             let done = try options.call { client throws(ClientError) in
@@ -53,8 +62,10 @@ struct RecoveryKeyVerb: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List keys, the oldest first.",
-            discussion: "Exit code 1: the nodes that are named go by different keys."
+            abstract: "List recovery keys, oldest first.",
+            discussion: """
+                Exit code 1: the nodes disagree about the recovery key.
+                """
         )
         @OptionGroup var options: RegisterOptions
 
@@ -79,10 +90,12 @@ struct RecoveryKeyVerb: ParsableCommand {
             }
             let longest = chains.map(\.ids).max { $0.count < $1.count } ?? []
             guard chains.contains(where: { !longest.starts(with: $0.ids) }) else { return }
-            for (node, ids) in chains { note("quell: \(node) seals for \(ids.last ?? "none")") }
+            for (node, ids) in chains {
+                note("quell: \(node) encrypts backups for \(ids.last ?? "none")")
+            }
             throw Failure(
                 .no,
-                "nodes go by different recovery keys; keep them all, and see the playbook keys.md"
+                "nodes use different recovery keys; keep them all, and see the playbook keys.md"
             )
         }
     }
@@ -90,9 +103,10 @@ struct RecoveryKeyVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Let a key that was replaced, and all before it, sign nothing any more."
+            abstract: "Revoke the signing rights of a replaced key and of all older keys."
         )
-        @Argument(help: "The key, as `list` shows it.") var id: String
+        @Argument(help: "ID of the key, from `quell recovery-key list`.")
+        var id: String
         @OptionGroup var options: RosterOptions
 
         func run() throws {
@@ -114,7 +128,10 @@ extension RecoveryKey {
     /// Reads recovery.key; `place` is where the command line names it.
     init(file: String, in place: String) throws(Failure) {
         guard let key = RecoveryKey(text: try Given.keyFile(file, in: place)) else {
-            throw Failure(.configuration, "\(place): no recovery key; it begins with qr_")
+            throw Failure(
+                .configuration,
+                "\(place): not a recovery key; a recovery key begins with qr_"
+            )
         }
         self = key
     }

@@ -7,7 +7,7 @@ import Foundation
 /// Options of every register verb.
 struct RegisterOptions: ParsableArguments {
     @OptionGroup var target: Target
-    @Flag(name: .long, help: "Print the node's JSON.")
+    @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
 
     /// Runs a call on an admin listener.
@@ -27,7 +27,10 @@ struct RegisterOptions: ParsableArguments {
 
 /// Options of register verbs inside a tenant.
 struct TenantOptions: ParsableArguments {
-    @Option(name: .long, help: "The tenant. (default: the one in cluster.json)")
+    @Option(
+        name: .long,
+        help: "Name of the tenant. (default: the tenant in cluster.json or in the context)"
+    )
     var tenant: String?
     @OptionGroup var register: RegisterOptions
 
@@ -43,16 +46,17 @@ private func mark(_ isDeleted: Bool) -> String { isDeleted ? "\tdeleted" : "" }
 struct TenantVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "tenant",
-        abstract: "Add, list or end tenants.",
+        abstract: "Add, list or delete tenants.",
         subcommands: [Add.self, List.self, Remove.self]
     )
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Add a tenant.",
+            abstract: "Add a tenant: a sender with its own streams, keys and suppressions.",
             discussion: "EXAMPLE\n  quell tenant add acme"
         )
-        @Argument(help: "1 to 64 of a-z 0-9 . _ -") var name: String
+        @Argument(help: "Name: 1 to 64 characters of a-z 0-9 . _ -")
+        var name: String
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
@@ -76,9 +80,10 @@ struct TenantVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "End a tenant for ever; its marks and links stay."
+            abstract: "Delete a tenant permanently; its suppressions and links remain."
         )
-        @Argument(help: "The tenant.") var name: String
+        @Argument(help: "Name of the tenant.")
+        var name: String
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
@@ -93,7 +98,7 @@ struct TenantVerb: ParsableCommand {
 struct StreamVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "stream",
-        abstract: "Add, list or end streams.",
+        abstract: "Add, list or delete streams (kinds of mail, such as marketing).",
         subcommands: [Add.self, List.self, Remove.self]
     )
 
@@ -102,8 +107,12 @@ struct StreamVerb: ParsableCommand {
             abstract: "Add a stream.",
             discussion: "EXAMPLE\n  quell stream add receipts --class transactional"
         )
-        @Argument(help: "1 to 64 of a-z 0-9 . _ -") var name: String
-        @Option(name: .customLong("class"), help: "marketing or transactional.")
+        @Argument(help: "Name: 1 to 64 characters of a-z 0-9 . _ -")
+        var name: String
+        @Option(
+            name: .customLong("class"),
+            help: "Class of the stream: marketing or transactional."
+        )
         var streamClass = "marketing"
         @OptionGroup var options: TenantOptions
 
@@ -134,9 +143,10 @@ struct StreamVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "End a stream for ever; its marks and links stay."
+            abstract: "Delete a stream permanently; its suppressions and links remain."
         )
-        @Argument(help: "The stream.") var name: String
+        @Argument(help: "Name of the stream.")
+        var name: String
         @OptionGroup var options: TenantOptions
 
         func run() throws {

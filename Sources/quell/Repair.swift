@@ -7,15 +7,15 @@ import Synchronization
 
 struct Repair: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Compare a node's marks with every peer's, and mend what differs.",
+        abstract: "Compare a node's data with its peers and repair differences.",
         discussion: """
-            Asks the first node that can be reached; it compares with each peer.
-            Mending only adds what one side lacks; nothing is lifted or deleted.
-            Marks on their way count as differences: under heavy writes it may end
-            with NOT EQUAL although nothing is lost. Ask again when they ease.
+            Runs anti-entropy repair between the first reachable node and each of its peers. \
+            Repair only copies writes that one side lacks; it never deletes data. Writes that are \
+            still replicating count as differences, so under heavy writes the result can be NOT \
+            EQUAL although nothing is lost. Run it again when the load is lower.
 
-            Exit code 1: not equal at the end, differences in a dry run, or marks
-            that --deep found damaged. 2: a peer was not reached.
+            Exit code 1: the nodes still differ, a dry run found differences, or --deep found \
+            damaged records. 2: a peer was not reached.
 
             EXAMPLE
               quell repair --dry-run --json
@@ -23,13 +23,16 @@ struct Repair: ParsableCommand {
     )
 
     @OptionGroup var target: Target
-    @Option(name: .long, help: "Compare with this node only.")
+    @Option(name: .long, help: "Compare with this peer only.")
     var peer: String?
-    @Flag(name: .long, help: "Say what differs and change nothing.")
+    @Flag(name: .long, help: "Report differences without repairing them.")
     var dryRun = false
-    @Flag(name: .long, help: "Read every mark of that node again first, checksums included.")
+    @Flag(
+        name: .long,
+        help: "First reread all of the node's suppression records and verify their checksums."
+    )
     var deep = false
-    @Flag(name: .long, help: "Print JSON.")
+    @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
 
     func run() throws {
@@ -37,7 +40,7 @@ struct Repair: ParsableCommand {
         let meter = RepairMeter(isShown: isatty(2) == 1 && !json)
         defer { meter.end() }
         let (peer, isDry, isDeep) = (peer, dryRun, deep)
-        var last = "no node is named"
+        var last = "no node address is configured"
         for address in doors.ordered {
             do throws(ClientError) {
                 let client = try QuellClient(

@@ -9,37 +9,53 @@ import Token
 struct RestoreVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",
-        abstract: "Make a data directory from backups, and from disks that are left.",
+        abstract: "Create a data directory from backups or surviving disks.",
         discussion: """
-            Each SOURCE is a file of `quell backup`; a directory of them, for its newest full one \
-            and the increments since; or the data directory of a node that does not \
-            run any more, such as the last of three voters. All are merged. Links, API keys and \
-            functions go on working. The cluster gets a new cluster key and a \
-            new admin key, so that nothing of the old one reaches it. Nobody is allowed before \
-            `quell recover accept`: whoever opted out after the backup is unknown to it. Exit code \
-            65: the backup is damaged, or another key's.
+            A source is a backup file, a directory of backups, or the data directory of a stopped \
+            node. From a directory of backups, the newest full backup and its increments are used. \
+            All sources are merged.
+
+            Links, API keys and functions are preserved. The restored cluster gets a new cluster \
+            key and a new admin key, so old nodes cannot connect to it. It may lack recent \
+            opt-outs, so it fails closed until you run `quell recover accept`.
+
+            Exit code 65: a backup is damaged or was encrypted for another recovery key.
 
             EXAMPLE
-              quell restore quell.qbk --data /var/lib/quell --recovery-key recovery.key --keys keys
-              quell restore /mnt/n1/quell --data new --old-cluster-key cluster.key --keys keys
+              quell restore quell.qbk --data /var/lib/quell \\
+                --recovery-key recovery.key --keys keys
+              quell restore /mnt/n1/quell --data new --old-cluster-key cluster.key \\
+                --keys keys
             """
     )
 
-    @Argument(help: "Backups, directories of them, data directories.") var sources: [String]
-    @Option(name: .customLong("data"), help: "Data directory; empty, or created.")
+    @Argument(help: "Backup files, directories of backups, or data directories.")
+    var sources: [String]
+    @Option(
+        name: .customLong("data"),
+        help: "Data directory to create; it must be empty if it exists."
+    )
     var directory: String
-    @Option(name: .long, help: "File with the recovery key; - for standard input.")
+    @Option(
+        name: .long,
+        help: "File with the recovery key, needed for backups; - reads standard input."
+    )
     var recoveryKey: String?
-    @Option(name: .long, help: "File with the cluster key of the directories.")
+    @Option(name: .long, help: "File with the old cluster key, needed for data directories.")
     var oldClusterKey: String?
     @Option(name: .long, help: "Directory for the new cluster.key and admin.key.")
     var keys: String
-    @Option(name: .long, help: "The node's name. (default: n1)")
+    @Option(name: .long, help: "Name of the restored node.")
     var name = "n1"
-    @Option(name: .long, help: "Its failure domain. (default: z1)")
+    @Option(name: .long, help: "Failure domain of the restored node.")
     var zone = "z1"
-    @Flag(name: .long, help: "End the admin keys of the backup for ever, as one has leaked.")
+    @Flag(
+        name: .long,
+        help: "Permanently revoke all admin keys in the backup; use this if one has leaked."
+    )
     var endAdminKeys = false
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     func validate() throws {
         guard !sources.isEmpty else { throw ValidationError("Name a backup or a data directory.") }
@@ -52,7 +68,10 @@ struct RestoreVerb: ParsableCommand {
         let oldClusterKey = try self.oldClusterKey.map { file throws(Failure) in
             let text = try Given.keyFile(file, in: "--old-cluster-key")
             guard let key = ClusterKeyFile(text: text) else {
-                throw Failure(.configuration, "--old-cluster-key: no cluster key; name cluster.key")
+                throw Failure(
+                    .configuration,
+                    "--old-cluster-key: not a cluster key; pass the path of cluster.key"
+                )
             }
             return key
         }
@@ -75,6 +94,16 @@ struct RestoreVerb: ParsableCommand {
         do throws(RestoreFailure) {
             let done = try order.run()
             for remark in done.remarks { note("quell: \(remark)") }
+            if json {
+                let members: [(String, JSONText.Value)] = [
+                    ("data", .text(directory)), ("marks", .count(done.marksCount)),
+                    ("whole_until", .time(done.wholeText)), ("name", .text(name)),
+                    ("zone", .text(zone)), ("cluster_key_file", .text(keys + "/cluster.key")),
+                    ("admin_key_file", .text(keys + "/admin.key")),
+                    ("warnings", .texts(done.remarks)),
+                ]
+                return print(JSONText.object(members))
+            }
             print("restored \(done.marksCount) marks to \(directory)")
             print("opt-outs from \(done.wholeText) on may be missing: nobody is allowed yet")
             print(

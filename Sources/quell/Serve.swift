@@ -6,96 +6,208 @@ import Node
 
 struct Serve: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Run one node in the foreground.",
+        abstract: "Run a node in the foreground.",
         discussion: """
-            Every option is also a key of the YAML file and a variable: --base-port is base_port \
-            and QUELL_BASE_PORT. Flags beat the environment, the environment beats the file.
+            Every option except --config is also a key in the YAML file and an environment \
+            variable: --base-port is base_port and QUELL_BASE_PORT. A flag overrides a variable, \
+            and a variable overrides the file. Individual ports, scheduled backups and the witness \
+            file have no flags; see quell.example.yaml.
+
+            On SIGTERM, the node finishes its current requests, writes a checkpoint and exits with \
+            code 0. Exit code 75 means a temporary failure, such as a port in use or a full disk. \
+            Exit code 78 means an invalid configuration.
 
             EXAMPLE: the first node of a new cluster
               quell init keys
-              quell serve --bootstrap --name n1 --data /var/lib/quell --cluster-key keys/cluster.key
-
-            SIGTERM finishes what is in flight, checkpoints and exits 0. A start that may succeed \
-            later, as a port is in use or the disk is full, exits 75, a wrong configuration 78.
+              quell serve --bootstrap --name n1 --data /var/lib/quell \\
+                --cluster-key keys/cluster.key
             """
     )
 
-    @Option(name: .long, help: "YAML file; quell.example.yaml explains every key.")
+    @Option(name: .long, help: "YAML configuration file; quell.example.yaml describes every key.")
     var config: String?
-    @Option(name: .long, help: "The node's name. (default: n1)")
+    @Option(name: .long, help: "Name of this node, unique in the cluster. (default: n1)")
     var name: String?
     @Option(name: .customLong("data"), help: "Data directory. (default: quell-data)")
     var directory: String?
-    @Option(name: .long, help: "Public HTTP port; the other ports follow it. (default: 8100)")
+    @Option(
+        name: .long,
+        help: "Public HTTP port; the other listeners use the next six ports. (default: 8100)"
+    )
     var basePort: String?
-    @Option(name: .long, help: "Address that listeners bind. (default: 127.0.0.1)")
+    @Option(name: .long, help: "IP address that the listeners bind. (default: 127.0.0.1)")
     var listen: String?
-    @Option(name: .long, help: "Address that the admin port binds. (default: as --listen)")
+    @Option(
+        name: .long,
+        help: "IP address that the admin listener binds. (default: same as --listen)"
+    )
     var adminListen: String?
-    @Option(name: .long, help: "Address that the doors for Postfix bind. (default: closed)")
-    var mailListen: String?
-    @Option(name: .long, help: "Address that the door for mails binds. (default: closed)")
+    @Option(
+        name: .long,
+        help: """
+            IP address that the Postfix policy and socketmap listeners bind. (default: disabled)
+            """
+    )
+    var postfixListen: String?
+    @Option(
+        name: .long,
+        help: "IP address that the LMTP listener for inbound mail binds. (default: disabled)"
+    )
     var lmtpListen: String?
-    @Option(name: .long, help: "Domain whose mail reaches that door.")
+    @Option(name: .long, help: "Domain whose mail is delivered to the LMTP listener.")
     var mailDomain: String?
-    @Option(name: .long, help: "Mail server whose Authentication-Results are believed.")
+    @Option(
+        name: .long,
+        help: "Name of the mail server whose Authentication-Results headers are trusted."
+    )
     var authservID: String?
-    @Option(name: .long, help: "Hard bounces in ten minutes that put a domain on probation.")
+    @Option(
+        name: .long,
+        help: """
+            Number of recipients of one domain that must hard-bounce within ten minutes to put the \
+            domain on probation; 0 disables this. (default: 1000)
+            """
+    )
     var massBounces: String?
-    @Option(name: .long, help: "Microseconds to stay awake for the next step of a write; 0: none.")
+    @Option(
+        name: .long,
+        help: """
+            Microseconds that a thread busy-waits for the next step of a write; 0 disables this. \
+            (default: 1000; 0 with one core or a CPU quota)
+            """
+    )
     var busyWaitUs: String?
-    @Option(name: .long, help: "Host under which others reach this node.")
+    @Option(
+        name: .long,
+        help: """
+            Address or host name at which other nodes reach this node. (default: same as --listen)
+            """
+    )
     var advertise: String?
-    @Flag(name: .long, help: "Allow plain HTTP beyond loopback.")
+    @Flag(
+        name: .long,
+        help: "Allow listeners, which do not use TLS, on addresses other than loopback."
+    )
     var insecureListen = false
-    @Option(name: .long, help: "Failure domain. (default: z1)")
+    @Option(
+        name: .long,
+        help: "Failure domain of this node, such as an availability zone. (default: z1)"
+    )
     var zone: String?
-    @Option(name: .long, help: "Larger failure domain. (default: local)")
+    @Option(
+        name: .long,
+        help: """
+            Region of this node. A cache node prefers upstream nodes in its own region. (default: \
+            local)
+            """
+    )
     var region: String?
-    @Option(name: .long, help: "Peers to join, host:port,...")
+    @Option(name: .long, help: "Peer addresses of other nodes, as host:port separated by commas.")
     var join: String?
-    @Flag(name: .long, help: "Create a cluster if the data directory is empty.")
+    @Flag(name: .long, help: "Create a new cluster if the data directory is empty.")
     var bootstrap = false
-    @Option(name: .long, help: "Names of the voters at bootstrap, n1,n2,n3.")
+    @Option(name: .long, help: "With --bootstrap: names of the 1, 3 or 5 voters, such as n1,n2,n3.")
     var voters: String?
-    @Option(name: .long, help: "File with the cluster key, from `quell init`.")
+    @Option(
+        name: .long,
+        help: "File with the cluster key from `quell init`. (default: keys/cluster.key)"
+    )
     var clusterKey: String?
-    @Option(name: .long, help: "File with the admin key; read at bootstrap. (default: beside it)")
+    @Option(
+        name: .long,
+        help: """
+            File with the first admin key, read only at bootstrap. (default: admin.key next to the \
+            cluster key)
+            """
+    )
     var adminKeyFile: String?
-    @Option(name: .long, help: "all: a full copy; cache: marks for seconds. (default: all)")
-    var holds: String?
-    @Option(name: .long, help: "Most that a cache keeps. (default: 64MiB)")
+    @Option(
+        name: .long,
+        help: "`all` stores a full copy of the data; `cache` runs a cache node. (default: all)"
+    )
+    var storageMode: String?
+    @Option(name: .long, help: "Memory limit for the cache of a cache node. (default: 64MiB)")
     var cacheMemory: String?
-    @Option(name: .long, help: "Serving loops. (default: cores)")
-    var loops: String?
-    @Option(name: .long, help: "Silence after which a kept connection ends. (default: 620s)")
+    @Option(name: .long, help: "Number of threads that serve requests. (default: number of cores)")
+    var workerThreads: String?
+    @Option(name: .long, help: "How long an idle HTTP connection stays open. (default: 620s)")
     var idleTimeout: String?
-    @Option(name: .long, help: "Whose X-Forwarded-For is believed. (default: loopback)")
+    @Option(
+        name: .long,
+        help: "Networks whose X-Forwarded-For headers are trusted. (default: loopback)"
+    )
     var trustedProxies: String?
-    @Option(name: .long, help: "Whose connections begin with a PROXY header. (default: none)")
+    @Option(
+        name: .long,
+        help: "Networks whose connections start with a PROXY protocol header. (default: none)"
+    )
     var proxyProtocol: String?
-    @Option(name: .long, help: "Oldest proof that still allows. (default: 60s)")
+    @Option(
+        name: .long,
+        help: """
+            How long a node that is cut off from the voters may still allow mail before it returns \
+            `unknown`. (default: 60s)
+            """
+    )
     var stalenessBound: String?
-    @Option(name: .long, help: "After 10 minutes off: serve, or hold. (default: serve)")
-    var afterDark: String?
-    @Option(name: .long, help: "How long off is long. (default: 10m)")
-    var darkAfter: String?
-    @Option(name: .long, help: "Between background repairs, 0 for never. (default: 60s)")
+    @Option(
+        name: .long,
+        help: """
+            What a node does when it starts after more than --max-offline: `serve`, or `hold` to \
+            fail closed until `quell recover accept`. (default: serve)
+            """
+    )
+    var maxOfflineAction: String?
+    @Option(
+        name: .long,
+        help: """
+            How long a voter may be offline before it must hear from the others to vote again. \
+            (default: 10m)
+            """
+    )
+    var maxOffline: String?
+    @Option(name: .long, help: "Time between background repairs; 0 disables them. (default: 60s)")
     var repairInterval: String?
-    @Option(name: .long, help: "Bytes of others' pages taken in a second. (default: 8MiB)")
+    @Option(
+        name: .long,
+        help: "Bytes per second that a node downloads from peers to catch up. (default: 8MiB)"
+    )
     var pullRate: String?
-    @Option(name: .long, help: "available or strict. (default: available)")
-    var policy: String?
-    @Option(name: .long, help: "Base of unsubscribe links, such as https://u.example.com.")
+    @Option(
+        name: .long,
+        help: """
+            Response to an unsubscribe that a majority of voters has not stored within 2 s: \
+            `available` returns 200, `strict` returns 503. (default: available)
+            """
+    )
+    var writePolicy: String?
+    @Option(name: .long, help: "Base URL of unsubscribe links, such as https://u.example.com.")
     var publicURL: String?
-    @Option(name: .long, help: "built-in, or wasm: functions in a sandbox. (default: built-in)")
+    @Option(
+        name: .long,
+        help: """
+            How the shipped functions run: `built-in` as native code, or `wasm` in the sandbox. \
+            (default: built-in)
+            """
+    )
     var functions: String?
-    @Option(name: .long, help: "Folder with unsubscribe.wasm and check.wasm.")
+    @Option(name: .long, help: "Directory with the .wasm modules of the shipped functions.")
     var functionsDir: String?
-    @Option(name: .long, help: "Most that functions may keep to count. (default: 64MiB)")
+    @Option(
+        name: .long,
+        help: "Memory limit for function state, such as frequency cap counters. (default: 64MiB)"
+    )
     var stateMemory: String?
-    @Option(name: .long, help: "debug, info, notice, warning or error. (default: info)")
+    @Option(name: .long, help: "Log level: debug, info, notice, warning or error. (default: info)")
     var logLevel: String?
+
+    // The names before release 0.3.0; see `ConfigKey.alias`.
+    @Option(name: .long, help: .hidden) var mailListen: String?
+    @Option(name: .long, help: .hidden) var holds: String?
+    @Option(name: .long, help: .hidden) var loops: String?
+    @Option(name: .long, help: .hidden) var afterDark: String?
+    @Option(name: .long, help: .hidden) var darkAfter: String?
+    @Option(name: .long, help: .hidden) var policy: String?
 
     func run() throws {
         let config: Config
@@ -103,7 +215,8 @@ struct Serve: ParsableCommand {
             config = try Config(
                 file: self.config,
                 environment: ProcessInfo.processInfo.environment,
-                flags: flags
+                flags: flags,
+                aliasFlags: aliasFlags
             )
         } catch { throw Failure(.configuration, error.description) }
         do {
@@ -117,23 +230,31 @@ struct Serve: ParsableCommand {
         }
     }
 
+    private var aliasFlags: [ConfigKey: String] {
+        let given: [ConfigKey: String?] = [
+            .mailListen: mailListen, .holds: holds, .loops: loops, .afterDark: afterDark,
+            .darkAfter: darkAfter, .policy: policy,
+        ]
+        return given.compactMapValues { $0 }
+    }
+
     private var flags: [ConfigKey: String] {
         let given: [(ConfigKey, String?)] = [
             (.name, name), (.dataDirectory, directory), (.basePort, basePort), (.listen, listen),
-            (.adminListen, adminListen), (.mailListen, mailListen),
+            (.adminListen, adminListen), (.mailListen, postfixListen),
             (.lmtpListen, lmtpListen), (.mailDomain, mailDomain), (.authservID, authservID),
             (.advertise, advertise), (.massBounces, massBounces), (.busyWait, busyWaitUs),
             (.insecureListen, insecureListen ? "true" : nil),
             (.zone, zone), (.region, region), (.join, join),
             (.bootstrap, bootstrap ? "true" : nil), (.voters, voters), (.clusterKey, clusterKey),
-            (.adminKeyFile, adminKeyFile), (.holds, holds),
-            (.cacheMemory, cacheMemory), (.loops, loops),
+            (.adminKeyFile, adminKeyFile), (.holds, storageMode),
+            (.cacheMemory, cacheMemory), (.loops, workerThreads),
             (.idleTimeout, idleTimeout), (.trustedProxies, trustedProxies),
             (.proxyProtocol, proxyProtocol),
-            (.stalenessBound, stalenessBound), (.afterDark, afterDark),
-            (.darkAfter, darkAfter),
+            (.stalenessBound, stalenessBound), (.afterDark, maxOfflineAction),
+            (.darkAfter, maxOffline),
             (.repairInterval, repairInterval),
-            (.pullRate, pullRate), (.policy, policy), (.publicURL, publicURL),
+            (.pullRate, pullRate), (.policy, writePolicy), (.publicURL, publicURL),
             (.functions, functions),
             (.functionsFolder, functionsDir), (.stateMemory, stateMemory), (.logLevel, logLevel),
         ]

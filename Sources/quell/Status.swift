@@ -6,10 +6,11 @@ import Foundation
 
 struct Status: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Show every node: ready, lease, marks, and whether all are equal.",
+        abstract: "Show whether each node is ready and has the same data.",
         discussion: """
-            Exit code 0: every node that was asked and every voter is ready, and their marks are \
-            equal. 1: not so. 2: a node was not reached. Who has left or was evicted does not count.
+            Exit code 0: all queried nodes and all voters are ready, and their suppression records \
+            are equal. 1: a node is not ready, or the records differ. 2: a node was not reached. \
+            Nodes that have left or were evicted are ignored.
 
             EXAMPLE
               quell status --json
@@ -17,7 +18,7 @@ struct Status: ParsableCommand {
     )
 
     @OptionGroup var target: Target
-    @Flag(name: .long, help: "Print JSON.")
+    @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
 
     func run() throws {
@@ -175,10 +176,10 @@ struct Survey {
 
 struct Members: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Show every node that a node knows, and how it believes it to be.",
+        abstract: "List the cluster's members and their states, as one node sees them.",
         discussion: """
-            States: alive, suspect (does not answer), unreachable (did not answer for long; nothing
-            of it is forgotten), left, evicted.
+            The states are alive, suspect (not responding), unreachable (not responding for a long \
+            time, but still a member), left and evicted.
 
             EXAMPLE
               quell members
@@ -186,7 +187,7 @@ struct Members: ParsableCommand {
     )
 
     @OptionGroup var target: Target
-    @Flag(name: .long, help: "Print JSON.")
+    @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
 
     func run() throws {

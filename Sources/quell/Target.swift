@@ -17,10 +17,16 @@ import Node
 struct Target: ParsableArguments {
     @Option(
         name: .long,
-        help: "cluster.json of the nodes. (default: QUELL_URL, else .quell/dev/cluster.json)"
+        help: """
+            The cluster.json file that lists the nodes. (default: QUELL_URL or QUELL_ADMIN_URL, \
+            else .quell/dev/cluster.json)
+            """
     )
     var cluster: String?
-    @Option(name: .long, help: "A cluster of `quell context`. (default: the current one)")
+    @Option(
+        name: .long,
+        help: "Name of a cluster saved with `quell context`. (default: the current context)"
+    )
     var context: String?
 
     private static let localPath = ".quell/dev/cluster.json"
@@ -69,7 +75,7 @@ struct Target: ParsableArguments {
             }
             let addresses = Target.addresses(text)
             guard !addresses.isEmpty else {
-                throw Failure(.configuration, "\(url) names no node; write n1:8100,n2:8100")
+                throw Failure(.configuration, "\(url) lists no node; write n1:8100,n2:8100")
             }
             return Doors(addresses: addresses, key: try Given.key(secret, in: key), tenant: nil)
         }
@@ -82,8 +88,8 @@ struct Target: ParsableArguments {
             guard environment[other] == nil else {
                 throw Failure(
                     .configuration,
-                    "\(other) names a cluster, and \(url) none: the context `\(current)` may be "
-                        + "another one; set \(url) and \(key) too, or pass --context"
+                    "\(other) is set but \(url) is not, and the context `\(current)` may be "
+                        + "another cluster; set \(url) and \(key) too, or pass --context"
                 )
             }
             let found = try doors(of: current, file, isAdmin: isAdmin)
@@ -147,7 +153,7 @@ extension Target.Doors {
         limits: ClientLimits = ClientLimits(),
         _ body: (QuellClient) throws(ClientError) -> R
     ) throws(Failure) -> R {
-        var last = "no node is named"
+        var last = "no node address is configured"
         var ofCache: ClientError?
         for address in ordered {
             do throws(ClientError) {
@@ -182,10 +188,10 @@ extension Failure {
 
 /// The scope options of most verbs.
 struct ScopeOptions: ParsableArguments {
-    @Option(name: .long, help: "Stream of the message; * for every stream.")
+    @Option(name: .long, help: "Stream of the message; * means every stream.")
     var stream: String
 
-    @Option(name: .long, help: "Topic of the stream; * for every topic.")
+    @Option(name: .long, help: "Topic within the stream; * means every topic.")
     var topic = "*"
 }
 

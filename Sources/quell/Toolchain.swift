@@ -126,7 +126,7 @@ struct Toolchain {
         bin = found
         for tool in ["clang", "wasm-ld"]
         where !FileManager.default.isExecutableFile(atPath: bin + tool) {
-            throw Failure(.configuration, "\(bin) has no \(tool); install the toolchain whole")
+            throw Failure(.configuration, "\(bin) has no \(tool); install the complete toolchain")
         }
     }
 
@@ -203,7 +203,7 @@ struct Toolchain {
                 atPath: folder,
                 withIntermediateDirectories: true
             )
-        } catch { throw Failure(.configuration, "\(folder): cannot be made; check the folder") }
+        } catch { throw Failure(.configuration, "\(folder): cannot be created; check the folder") }
     }
 
     /// What the linker says of a module whose constants alone fill its memory, as the manifest
@@ -248,7 +248,7 @@ struct Toolchain {
         try compileShim([], beside + "/shim.o")
         if unsafe rename(beside, place) == 0 { return place }
         guard FileManager.default.fileExists(atPath: place) else {
-            throw Failure(.configuration, "\(place): cannot be made; check the folder")
+            throw Failure(.configuration, "\(place): cannot be created; check the folder")
         }
         return beside
     }
@@ -344,7 +344,7 @@ struct Toolchain {
         let names: [String]
         do {
             names = try FileManager.default.contentsOfDirectory(atPath: folder)
-        } catch { throw Failure(.configuration, "\(folder): cannot be read; is it there?") }
+        } catch { throw Failure(.configuration, "\(folder): cannot be read; check that it exists") }
         let files = names.filter { $0.hasSuffix(".swift") }.sorted {
             $0.utf8.lexicographicallyPrecedes($1.utf8)
         }

@@ -7,7 +7,7 @@ import Foundation
 struct TopicVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "topic",
-        abstract: "Add, list or end topics of a stream.",
+        abstract: "Add, list or delete the topics of a stream.",
         subcommands: [Add.self, List.self, Remove.self]
     )
 
@@ -16,8 +16,10 @@ struct TopicVerb: ParsableCommand {
             abstract: "Add a topic.",
             discussion: "EXAMPLE\n  quell topic add events --stream marketing"
         )
-        @Argument(help: "1 to 64 of a-z 0-9 . _ -") var name: String
-        @Option(name: .long, help: "Its stream.") var stream: String
+        @Argument(help: "Name: 1 to 64 characters of a-z 0-9 . _ -")
+        var name: String
+        @Option(name: .long, help: "Stream that the topic belongs to.")
+        var stream: String
         @OptionGroup var options: TenantOptions
 
         func run() throws {
@@ -31,7 +33,8 @@ struct TopicVerb: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "List topics.")
-        @Option(name: .long, help: "Only of this stream.") var stream: String?
+        @Option(name: .long, help: "List only the topics of this stream.")
+        var stream: String?
         @OptionGroup var options: TenantOptions
 
         func run() throws {
@@ -49,10 +52,12 @@ struct TopicVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "End a topic for ever; its marks and links stay."
+            abstract: "Delete a topic permanently; its suppressions and links remain."
         )
-        @Argument(help: "The topic.") var name: String
-        @Option(name: .long, help: "Its stream.") var stream: String
+        @Argument(help: "Name of the topic.")
+        var name: String
+        @Option(name: .long, help: "Stream that the topic belongs to.")
+        var stream: String
         @OptionGroup var options: TenantOptions
 
         func run() throws {
@@ -74,17 +79,29 @@ struct KeyVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Make an API key; its text is shown once.",
+            abstract: "Create an API key and print it once.",
             discussion: """
                 EXAMPLE
                   quell key add worker --scopes check,link
                   quell key add ci --scopes deploy --functions greet
                 """
         )
-        @Argument(help: "1 to 64 of a-z 0-9 . _ -") var name: String
-        @Option(name: .long, help: "Of: check, suppress, consent, import, export, link; or deploy.")
+        @Argument(help: "Name: 1 to 64 characters of a-z 0-9 . _ -")
+        var name: String
+        @Option(
+            name: .long,
+            help: """
+                What the key may do, separated by commas: check, suppress, consent, import, \
+                export, link, changes, view. For a key that deploys functions: deploy.
+                """
+        )
         var scopes: String
-        @Option(name: .long, help: "What a key of scope deploy may deploy: NAME,NAME.")
+        @Option(
+            name: .long,
+            help: """
+                With the scope deploy: the functions that the key may deploy, separated by commas.
+                """
+        )
         var functions: String?
         @OptionGroup var options: TenantOptions
 
@@ -104,7 +121,9 @@ struct KeyVerb: ParsableCommand {
     }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List API keys, not their texts.")
+        static let configuration = CommandConfiguration(
+            abstract: "List the names and scopes of API keys."
+        )
         @OptionGroup var options: TenantOptions
 
         func run() throws {
@@ -122,9 +141,10 @@ struct KeyVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Revoke an API key for ever."
+            abstract: "Revoke an API key permanently."
         )
-        @Argument(help: "The key's name.") var name: String
+        @Argument(help: "Name of the key.")
+        var name: String
         @OptionGroup var options: TenantOptions
 
         func run() throws {

@@ -6,10 +6,11 @@ import Client
 struct UndoVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "undo",
-        abstract: "Take back the hard bounces that were reported for a domain in a window.",
+        abstract: "Remove false hard bounces reported for a domain in a time range.",
         discussion: """
-            Without --apply it only counts them. Opt-outs, complaints and all other marks stay. \
-            Exit code 1: there is no such bounce.
+            Use this after a mailbox provider has wrongly rejected valid addresses. Without \
+            --apply, the command only counts the bounces. Opt-outs, complaints and other \
+            suppressions are not affected. Exit code 1: no bounce matches.
 
             EXAMPLE
               quell undo --reason hard_bounce --domain example.net \\
@@ -17,13 +18,21 @@ struct UndoVerb: ParsableCommand {
             """
     )
 
-    @Option(name: .long, help: "hard_bounce.") var reason: String
-    @Option(name: .long, help: "What follows the @; * for every domain.") var domain: String
-    @Option(name: .long, help: "When the first one arrived: a time, or a day in UTC.")
+    @Option(name: .long, help: "Reason of the suppressions to remove; must be hard_bounce.")
+    var reason: String
+    @Option(name: .long, help: "Recipient domain; * means every domain.")
+    var domain: String
+    @Option(
+        name: .long,
+        help: "Start of the range: the time of the first bounce, or a date in UTC."
+    )
     var from: String
-    @Option(name: .long, help: "A minute after the last one, or its day.") var to: String
-    @Flag(name: .long, help: "Take them back.") var apply: Bool = false
-    @Flag(name: .long, help: "Print JSON.") var json: Bool = false
+    @Option(name: .long, help: "End of the range: a minute after the last bounce, or its date.")
+    var to: String
+    @Flag(name: .long, help: "Remove the bounces instead of only counting them.")
+    var apply: Bool = false
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json: Bool = false
     @OptionGroup var target: Target
 
     func run() throws {

@@ -6,11 +6,11 @@ import Client
 struct UpgradeVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "upgrade",
-        abstract: "Show what each member runs, and end an upgrade.",
+        abstract: "Show the progress of a rolling upgrade, or finalize it.",
         discussion: """
-            Nodes are upgraded one by one: stop, replace the program, start. Each reads and speaks
-            its own format and the one before, and goes on writing the one before, so any of them
-            can be put back. `finalize` ends that: from then on the older program refuses the data.
+            Upgrade one node at a time: stop it, replace the program and start it. Until you \
+            finalize, upgraded nodes keep writing the previous format, so you can downgrade any of \
+            them. After you finalize, the previous release cannot read the data.
 
             EXAMPLE
               quell upgrade status
@@ -22,7 +22,7 @@ struct UpgradeVerb: ParsableCommand {
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
-            abstract: "Show the format that each member runs, and the one on this node's disk."
+            abstract: "Show each member's format version and this node's disk format."
         )
         @OptionGroup var options: RegisterOptions
 
@@ -38,10 +38,10 @@ struct UpgradeVerb: ParsableCommand {
 
     struct Finalize: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract:
-                "Write the new format from now on; the release before cannot be started again.",
+            abstract: "Switch to the new format; you cannot downgrade afterwards.",
             discussion: """
-                Possible once every member is reached and runs it; says who does not.
+                Every member must be reachable and run the new release. Otherwise the command \
+                names the members that block it.
 
                 EXAMPLE
                   quell upgrade finalize

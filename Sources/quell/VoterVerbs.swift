@@ -6,11 +6,11 @@ import Foundation
 
 struct Voters: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Show or change the voters: the nodes whose disks make a write durable.",
+        abstract: "List or change the voters, whose disks make writes durable.",
         discussion: """
-            A voter is a slot that is bound to one node. A node that lost its disk comes back as
-            another node and counts for nothing until `replace` binds it; it then catches up from
-            the others before its word counts.
+            Each voter occupies a named slot that is bound to one node ID. A node that loses its \
+            disk restarts with a new ID and does not vote until `replace` binds it to a slot. It \
+            then catches up from the other voters before it votes.
 
             EXAMPLE
               quell voters list
@@ -21,7 +21,7 @@ struct Voters: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the voters in force, and how far each has caught up."
+            abstract: "List the voters and whether each has caught up."
         )
         @OptionGroup var options: RegisterOptions
 
@@ -39,18 +39,22 @@ struct Voters: ParsableCommand {
 
     struct Replace: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Bind a slot to the node that has its name now, or to another one.",
+            abstract: "Bind a voter slot to a replacement node.",
             discussion: """
-                The others must be there: both of three, or three of five, since the new node
-                catches up from them.
+                The new node catches up from the other voters, so enough of them must be \
+                reachable: two in a cluster of three voters, or three in a cluster of five.
 
                 EXAMPLE
                   quell voters replace n2
                   quell voters replace n2 --by n4
                 """
         )
-        @Argument(help: "The slot.") var name: String
-        @Option(name: .long, help: "The node to bind. (default: the one with the slot's name)")
+        @Argument(help: "Name of the voter slot.")
+        var name: String
+        @Option(
+            name: .long,
+            help: "Name of the replacement node. (default: the node with the slot's name)"
+        )
         var by: String?
         @OptionGroup var options: RegisterOptions
 
@@ -65,10 +69,11 @@ struct Voters: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Make more nodes voters, up to 3 or 5 in all.",
+            abstract: "Promote members to voters, for a total of 3 or 5.",
             discussion: "EXAMPLE\n  quell voters add n4 n5"
         )
-        @Argument(help: "Nodes that have joined.") var names: [String]
+        @Argument(help: "Names of nodes that have joined the cluster.")
+        var names: [String]
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
@@ -81,10 +86,11 @@ struct Voters: ParsableCommand {
 
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Make fewer nodes voters, down to 3 or 1; they stay members.",
+            abstract: "Demote voters to non-voting replicas, leaving 3 or 1.",
             discussion: "EXAMPLE\n  quell voters remove n4 n5"
         )
-        @Argument(help: "Slots.") var names: [String]
+        @Argument(help: "Names of the voter slots.")
+        var names: [String]
         @OptionGroup var options: RegisterOptions
 
         func run() throws {

@@ -52,13 +52,13 @@ private func complaint(_ yaml: String, _ flags: [ConfigKey: String] = [:]) -> St
         #expect(complaint("staleness_bound: 4s\n").contains("outside 5s to 600s"))
         #expect(complaint("staleness_bound: soon\n").contains("write 500ms, 60s"))
         #expect(complaint("policy: maybe\n").contains("available, strict"))
-        #expect(complaint("name: a b\n").contains("no name"))
+        #expect(complaint("name: a b\n").contains("is not a valid name"))
         #expect(complaint("loops: 0\n").contains("1 to 256"))
         for url in [
             "ftp://x", "https://x/?a", "https://x/#a",
             "https://x/\(String(repeating: "a", count: 300))",
         ] {
-            #expect(complaint("public_url: '\(url)'\n").contains("no URL"))
+            #expect(complaint("public_url: '\(url)'\n").contains("is not a valid base URL"))
         }
     }
 
@@ -95,7 +95,7 @@ private func complaint(_ yaml: String, _ flags: [ConfigKey: String] = [:]) -> St
     func caches() throws {
         #expect(complaint("holds: cache\n").contains("--join"))
         let joined = "holds: cache\njoin: ['10.0.0.2:8103']\n"
-        #expect(complaint(joined + "bootstrap: true\n").contains("creates no cluster"))
+        #expect(complaint(joined + "bootstrap: true\n").contains("cannot create a cluster"))
         #expect(complaint(joined + "cache_memory: 1MiB\n").contains("16MiB to 64GiB"))
         #expect(complaint(joined + "cache_memory: 64MB\n").contains("16MiB to 64GiB"))
         let read = try config(joined + "cache_memory: 1GiB\nloops: 4\nstaleness_bound: 5s\n")
@@ -122,12 +122,16 @@ private func complaint(_ yaml: String, _ flags: [ConfigKey: String] = [:]) -> St
     @Test("a node that others dial says where, and binds an address")
     func reached() throws {
         let open = "listen: 0.0.0.0\ninsecure_listen: true\njoin: ['n2.example.com:8103']\n"
-        #expect(complaint(open).contains(":1: listen: nobody reaches this node at 0.0.0.0"))
-        #expect(complaint(open + "advertise: '::'\n").contains("advertise: nobody reaches"))
+        #expect(
+            complaint(open).contains(":1: listen: other nodes cannot reach this node at 0.0.0.0")
+        )
+        #expect(
+            complaint(open + "advertise: '::'\n").contains("advertise: other nodes cannot reach")
+        )
         #expect(complaint(open + "advertise: n1..test\n").contains("neither an address nor a name"))
         let named = try config(open + "advertise: n1.example.com\n")
         #expect(named.advertiseHost == "n1.example.com" && named.join[0].host == "n2.example.com")
-        #expect(complaint("listen: n1.example.com\n").contains("no address to bind"))
+        #expect(complaint("listen: n1.example.com\n").contains("is not an IP address"))
     }
 
     @Test("what Kubernetes puts into the variables of a port is no port")
@@ -152,18 +156,18 @@ private func complaint(_ yaml: String, _ flags: [ConfigKey: String] = [:]) -> St
     func cluster() throws {
         #expect(complaint("voters: [n1, n2]\n").contains("1, 3 or 5"))
         #expect(complaint("voters: [n1, n1, n2]\n").contains("different"))
-        #expect(complaint("join: [a]\n").contains("is no address"))
-        #expect(complaint("join: ['10.0.0.300:8103']\n").contains("is no address"))
+        #expect(complaint("join: [a]\n").contains("is not a peer address"))
+        #expect(complaint("join: ['10.0.0.300:8103']\n").contains("is not a peer address"))
         #expect(complaint("join: ['10.0.0.2:70000']\n").contains("10.0.0.2:8103"))
         #expect(try config("join: ['n2.example.com:8103']\n").join[0].host == "n2.example.com")
         let long = String(repeating: "a", count: 59)
         #expect(complaint("join: ['\(long):8103']\n").contains("up to 58 characters"))
-        #expect(complaint("join: [':1']\n").contains("is no address"))
+        #expect(complaint("join: [':1']\n").contains("is not a peer address"))
         let text = "voters: [n1, n2, n3]\njoin: ['10.0.0.2:8103', '[::1]:9', 'localhost:1']\n"
         let joined = try config(text).join
         #expect(joined.map(\.host) == ["10.0.0.2", "::1", "127.0.0.1"])
         #expect(joined.map(\.port) == [8_103, 9, 1])
-        #expect(complaint("bootstrap: true\njoin: ['10.0.0.2:1']\n").contains("nobody to join"))
+        #expect(complaint("bootstrap: true\njoin: ['10.0.0.2:1']\n").contains("no peers to join"))
     }
 }
 

@@ -117,20 +117,40 @@ public struct Config: Sendable {
     ///   - file: path of a YAML file, or nil.
     ///   - environment: the process environment; only `QUELL_*` of known keys is read.
     ///   - flags: what the command line set.
+    ///   - aliasFlags: what the command line set under a key's alias.
     public init(
         file: String?,
         environment: [String: String],
-        flags: [ConfigKey: String]
+        flags: [ConfigKey: String],
+        aliasFlags: [ConfigKey: String] = [:]
     ) throws(ConfigError) {
         var values: [ConfigKey: ConfigValue] = [:]
         if let file { values = try ConfigFile.read(path: file) }
         for key in ConfigKey.allCases {
-            if let text = environment[key.variable], !key.isOfKubernetes(text) {
-                values[key] = ConfigValue(text: text, place: key.variable)
-            }
-            if let text = flags[key] { values[key] = ConfigValue(text: text, place: key.flag) }
+            let variable = try Config.value(
+                (key.variable, environment[key.variable]),
+                or: key.aliasVariable.map { ($0, environment[$0]) }
+            )
+            if let variable, !key.isOfKubernetes(variable.text) { values[key] = variable }
+            let flag = try Config.value(
+                (key.flag, flags[key]),
+                or: key.aliasFlag.map { ($0, aliasFlags[key]) }
+            )
+            if let flag { values[key] = flag }
         }
         try self.init(ConfigReader(values: values), Release(environment: environment))
+    }
+
+    /// The value that one layer gives a key, under its name or under its alias but not both.
+    private static func value(
+        _ name: (place: String, text: String?),
+        or alias: (place: String, text: String?)?
+    ) throws(ConfigError) -> ConfigValue? {
+        guard let alias, let text = alias.text else {
+            return name.text.map { ConfigValue(text: $0, place: name.place) }
+        }
+        guard name.text == nil else { throw .setTwice(as: name.place, and: alias.place) }
+        return ConfigValue(text: text, place: alias.place)
     }
 
     private init(_ reader: ConfigReader, _ release: Release) throws(ConfigError) {
@@ -290,15 +310,16 @@ public struct Config: Sendable {
         ]
         for (key, host) in doors where !isNumericHost(host) {
             throw ConfigError(
-                "\(reader.place(key)): `\(host)` is no address to bind; write one of this machine, "
-                    + "or 0.0.0.0, and the name in advertise"
+                "\(reader.place(key)): `\(host)` is not an IP address; use an address of "
+                    + "this machine or 0.0.0.0, and put the host name in advertise"
             )
         }
         let isConsented = try reader.flag(.insecureListen)
         for (key, host) in doors where !isConsented && !isLoopback(host) {
             throw ConfigError(
-                "\(reader.place(key)): \(host) is not loopback and Quell speaks no TLS; "
-                    + "put a TLS proxy in front and listen on loopback, or pass --insecure-listen"
+                "\(reader.place(key)): \(host) is not loopback and Quell's listeners do not "
+                    + "support TLS; put a TLS proxy in front and listen on loopback, or pass "
+                    + "--insecure-listen"
             )
         }
         guard isNumericHost(advertiseHost) || isHostName(advertiseHost) else {
@@ -309,19 +330,21 @@ public struct Config: Sendable {
         }
         if !isCache, isWildcard(advertiseHost), voters.count > 1 || !join.isEmpty {
             throw ConfigError(
-                "\(reader.place(reader.isSet(.advertise) ? .advertise : .listen)): nobody reaches "
-                    + "this node at \(advertiseHost); name the host that others dial in advertise"
+                "\(reader.place(reader.isSet(.advertise) ? .advertise : .listen)): other "
+                    + "nodes cannot reach this node at \(advertiseHost); set advertise to its "
+                    + "address or host name"
             )
         }
         if isCache, bootstrap {
             throw ConfigError(
-                "\(reader.place(.bootstrap)): a node that holds a cache creates no cluster; leave "
-                    + "out either"
+                "\(reader.place(.bootstrap)): a cache node cannot create a cluster; remove "
+                    + "bootstrap or use storage mode `all`"
             )
         }
         if isCache, join.isEmpty {
             throw ConfigError(
-                "\(reader.place(.holds)): a cache asks other nodes; name two or more with --join"
+                "\(reader.place(.holds)): a cache node needs upstream nodes; list two or "
+                    + "more with --join"
             )
         }
         if ![1, 3, 5].contains(voters.count) || Set(voters).count != voters.count {
@@ -331,14 +354,14 @@ public struct Config: Sendable {
         }
         if bootstrap, voters == [name], !join.isEmpty {
             throw ConfigError(
-                "\(reader.place(.join)): a new cluster of one voter has nobody to join; "
-                    + "leave out either --join or --bootstrap"
+                "\(reader.place(.join)): a new cluster with one voter has no peers to join; "
+                    + "remove either --join or --bootstrap"
             )
         }
         if darkAfterNanos < stalenessBoundNanos {
             throw ConfigError(
-                "\(reader.place(.darkAfter)): a node that was off may have missed opt-outs for as "
-                    + "long as others allow without it; set it to staleness_bound at least"
+                "\(reader.place(.darkAfter)): must be at least staleness_bound, or an "
+                    + "offline node could miss opt-outs"
             )
         }
         let ports = [

@@ -19,7 +19,7 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     /// The address that the admin listener binds.
     case adminListen = "admin_listen"
     /// The address that the doors for mail servers bind.
-    case mailListen = "mail_listen"
+    case mailListen = "postfix_listen"
     /// The address that the door for mails binds.
     case lmtpListen = "lmtp_listen"
     /// The domain whose mail reaches that door.
@@ -45,11 +45,11 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     /// The file with the admin key, needed at bootstrap only.
     case adminKeyFile = "admin_key_file"
     /// A full copy, or verdicts only.
-    case holds = "holds"
+    case holds = "storage_mode"
     /// What a cache may keep in memory.
     case cacheMemory = "cache_memory"
     /// Serving loops.
-    case loops = "loops"
+    case loops = "worker_threads"
     /// Microseconds that a thread stays awake for the next step of a write.
     case busyWait = "busy_wait_us"
     /// How long a kept connection may be silent.
@@ -61,9 +61,9 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     /// S of DESIGN 6.
     case stalenessBound = "staleness_bound"
     /// Whether a node that was off for long serves, or waits for an operator.
-    case afterDark = "after_dark"
+    case afterDark = "max_offline_action"
     /// How long is long.
-    case darkAfter = "dark_after"
+    case darkAfter = "max_offline"
     /// Where the node puts backups of its own.
     case backup = "backup"
     /// How often.
@@ -81,7 +81,7 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     /// How fast pages of others are taken in.
     case pullRate = "pull_rate"
     /// What to answer past the acknowledgment deadline.
-    case policy = "policy"
+    case policy = "write_policy"
     /// The base of unsubscribe links.
     case publicURL = "public_url"
     /// Public HTTP, B.
@@ -108,10 +108,38 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case logLevel = "log_level"
 
     /// The flag, without value.
-    public var flag: String { "--" + rawValue.map { $0 == "_" ? "-" : String($0) }.joined() }
+    public var flag: String { ConfigKey.flag(named: rawValue) }
 
     /// The environment variable.
-    public var variable: String { "QUELL_" + rawValue.uppercased() }
+    public var variable: String { ConfigKey.variable(named: rawValue) }
+
+    /// The name that the key had before release 0.3.0, which still works; nil if it is unchanged.
+    public var alias: String? {
+        switch self {
+        case .mailListen: "mail_listen"
+        case .holds: "holds"
+        case .loops: "loops"
+        case .afterDark: "after_dark"
+        case .darkAfter: "dark_after"
+        case .policy: "policy"
+        default: nil
+        }
+    }
+
+    /// The flag of the alias.
+    public var aliasFlag: String? { alias.map(ConfigKey.flag(named:)) }
+
+    /// The environment variable of the alias.
+    var aliasVariable: String? { alias.map(ConfigKey.variable(named:)) }
+
+    /// The name, and the alias if there is one.
+    var names: [String] { [rawValue] + (alias.map { [$0] } ?? []) }
+
+    private static func flag(named name: String) -> String {
+        "--" + name.map { $0 == "_" ? "-" : String($0) }.joined()
+    }
+
+    private static func variable(named name: String) -> String { "QUELL_" + name.uppercased() }
 
     /// Whether Kubernetes has put this text into the variable, and no operator.
     ///

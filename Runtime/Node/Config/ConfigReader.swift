@@ -31,7 +31,8 @@ struct ConfigReader {
         }
         guard isPlain, (1...64).contains(text.utf8.count) else {
             throw ConfigError(
-                "\(place(key)): `\(text)` is no name; use 1 to 64 letters, digits, `.`, `_`, `-`"
+                "\(place(key)): `\(text)` is not a valid name; use 1 to 64 letters, digits, "
+                    + "`.`, `_`, `-`"
             )
         }
         return text
@@ -68,7 +69,7 @@ struct ConfigReader {
         let text = text(key, default: fallback)
         guard let choice = choices[text] else {
             let known = choices.keys.sorted().joined(separator: ", ")
-            throw ConfigError("\(place(key)): `\(text)` is none of: \(known)")
+            throw ConfigError("\(place(key)): `\(text)` is not one of: \(known)")
         }
         return choice
     }
@@ -89,7 +90,7 @@ struct ConfigReader {
             let scale = number == 0 && unit.isEmpty ? 1 : units[unit]
         else {
             throw ConfigError(
-                "\(place(key)): `\(text)` is no duration; write 500ms, 60s, 5m or 1h"
+                "\(place(key)): `\(text)` is not a duration; write 500ms, 60s, 5m or 1h"
             )
         }
         let nanos = number * scale
@@ -116,8 +117,8 @@ struct ConfigReader {
             range.contains(number * scale)
         else {
             throw ConfigError(
-                "\(value.place): `\(value.text)` is no size from \(range.lowerBound >> 20)MiB to "
-                    + "\(range.upperBound >> 30)GiB"
+                "\(value.place): `\(value.text)` is not a size from "
+                    + "\(range.lowerBound >> 20)MiB to \(range.upperBound >> 30)GiB"
             )
         }
         return number * scale
@@ -132,7 +133,8 @@ struct ConfigReader {
             let scale = units[String(value.text.dropFirst(digits.count))]
         else {
             throw ConfigError(
-                "\(value.place): `\(value.text)` is no rate; write 512KiB or 8MiB, a second"
+                "\(value.place): `\(value.text)` is not a rate; write bytes per second, "
+                    + "such as 512KiB or 8MiB"
             )
         }
         return number * scale
@@ -147,7 +149,7 @@ struct ConfigReader {
                 (1...65_535).contains(port)
             else {
                 throw ConfigError(
-                    "\(place(key)): `\(text)` is no address; write 10.0.0.2:8103 or "
+                    "\(place(key)): `\(text)` is not a peer address; write 10.0.0.2:8103 or "
                         + "n2.example.com:8103"
                 )
             }
@@ -157,8 +159,8 @@ struct ConfigReader {
             }
             guard isNumericHost(host) || isHostName(host) else {
                 throw ConfigError(
-                    "\(place(key)): `\(text)` is no address; write 10.0.0.2:8103, or a name of up "
-                        + "to 58 characters"
+                    "\(place(key)): `\(text)` is not a peer address; write 10.0.0.2:8103, "
+                        + "or a name of up to 58 characters"
                 )
             }
             found.append(PeerAddress(host: host == "localhost" ? "127.0.0.1" : host, port: port))
@@ -173,7 +175,8 @@ struct ConfigReader {
         if value.text == "none" { return networks }
         for text in list(key, default: []) where !networks.add(text) {
             throw ConfigError(
-                "\(value.place): `\(text)` is no network; write 10.0.0.0/24, an address, or none"
+                "\(value.place): `\(text)` is not a network; write 10.0.0.0/24, an address, "
+                    + "or none"
             )
         }
         return networks
@@ -189,7 +192,7 @@ struct ConfigReader {
         let domain = self.text(.mailDomain, default: "")
         guard domain.isEmpty || ListUnsubscribe.isDomain(domain) else {
             throw ConfigError(
-                "\(place(.mailDomain)): `\(domain)` is no domain that mail can be sent to"
+                "\(place(.mailDomain)): `\(domain)` is not a valid mail domain"
             )
         }
         do {
@@ -199,7 +202,7 @@ struct ConfigReader {
             )
         } catch {
             throw ConfigError(
-                "\(place(key)): `\(text)` is no URL that links can begin with; write "
+                "\(place(key)): `\(text)` is not a valid base URL; write "
                     + "https://unsubscribe.example.com, without `?` and `#`, up to 300 characters"
             )
         }

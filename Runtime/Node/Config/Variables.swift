@@ -16,7 +16,8 @@ public enum Variables {
         in environment: [String: String],
         within edits: Int = 3
     ) -> [(name: String, meant: String?)] {
-        let known = ConfigKey.allCases.map(\.variable) + others
+        let aliases: [String] = ConfigKey.allCases.compactMap(\.aliasVariable)
+        let known: [String] = ConfigKey.allCases.map(\.variable) + aliases + others
         return environment.keys.sorted().compactMap { name in
             guard name.hasPrefix("QUELL_"), !known.contains(name),
                 !isOfKubernetes(name, environment[name] ?? "")

@@ -169,7 +169,7 @@ final class Webhook: Destination {
         } catch { cause = "\(error)" }
         guard refusals >= attempts else { return .later(cause) }
         try Files.append(dead, body + [0x0A])
-        return .buried("\(cause); \(marks.count) marks up to \(place) now lie in \(dead)")
+        return .buried("\(cause); \(marks.count) records up to \(place) were saved to \(dead)")
     }
 
     /// The same for each repetition, and for no other message: several may end at one place, when

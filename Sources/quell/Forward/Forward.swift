@@ -15,66 +15,96 @@ import Token
 
 struct Forward: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Tell another system of each change.",
+        abstract: "Forward suppression changes to a webhook, broker or email provider.",
         discussion: """
-            Runs until it is ended, beside the nodes or anywhere else, with an API key of scope \
-            `changes`. --to says how:
+            Runs until you stop it, on any machine that can reach the nodes. The API key needs the \
+            scope `changes`. The scheme of --to selects the destination:
 
-              https://HOST/PATH   a POST of up to 100 marks, signed as Standard Webhooks say, \
-            repeated until it is answered with 2xx. --secret is whsec_...
-              redis://HOST/KEY    an entry for each mark in the stream KEY; KEY:place remembers \
-            where it is. rediss:// is TLS. --secret is PASSWORD or USER:PASSWORD
-              nats://HOST/SUBJECT a message for each mark, once a JetStream stream has stored it. \
-            --secret is TOKEN or USER:PASSWORD
-              kafka://HOST/TOPIC  a message for each mark, once all replicas in sync have it. \
-            --secret has properties of librdkafka, NAME=VALUE a line
+            https://HOST/PATH: POSTs up to 100 records at a time, signed according to Standard \
+            Webhooks, and retries failed requests. The secret is whsec_...
 
-            With --service, --to is the suppression list of an e-mail service and --secret the key \
-            for it; the API key needs the scope `link` as well.
+            redis://HOST/KEY: adds one entry per record to the Redis stream KEY and stores the \
+            cursor in KEY:place. Use rediss:// for TLS. The secret is PASSWORD or USER:PASSWORD.
+
+            nats://HOST/SUBJECT: publishes one message per record and waits for JetStream to store \
+            it. The secret is TOKEN or USER:PASSWORD.
+
+            kafka://HOST/TOPIC: produces one message per record and waits for all in-sync \
+            replicas. The secret file contains librdkafka properties, one NAME=VALUE per line.
+
+            With --service, --to is the URL of an email provider's suppression list and the secret \
+            is the provider's API key. Quell's API key then also needs the scope `link`.
 
             EXAMPLE
-              quell forward --to https://crm.example.com/hooks/quell --secret @hook.secret \\
-                --state /var/lib/quell-forward/crm
+              quell forward --to https://crm.example.com/hooks/quell \\
+                --secret @hook.secret --state /var/lib/quell-forward/crm
               quell forward --to redis://127.0.0.1/quell
             """
     )
 
-    @Option(name: .long, help: "Where to: http, https, redis, rediss, nats or kafka.")
+    @Option(
+        name: .long,
+        help: "Destination URL, with the scheme http, https, redis, rediss, nats or kafka."
+    )
     var to: String
-    @Option(name: .long, help: "File with the secret that both sides know, @FILE.")
+    @Option(name: .long, help: "File with the destination's secret, as @FILE.")
     var secret: String?
     @Option(
         name: .long,
-        help: "File that remembers where it is; dead letters go beside it. Redis needs none."
+        help: """
+            File that stores the feed cursor; dead letters go to FILE.dead. Not needed for Redis.
+            """
     )
     var state: String?
-    @Option(name: .long, help: "Only what stops mail of this stream.")
+    @Option(name: .long, help: "Forward only suppressions that affect this stream.")
     var stream: String?
-    @Flag(name: .long, help: "Begin with what comes from now on, not with the present state.")
+    @Flag(
+        name: .long,
+        help: "Forward only new changes instead of starting with all existing records."
+    )
     var fromNow = false
-    @Option(name: .long, help: "How often a batch may be refused before it is a dead letter.")
+    @Option(
+        name: .long,
+        help: "How many times a webhook may reject a batch before it becomes a dead letter."
+    )
     var attempts = 8
-    @Option(name: .long, help: "File for Prometheus's node exporter, NAME.prom, written anew.")
+    @Option(
+        name: .long,
+        help: "File to write metrics to (NAME.prom), for the Prometheus node exporter."
+    )
     var metrics: String?
-    @Option(name: .long, help: "Whose suppression list --to is.")
+    @Option(name: .long, help: "Email provider whose suppression list --to points to.")
     var service: MailService.Kind?
-    @Option(name: .long, help: "With --service: the list of your addresses.")
+    @Option(
+        name: .long,
+        help: "With --service: your recipient list, used to map hashes to addresses."
+    )
     var addresses: String?
-    @Option(name: .long, help: "Its column of addresses, where that is not found.")
+    @Option(name: .long, help: "Address column of the --addresses list. (default: detected)")
     var column: String?
-    @Option(name: .long, help: "With --service: only what stops this topic. (default: any)")
+    @Option(
+        name: .long,
+        help: "With --service: forward only suppressions that affect this topic. (default: any)"
+    )
     var topic: String?
     @Option(
         name: .customLong("class"),
-        help: "With --service: transactional if such mail passes the list, else marketing."
+        help: """
+            With --service: `transactional` if the provider applies the list to transactional \
+            mail, else `marketing`.
+            """
     )
     var mailClass: String?
     @OptionGroup var target: Target
+    @Flag(name: .long, help: "Print one JSON object for each attempt to deliver a batch.")
+    var json = false
 
     func validate() throws {
         guard attempts > 0 else { throw ValidationError("--attempts takes a number from 1.") }
         guard state != nil || to.hasPrefix("redis") else {
-            throw ValidationError("--state FILE is missing: where it is must outlive this program.")
+            throw ValidationError(
+                "--state FILE is missing: it stores the feed cursor across restarts."
+            )
         }
         if service == nil {
             guard addresses == nil, column == nil, topic == nil, mailClass == nil else {
@@ -86,7 +116,8 @@ struct Forward: ParsableCommand {
             throw ValidationError("--service needs --addresses FILE and --stream NAME.")
         } else if mailClass != "marketing", mailClass != "transactional" {
             throw ValidationError(
-                "--service needs --class marketing, or transactional if receipts pass that list."
+                "--service needs --class marketing, or transactional if the provider "
+                    + "applies that list to transactional mail."
             )
         }
     }
@@ -98,7 +129,8 @@ struct Forward: ParsableCommand {
             state: state,
             stream: stream,
             begin: fromNow ? "$" : "",
-            metrics: metrics
+            metrics: metrics,
+            isJSON: json
         )
         try forwarder.run(doors)
     }
@@ -145,7 +177,10 @@ struct Forward: ParsableCommand {
             }
         } catch { throw Failure(error) }
         guard let key = Webhook.key(text ?? "") else {
-            throw Failure(.configuration, "--secret: is no `whsec_` and 24 to 64 bytes in base64")
+            throw Failure(
+                .configuration,
+                "--secret: must be `whsec_` followed by 24 to 64 bytes in base64"
+            )
         }
         return try Webhook(url: to, key: key, attempts: attempts, dead: (state ?? "") + ".dead")
     }

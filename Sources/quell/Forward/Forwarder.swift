@@ -14,6 +14,7 @@ final class Forwarder {
     private let state: String?
     private let stream: String?
     private let metrics: String?
+    private let isJSON: Bool
     private var cursor: String
     private var line: [UInt8] = []
     private var marks: [[UInt8]] = []
@@ -29,12 +30,14 @@ final class Forwarder {
         state: String?,
         stream: String?,
         begin: String,
-        metrics: String?
+        metrics: String?,
+        isJSON: Bool
     ) throws {
         self.destination = destination
         self.state = destination.keepsPlace ? nil : state
         self.stream = stream
         self.metrics = metrics
+        self.isJSON = isJSON
         cursor = begin
         if let state = self.state, FileManager.default.fileExists(atPath: state) {
             let bytes = try Files.read(state, limitBytes: 256)
@@ -48,7 +51,9 @@ final class Forwarder {
     private func goOn(at place: String) {
         let parts = place.split(separator: "/", maxSplits: 1).map(String.init)
         if parts.count == 2, parts[1] != stream {
-            return note("quell: only `\(parts[1])` was forwarded so far; beginning anew")
+            return note(
+                "quell: only `\(parts[1])` was forwarded so far; restarting from the beginning"
+            )
         }
         cursor = parts.first ?? ""
     }
@@ -58,7 +63,7 @@ final class Forwarder {
         while true {
             do throws(ClientError) { return try destination.place() } catch {
                 guard case .unreachable = error else { throw Failure(error) }
-                note("quell: \(error); again in 1 s")
+                note("quell: \(error); retrying in 1 s")
                 Thread.sleep(forTimeInterval: 1)
             }
         }
@@ -92,7 +97,7 @@ final class Forwarder {
             } catch {
                 if failure == nil {
                     guard error.isPassing else { throw Failure(error) }
-                    note("quell: \(error); asking the next node")
+                    note("quell: \(error); trying the next node")
                     at += 1
                     if at % doors.addresses.count == 0 { Thread.sleep(forTimeInterval: 1) }
                 }
@@ -162,18 +167,34 @@ final class Forwarder {
             switch try destination.deliver(told, place: place) {
             case .taken:
                 delivered += told.count
+                if !told.isEmpty { report("delivered", told.count, place) }
                 return
             case .buried(let cause):
                 dead += told.count
+                report("dead_letter", told.count, place, cause)
                 return note("quell: \(cause)")
             case .later(let cause):
-                note("quell: not delivered, \(cause); again in \(pause) s")
+                note("quell: not delivered, \(cause); retrying in \(pause) s")
+                report("retry", told.count, place, cause)
                 repeated += 1
                 try count()
                 Thread.sleep(forTimeInterval: pause)
                 pause = min(pause * 2, Forwarder.longestPause)
             }
         }
+    }
+
+    /// With `--json`, prints the outcome of one attempt to deliver a batch.
+    private func report(_ event: String, _ count: Int, _ place: String, _ cause: String? = nil) {
+        guard isJSON else { return }
+        let cursor = String(place.prefix { $0 != "/" })
+        print(
+            JSONText.object([
+                ("event", .text(event)), ("marks", .count(count)), ("cursor", .text(cursor)),
+                ("error", .maybe(cause)),
+            ])
+        )
+        fflush(nil)
     }
 
     /// Writes the counts down, for a node exporter.

@@ -54,7 +54,7 @@ final class MailService {
             throw Failure(.usage, "--to: the list of \(kind) is at https://HOST\(form)")
         }
         guard !secret.isEmpty, secret.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
-            throw Failure(.configuration, "--secret: is no key of \(kind)")
+            throw Failure(.configuration, "--secret: is not a valid \(kind) key")
         }
         guard kind == .ses else { return }
         let named = url.firstMatch(of: #/\.([a-z]{2}(?:-[a-z]+)+-\d+)\./#).map { String($0.1) }
@@ -133,6 +133,6 @@ final class MailService {
             let rows = json?["Suppressions"] as? [[String: Any]] ?? []
             let listed = rows.count { $0["Status"] as? String == "Suppressed" }
             return listed == count ? .listed : .refused("not `Suppressed`")
-        } catch { return .later("the answer is no JSON") }
+        } catch { return .later("the response is not JSON") }
     }
 }

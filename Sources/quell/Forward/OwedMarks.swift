@@ -41,7 +41,8 @@ struct OwedMarks {
             guard lines.first == list else {
                 throw Failure(
                     .configuration,
-                    "\(path): is of `\(lines.first ?? "")`; give this list a --state of its own"
+                    "\(path): belongs to `\(lines.first ?? "")`; give this list a --state "
+                        + "of its own"
                 )
             }
             for line in lines.dropFirst() {

@@ -77,7 +77,9 @@ final class ServiceList: Destination {
         }
         let unknownCount = owedCount - due.count
         if unknownCount > saidCount {
-            note("quell: \(unknownCount) marks wait for their addresses in \(book.path)")
+            note(
+                "quell: \(unknownCount) records wait for their addresses to appear in \(book.path)"
+            )
         }
         saidCount = unknownCount
         return .taken

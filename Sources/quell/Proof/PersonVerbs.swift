@@ -9,10 +9,11 @@ import Token
 struct ReportVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "report",
-        abstract: "When somebody opted out, what happened since, and all that is kept of them.",
+        abstract: "Create a signed report of all data stored about a recipient.",
         discussion: """
-            For a regulator, and for a person who asks. Every node signs what it keeps; \
-            `quell verify` prints the same from the file. Exit code 2: some node's part is missing.
+            Use it to answer a GDPR access request or a regulator. Every node signs a statement of \
+            what it stores, and `quell verify` prints the same report from the saved file. Exit \
+            code 2: a node's statement is missing.
 
             EXAMPLE
               quell report ada@example.com --out ada.txt
@@ -20,24 +21,30 @@ struct ReportVerb: ParsableCommand {
     )
 
     @OptionGroup var given: AddressArgument
-    @Option(name: .long, help: "A new file for the signed statements.") var out: String?
+    @Option(name: .long, help: "New file to write the signed statements to.")
+    var out: String?
     @OptionGroup var target: Target
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     func run() throws {
         let signed = try SignedReport(try target.publicDoors(), about: try given.one())
         try signed.refuseTaken(out) { !$0.missing.isEmpty }
-        try signed.finish(out)
+        try signed.finish(out, isJSON: json)
         if !signed.report.missing.isEmpty { finish(.unknown) }
     }
 }
 
 struct Erase: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Forget somebody but for the marks that stop all mail to them; cannot be undone.",
+        abstract: "Erase a recipient's data (GDPR) and suppress all mail to them.",
         discussion: """
-            Evidence, references and past opt-outs go on every node. A node that is off erases \
-            when it is back: exit code 2 names it, and the same command completes the certificate \
-            then. `quell scrub` clears what the files still hold in unused places.
+            Deletes consent evidence, external IDs and past opt-outs on every node. Only the \
+            suppression records remain. This cannot be undone. Afterwards, `quell scrub` clears \
+            leftover bytes from a node's files.
+
+            Exit code 2: a node has not confirmed the erasure. An offline node erases the data \
+            when it returns; run the same command again then to complete the certificate.
 
             EXAMPLE
               quell erase ada@example.com --out certificate.txt
@@ -48,9 +55,11 @@ struct Erase: ParsableCommand {
     private static let askingsCount: Int = 20
 
     @OptionGroup var given: AddressArgument
-    @Option(name: .long, help: "A new file for the certificate: the signed statements.")
+    @Option(name: .long, help: "New file to write the erasure certificate to.")
     var out: String?
     @OptionGroup var target: Target
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     func run() throws {
         let doors = try target.publicDoors()
@@ -67,7 +76,7 @@ struct Erase: ParsableCommand {
             if asking > 0 { Thread.sleep(forTimeInterval: 0.5) }
             signed = try SignedReport(doors, about: address)
         }
-        try signed.finish(out)
+        try signed.finish(out, isJSON: json)
         let left = signed.report.unerased
         guard left.isEmpty else {
             note("not yet certified by \(left.joined(separator: ", ")); run this again later")
@@ -83,6 +92,7 @@ private struct SignedReport {
     private let notary: NotaryKey
     private let subject: String?
     private let texts: [String]
+    private let statements: [Statement]
 
     init(_ doors: Target.Doors, about address: GivenAddress) throws(Failure) {
         var texts: [String] = []
@@ -92,7 +102,7 @@ private struct SignedReport {
             if key.isEmpty { key = try client.proof().key }
         }
         guard let notary = NotaryKey(hex: key) else {
-            throw Failure(.internal, "no node has told a public key")
+            throw Failure(.internal, "no node returned a public key")
         }
         var statements: [Statement] = []
         for text in texts {
@@ -103,6 +113,7 @@ private struct SignedReport {
         self.notary = notary
         subject = statements.first?.subject
         self.texts = texts
+        self.statements = statements
     }
 
     /// Refuses a file that is there, unless it is this report with some node's part missing.
@@ -121,11 +132,25 @@ private struct SignedReport {
     }
 
     /// Prints it, and keeps the statements where a file is named.
-    func finish(_ path: String?) throws(Failure) {
-        report.write()
-        guard let path else { return }
-        try Files.replace(path, Array((texts.joined(separator: "\n") + "\n").utf8), mode: 0o600)
-        print("anybody checks it with: quell verify \(path) --key \(key)")
+    func finish(_ path: String?, isJSON: Bool) throws(Failure) {
+        if !isJSON { report.write() }
+        if let path {
+            try Files.replace(path, Array((texts.joined(separator: "\n") + "\n").utf8), mode: 0o600)
+            if !isJSON { print("anybody checks it with: quell verify \(path) --key \(key)") }
+        }
+        if isJSON { print(json(path)) }
+    }
+
+    private func json(_ path: String?) -> String {
+        let members: [(String, JSONText.Value)] = [
+            ("history", .list(report.history.lines.map(\.json))),
+            ("whole_since", .maybe(report.history.wholeSince)),
+            ("missing", .texts(report.missing)), ("erased", .texts(report.erased)),
+            ("not_erased", .texts(report.unerased)),
+            ("statements", .list(statements.map(\.text))), ("signed", .texts(texts)),
+            ("key", .text(key)), ("path", .maybe(path)),
+        ]
+        return JSONText.object(members)
     }
 }
 

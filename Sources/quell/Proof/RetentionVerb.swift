@@ -6,10 +6,11 @@ import Client
 struct RetentionVerb: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "retention",
-        abstract: "Set for how long the history keeps what has ended, by reason, or show it.",
+        abstract: "Show or set how long past suppressions stay in the history.",
         discussion: """
-            What ended earlier is deleted, at once and for good. Marks, opt-outs that stand and \
-            the consent in force always stay. What is not named stays as it is.
+            History entries that ended before the retention period are deleted immediately and \
+            permanently. Suppression records, active opt-outs and the current consent are always \
+            kept. Reasons that you omit keep their setting.
 
             EXAMPLE
               quell retention hard_bounce=90d unsubscribe=1095d
@@ -17,7 +18,10 @@ struct RetentionVerb: ParsableCommand {
             """
     )
 
-    @Argument(help: "REASON=DAYSd, or REASON=forever.") var rules: [String] = []
+    @Argument(
+        help: "Retention period for a reason, such as hard_bounce=90d or unsubscribe=forever."
+    )
+    var rules: [String] = []
     @OptionGroup var options: TenantOptions
 
     func run() throws {
@@ -30,7 +34,7 @@ struct RetentionVerb: ParsableCommand {
             }
         } catch {
             if error.code == .unreachable, !changes.isEmpty {
-                note("the rules may take effect all the same; `quell retention` shows what holds")
+                note("the rules may still take effect; `quell retention` shows the current rules")
             }
             throw error
         }

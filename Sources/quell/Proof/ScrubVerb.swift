@@ -6,27 +6,31 @@ import Node
 struct ScrubVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "scrub",
-        abstract: "Clear what was erased out of the files of a node that is stopped.",
+        abstract: "Clear leftovers of erased data from a stopped node's files.",
         discussion: """
-            Free pages and old parts of the log keep sealed bytes until they are used again. Scrub \
-            one node after the other; each needs room for a copy of its state.mdb. Exit code 2: \
-            files that a start has set aside may still hold some.
+            Free database pages and old parts of the log keep encrypted data until they are \
+            reused. Scrub one node at a time; each needs free space for a copy of state.mdb. Exit \
+            code 2: files that the node set aside at startup may still contain erased data.
 
             EXAMPLE
               quell scrub --data /var/lib/quell
             """
     )
 
-    @Option(name: .customLong("data"), help: "Data directory.") var directory: String
+    @Option(name: .customLong("data"), help: "Data directory of the stopped node.")
+    var directory: String
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     func run() throws {
         let aside: [String]
         do throws(Scrubbing.Fault) { aside = try Scrubbing.run(directory: directory) } catch {
             throw Failure(.configuration, error.description)
         }
-        print("scrubbed \(directory)")
+        let object = JSONText.object([("data", .text(directory)), ("not_scrubbed", .texts(aside))])
+        print(json ? object : "scrubbed \(directory)")
         guard aside.isEmpty else {
-            note("not scrubbed, and yours to delete: \(aside.joined(separator: ", "))")
+            note("not scrubbed; delete these files yourself: \(aside.joined(separator: ", "))")
             finish(.unknown)
         }
     }

@@ -12,10 +12,14 @@ import Token
 struct SealVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "seal",
-        abstract: "Find what was changed in the history, and seal what is new.",
+        abstract: "Check the history for tampering and add a ledger checkpoint.",
         discussion: """
-            Run it every day, or every hour, on a machine that is no node. Exit code 0: all is as \
-            it was sealed; 1: something is not, and nothing was sealed; 2: not every node was read.
+            Compares the history on all nodes with a ledger that you keep outside the cluster, \
+            then records new history in a checkpoint. Run it daily or hourly on a machine that is \
+            not a node.
+
+            Exit code 0: the history matches the ledger. 1: it does not, and no checkpoint was \
+            added. 2: a node could not be read.
 
             EXAMPLE
               quell seal /var/lib/quell-ledger
@@ -26,11 +30,18 @@ struct SealVerb: ParsableCommand {
     /// Findings that are printed; a restore from an old backup may have millions.
     private static let shownCount: Int = 100
 
-    @Argument(help: "The ledger; created by the first seal.") var directory: String
-    @Flag(name: .long, help: "Compare, and seal nothing.") var check: Bool = false
-    @Flag(name: .long, help: "Seal in spite of findings; the ledger names them for ever.")
+    @Argument(help: "Directory of the ledger; created with the first checkpoint.")
+    var directory: String
+    @Flag(name: .long, help: "Compare only; do not add a checkpoint.")
+    var check: Bool = false
+    @Flag(
+        name: .long,
+        help: "Add a checkpoint despite findings; the ledger records them permanently."
+    )
     var accept: Bool = false
     @OptionGroup var target: Target
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     func validate() throws {
         guard !check || !accept else { throw ValidationError("Pass --check or --accept.") }
@@ -62,6 +73,7 @@ struct SealVerb: ParsableCommand {
         }
 
         let isTold = told.map { $0.number == heads.count && heads.has($0) } ?? heads.isEmpty
+        var mismatch: String?
         if !isTold {
             let theirs = told.map { "seal \($0.number) with the head \($0.hash)" } ?? "no seal"
             let cause: String =
@@ -70,12 +82,16 @@ struct SealVerb: ParsableCommand {
                 : told?.number == heads.count
                     ? "seal \(heads.count) of \(directory) was changed, or is of another ledger"
                     : "\(directory) ends at seal \(heads.count)"
-            print("the nodes know \(theirs); \(cause)")
+            mismatch = "the nodes know \(theirs); \(cause)"
         }
-        write(sealing, acceptedCount: acceptedCount, isTold: isTold)
+        if !json {
+            if let mismatch { print(mismatch) }
+            write(sealing, acceptedCount: acceptedCount, isTold: isTold)
+        }
         if !unread.isEmpty { note("not read: \(unread.joined(separator: ", "))") }
-        if !isTold || !sealing.findings.isEmpty, !accept { finish(.no) }
-        if !check {
+        let isRefused = (!isTold || !sealing.findings.isEmpty) && !accept
+        var added: (number: Int, head: String)?
+        if !check, !isRefused {
             let millis: UInt64 = firsts.map(\.millis).min() ?? 0
             let seal = sealing.seal(atMillis: millis, isWhole: unread.isEmpty)
             let (number, head) = (heads.count + 1, hexText(Ledger.head(of: seal)))
@@ -84,8 +100,22 @@ struct SealVerb: ParsableCommand {
                     try client.tellHead(number: number, head: head)
                 }
             }
-            print("seal \(number) has the head \(head), and the nodes are told")
+            added = (number, head)
+            if !json { print("seal \(number) has the head \(head), and the nodes are told") }
         }
+        if json {
+            let members: [(String, JSONText.Value)] = [
+                ("seal", .number(added.map { Int64($0.number) })), ("head", .maybe(added?.head)),
+                ("facts", .count(sealing.factsCount)), ("new", .count(sealing.freshCount)),
+                ("erased", .count(sealing.erasedCount)), ("expired", .count(sealing.expiredCount)),
+                ("accepted_before", .count(acceptedCount)),
+                ("findings_count", .count(sealing.findings.count + (isTold ? 0 : 1))),
+                ("findings", .list(sealing.findings.prefix(SealVerb.shownCount).map(\.json))),
+                ("ledger_mismatch", .maybe(mismatch)), ("unread", .texts(unread)),
+            ]
+            print(JSONText.object(members))
+        }
+        if isRefused { finish(.no) }
         if !unread.isEmpty { finish(.unknown) }
     }
 
@@ -153,8 +183,9 @@ struct LedgerFolder {
             let seal = try Files.read(name, limitBytes: .max)
             do throws(LedgerFault) { try ledger.take(seal) } catch {
                 let why =
-                    error == .unchained ? "it or the seal before it was changed" : "was changed"
-                throw Failure(.no, "\(name): \(why); take it from a copy of the ledger")
+                    error == .unchained
+                    ? "it or the previous checkpoint was changed" : "was changed"
+                throw Failure(.no, "\(name): \(why); restore it from a copy of the ledger")
             }
         }
         return ledger
@@ -173,7 +204,7 @@ struct LedgerFolder {
     func add(_ seal: [UInt8], as number: Int, _ tell: () throws(Failure) -> Void) throws(Failure) {
         do {
             try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
-        } catch { throw Failure(.configuration, "\(path): cannot be made; check the path") }
+        } catch { throw Failure(.configuration, "\(path): cannot be created; check the path") }
         let name = file(number)
         try Files.replace(name + ".next", seal, mode: 0o600)
         try tell()
@@ -183,6 +214,13 @@ struct LedgerFolder {
 }
 
 extension LedgerFinding {
+    fileprivate var json: String {
+        JSONText.object([
+            ("kind", .text(kind.rawValue)), ("node", .maybe(node)), ("person", .maybe(person)),
+            ("id", .text(id)),
+        ])
+    }
+
     fileprivate var mayPass: Bool { kind == .missing || kind == .lifted }
 }
 

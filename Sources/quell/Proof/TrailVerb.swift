@@ -6,7 +6,7 @@ import Client
 struct TrailVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "trail",
-        abstract: "List what admins did: keys, voters, deploys, undos and all other settings.",
+        abstract: "Show the audit log of admin actions.",
         discussion: "Exit code 2: a node was not reached.\n\nEXAMPLE\n  quell trail"
     )
 
@@ -22,7 +22,7 @@ struct TrailVerb: ParsableCommand {
             print(options.json ? act.json : act.line)
         }
         guard nodes.unreached.isEmpty else {
-            note("not reached: \(nodes.unreached.joined(separator: ", ")); ask again later")
+            note("not reached: \(nodes.unreached.joined(separator: ", ")); try again later")
             finish(.unknown)
         }
     }

@@ -7,10 +7,11 @@ import Token
 
 struct Verify: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Check signed statements without a node: receipts, checks, reports, heads.",
+        abstract: "Verify signed receipts, checks and reports offline.",
         discussion: """
-            Exit code 0: every statement is signed by this key; 1: one is not, or the ledger lacks \
-            its seal; 2: all are, and a report lacks the statement of some node.
+            Exit code 0: every statement is signed by this key. 1: a statement is not, or the \
+            ledger lacks its checkpoint. 2: all signatures are valid, but a report lacks a node's \
+            statement.
 
             EXAMPLE
               quell verify receipt.txt --key 3b6a27bc...
@@ -21,12 +22,20 @@ struct Verify: ParsableCommand {
     /// A signed check of 10,000 long addresses is 5 MB.
     private static let fileBytes: Int = 64 << 20
 
-    @Argument(help: "Statements, one a line; - reads standard input.") var file: String
-    @Option(name: .long, help: "The cluster's public key, as `quell proof` prints it.")
+    @Argument(help: "File with signed statements, one per line; - reads standard input.")
+    var file: String
+    @Option(name: .long, help: "The cluster's public key, from `quell proof`.")
     var key: String
-    @Option(name: .long, help: "A directory of `quell seal` that must have the seals they name.")
+    @Option(
+        name: .long,
+        help: """
+            Ledger directory of `quell seal`, which must contain the checkpoints that the \
+            statements name.
+            """
+    )
     var ledger: String?
-    @Flag(name: .long, help: "Print what each one says as JSON.") var json: Bool = false
+    @Flag(name: .long, help: "Print the content of each statement as JSON.")
+    var json: Bool = false
 
     func run() throws {
         guard let key = NotaryKey(hex: key) else {
@@ -40,7 +49,7 @@ struct Verify: ParsableCommand {
             ? Array(FileHandle.standardInput.readDataToEndOfFile())
             : try Files.read(file, limitBytes: Verify.fileBytes)
         let texts: [[UInt8]] = statementTexts(in: bytes)
-        guard !texts.isEmpty else { throw Failure(.no, "\(file) holds no statement") }
+        guard !texts.isEmpty else { throw Failure(.no, "\(file) contains no statement") }
         var statements: [Statement] = []
         for (number, text) in texts.enumerated() {
             statements.append(try key.statement(text, named: "statement \(number + 1)"))
@@ -62,30 +71,43 @@ struct Verify: ParsableCommand {
 
     private func hold(_ heads: [SealHead], against directory: String) throws(Failure) {
         guard !heads.isEmpty else {
-            throw Failure(.no, "no statement names a seal, so none vouches for the ledger")
+            throw Failure(.no, "no statement names a checkpoint, so the ledger cannot be verified")
         }
         let known: [String] = try LedgerFolder(path: directory).read().heads.map { hexText($0) }
         for head in heads where !known.has(head) {
-            throw Failure(.no, "\(directory) does not have seal \(head.number) as it was stated")
+            throw Failure(
+                .no,
+                "\(directory) does not contain checkpoint \(head.number) as it was signed"
+            )
         }
-        note("\(directory) is as it was stated up to seal \(heads.map(\.number).max() ?? 0)")
+        note(
+            "\(directory) matches the signed statements up to checkpoint "
+                + "\(heads.map(\.number).max() ?? 0)"
+        )
     }
 }
 
 struct ProofVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "proof",
-        abstract: "Print the public key that checks this cluster's statements.",
+        abstract: "Print the public key that verifies the cluster's signed statements.",
         discussion: "EXAMPLE\n  quell proof\n  quell proof --head > head.txt"
     )
 
-    @Flag(name: .long, help: "Print a signed statement of the newest seal instead, to keep.")
+    @Flag(name: .long, help: "Print a signed statement of the latest ledger checkpoint instead.")
     var head: Bool = false
     @OptionGroup var target: Target
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
 
     func run() throws {
         let proof = try target.publicDoors().call { client throws(ClientError) in
             try client.proof()
+        }
+        if json {
+            return print(
+                JSONText.object([("key", .text(proof.key)), ("statement", .text(proof.statement))])
+            )
         }
         print(head ? proof.statement : proof.key)
     }
@@ -103,10 +125,10 @@ extension NotaryKey {
         do throws(TokenError) { json = try open(text) } catch .forged {
             throw Failure(.no, "\(name) was changed, or is not signed by this key")
         } catch {
-            throw Failure(.no, "\(name) is none, or was cut or changed")
+            throw Failure(.no, "\(name) is not a signed statement, or was truncated or changed")
         }
         guard let statement = Statement(json) else {
-            throw Failure(.no, "\(name) is signed, and this release cannot read it")
+            throw Failure(.no, "\(name) is signed, but this release cannot read it")
         }
         return statement
     }
