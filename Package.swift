@@ -1,4 +1,5 @@
 // swift-tools-version: 6.2
+import Foundation
 import PackageDescription
 
 /// One place for the compiler's strictness; every target of ours gets all of it.
@@ -19,6 +20,11 @@ let optimised: [SwiftSetting] =
 
 // Who builds says the commit: Scripts/build.sh does, plain `swift build` says `working-tree`.
 let commit = Context.environment["QUELL_COMMIT"] ?? ""
+
+/// Debian 12 ships llhttp as sources, which CLLHTTP compiles; other systems ship a library.
+let llhttp: [LinkerSetting] =
+    FileManager.default.fileExists(atPath: "/usr/share/llhttp/llhttp.c")
+    ? [] : [.linkedLibrary("llhttp")]
 
 let package = Package(
     name: "quell",
@@ -52,7 +58,7 @@ let package = Package(
         .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
         .target(name: "CGMime"),
         .target(name: "CKafka"),
-        .target(name: "CLLHTTP", path: "Runtime/CLLHTTP"),
+        .target(name: "CLLHTTP", path: "Runtime/CLLHTTP", linkerSettings: llhttp),
         .target(name: "CConsole", path: "Runtime/CConsole", exclude: ["page"]),
         .target(name: "CWasmtime", path: "Runtime/CWasmtime", exclude: ["requirements.txt"]),
         .target(name: "Suppression", swiftSettings: strict + optimised),

@@ -1,3 +1,5 @@
 /* Compiles the package's own source; nothing of it is copied into this tree. */
 #include "llhttp.h"
+#ifdef QUELL_LLHTTP_SOURCES
 #include "/usr/share/llhttp/http.c"
+#endif
