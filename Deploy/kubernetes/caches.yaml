@@ -18,7 +18,7 @@ spec:
       securityContext: {runAsNonRoot: true, runAsUser: 8100, runAsGroup: 8100, fsGroup: 8100}
       containers:
         - name: quell
-          image: quell:0.1.0
+          image: quell:0.3.0
           args: [serve]
           env:
             - name: QUELL_NAME

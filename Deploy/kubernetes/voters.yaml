@@ -86,7 +86,7 @@ spec:
                 matchLabels: {app: quell, role: voter}
       containers:
         - name: quell
-          image: quell:0.1.0
+          image: quell:0.3.0
           args: [serve]
           env:
             - name: QUELL_NAME
