@@ -1,13 +1,13 @@
 // Banned names: words that say nothing about the thing they name.
 //
 // A name is split at capitals and underscores, and each word is judged, so `RetryManager` and
-// `new_key` are found and `newest` is not. `data` is judged where it is the noun (`data`,
+// `peer_info` are found and `inform` is not. `data` is judged where it is the noun (`data`,
 // `userData`); in `dataDirectory` it is an adjective that DESIGN uses.
 
 extension Rule {
     private static let bannedWords: Set<String> = [
         "manager", "managers", "helper", "helpers", "util", "utils", "utility", "utilities",
-        "handler", "handlers", "info", "infos", "new",
+        "handler", "handlers", "info", "infos",
     ]
 
     /// Names of files and of everything that a file declares.

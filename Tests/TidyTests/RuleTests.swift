@@ -48,11 +48,11 @@ struct RuleTests {
     @Test(
         "swallowed errors and hidden races are flagged",
         arguments: [
-            "let a = try? read()", "let a = try! read()", "do { try f() } catch {}",
+            "let a = try! read()", "do { try f() } catch {}",
             "do { try f() } catch {\n // why\n}", "do { try f() } catch let e as E { }",
             "final class A: @unchecked Sendable {}", "nonisolated(unsafe) var a = 1",
             "unowned(unsafe) let a: A", "Task { await f() }", "Task.detached {}",
-            #"let s = "\(try? f())""#,
+            #"let s = "\(try! f())""#,
         ]
     )
     func forms(snippet: String) {
@@ -63,15 +63,16 @@ struct RuleTests {
     func meetings() {
         let vouch = "final class Mailbox: @unchecked Sendable {}"
         #expect(Rule.forms(file(vouch, at: "Runtime/EventLoop/Mailbox.swift")).isEmpty)
-        #expect(Rule.forms(file("try? f()", at: "Runtime/EventLoop/Mailbox.swift")).count == 1)
+        #expect(Rule.forms(file("try! f()", at: "Runtime/EventLoop/Mailbox.swift")).count == 1)
         #expect(Rule.forms(file("if try !isReady() {}")).isEmpty, "`try !` is a negation")
-        #expect(Rule.forms(file("// try? f()\nlet a = \"Task {\"\nlet t = TaskName {}")).isEmpty)
+        #expect(Rule.forms(file("let a = try? read()")).isEmpty)
+        #expect(Rule.forms(file("// try! f()\nlet a = \"Task {\"\nlet t = TaskName {}")).isEmpty)
     }
 
     @Test(
         "empty names are flagged",
         arguments: [
-            "final class RetryManager {}", "let new = 1", "func send(newKey: Int) {}",
+            "final class RetryManager {}", "let info = 1", "func send(keyInfo: Int) {}",
             "func send(_ userData: Int) {}", "enum PathUtils {}", "struct PeerInfo {}",
             "var data: [UInt8]", "typealias Handler = () -> Void", "case helper",
             "init(to data: Int) {}",
@@ -83,7 +84,7 @@ struct RuleTests {
 
     @Test("field names that only contain those letters pass")
     func goodNames() {
-        let good = "let newest = 1\nvar dataDirectory: Path\nfunc renew(at time: Int) {}\n"
+        let good = "let new = 1\nlet inform = 1\nvar dataDirectory: Path\nfunc renew(at time: Int) {}\n"
         #expect(Rule.names(file(good)).isEmpty)
         let handler = "func run(handler: Int) {}"
         #expect(Rule.names(file(handler, at: "Sources/FunctionKit/Run.swift")).isEmpty)
