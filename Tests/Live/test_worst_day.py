@@ -10,7 +10,6 @@ import concurrent.futures
 import json
 import os
 import shutil
-import subprocess
 import time
 
 import pytest
@@ -19,7 +18,7 @@ from api import Api, one_click
 from cluster import Cluster, Dialed, address, eventually, exchange, quell, replaced, split
 from dark import admin, alive, why_unready
 from test_power_cut import Disk, run
-from test_released import CASES, MISSING, running
+from test_released import CASES, running, unpack
 
 SHORT = {"QUELL_DARK_AFTER": "5s"}
 IS_FULL = os.environ.get("QUELL_LIVE") == "full"
@@ -265,11 +264,10 @@ def test_all_disks_come_from_snapshots(disks, tmp_path, count, figure):
         drill.end(figure)
 
 
-@pytest.mark.parametrize("sample", CASES[-1:] or [pytest.param(None, marks=MISSING)])
+@pytest.mark.parametrize("sample", CASES[1:2])
 def test_directories_of_the_release_are_copied_into_place(sample, tmp_path, figure):
     """They count as put back: nobody is allowed before the one command, and then as before."""
-    subprocess.run(["tar", "xzf", sample, "-C", tmp_path], check=True)
-    told = json.loads(sample.with_name(sample.name.replace(".tar.gz", ".json")).read_text())
+    told = unpack(sample, tmp_path)
     began = time.monotonic()
     with running(tmp_path, told) as cluster:
         def answers():

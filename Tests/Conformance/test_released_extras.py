@@ -1,0 +1,101 @@
+"""What release 0.2.0 wrote besides data directories still works (Tests/Released/README.md)."""
+
+import json
+import shutil
+
+import pytest
+
+from api import Api, visit
+from cluster import Cluster, call, eventually, quell
+from dark import alive
+from fn import deploy, fn
+from test_backup import restored
+from test_feed import changes
+from test_released import SAMPLES, accept, described, exported, forget_birth, running, unpack
+
+SAMPLE = SAMPLES / "0.2.0-format3.tar.gz"
+
+
+@pytest.fixture(scope="module")
+def sample(tmp_path_factory):
+    """The running nodes of the sample, as after an upgrade in place; its files; its answers."""
+    directory = tmp_path_factory.mktemp("released")
+    told = unpack(SAMPLE, directory)
+    for name in ("n1", "n2", "n3"):
+        forget_birth(directory / name)
+    with running(directory, told) as cluster:
+        for node in cluster.nodes:
+            node.wait_ready()
+        yield cluster, directory / "extra", told
+
+
+def test_the_receipt_verifies_with_the_same_public_key(sample):
+    cluster, extra, told = sample
+    assert told["public_key"] in quell("proof", "--cluster", cluster.file).stdout
+    done = quell("verify", extra / "receipt.txt", "--key", told["public_key"], "--json")
+    assert done.returncode == 0, done
+    assert json.loads(done.stdout)["address"] == "back@example.com"
+
+
+def test_the_ledger_agrees_with_the_history_and_can_be_continued(sample):
+    cluster, extra, _ = sample
+    for flags in (["--check"], [], ["--check"]):
+        done = quell("seal", extra / "ledger", *flags, "--cluster", cluster.file)
+        assert done.returncode == 0, done
+    assert len(list((extra / "ledger").glob("*.seal"))) == 2
+
+
+def test_the_feed_continues_at_the_cursor(sample):
+    cluster, _, told = sample
+    feed = told["feed"]
+    expected = Api(cluster.node).ok("POST", "/v1/people", {"addresses": feed["then"]})["people"]
+    found, _ = changes(cluster.node, feed["key"], feed["cursor"])
+    assert {change["person"] for change in found} == set(expected)
+
+
+def test_pages_keep_the_settings_of_the_tenant(sample):
+    cluster, _, told = sample
+    for node in cluster.nodes:
+        assert told["pages"]["name"] in visit(node, "GET", told["link"].removeprefix("/u/")).text
+
+
+@pytest.mark.parametrize("form", ["greet.qfn", "greet"], ids=["built", "source"])
+def test_the_function_deploys_to_a_new_cluster(sample, fresh, form):
+    _, extra, told = sample
+    cluster = fresh()
+    if form == "greet":
+        assert "passed" in fn(None, "test", str(extra / form))
+        deploy(cluster, extra / form)
+    else:
+        fn(cluster, "deploy", str(extra / form))
+    function = told["function"]
+    eventually(lambda: call(cluster.node.http, "GET", function["path"]).text == function["body"],
+               "the function answers")
+
+
+def test_the_backup_and_its_increment_restore(tmp_path):
+    told = unpack(SAMPLE, tmp_path)
+    backups = tmp_path / "extra" / "backups"
+    checked = quell("backup", "--check", backups)
+    assert checked.returncode == 0 and checked.stdout.count("\n") == 2, checked
+    cluster = Cluster(tmp_path, base=described(tmp_path, told), nodes=3)
+    cluster.read()
+    node = cluster.node
+    shutil.rmtree(node.data)
+    restored(cluster, node, backups, tmp_path / "restored-keys")
+    cluster.file.write_text(json.dumps(
+        {**cluster.description, "admin_key": cluster.admin_key, "nodes": [node.entry]}))
+    try:
+        alive(node)
+        accept(cluster)
+        node.wait_ready()
+        api = Api(node)
+        for asked in told["checks"]:
+            expected = asked["decisions"] | dict.fromkeys(told["not_in_backups"], "allow")
+            found = api.check_many(list(expected), asked["stream"], asked["topic"])
+            assert [result["decision"] for result in found] == list(expected.values())
+        late = api.ok("POST", "/v1/people", {"addresses": told["not_in_backups"]})["people"]
+        assert exported(api, told["marks"]) == sorted(
+            row for row in told["marks"] if json.loads(row)["recipient"] not in late)
+    finally:
+        cluster.stop()
