@@ -11,8 +11,8 @@ import time
 import uuid
 from datetime import datetime
 from typing import (
-    Awaitable, Callable, Coroutine, Dict, Generator, Generic, Iterable, Iterator, List, Mapping,
-    NamedTuple, NoReturn, Optional, Sequence, TypeVar, Union)
+    Any, Awaitable, Callable, Coroutine, Dict, Generator, Generic, Iterable, Iterator, List,
+    Mapping, NamedTuple, NoReturn, Optional, Sequence, TypeVar, Union)
 
 from .answers import Answer, Answers, Unusable, boot_seconds, document, reader_of_checks
 from .cache import Cache, Found, KeptAllows
@@ -68,7 +68,7 @@ class Awaited(Generic[Result], Awaitable[Result]):
     def __init__(self, work: Coroutine[object, object, Result]) -> None:
         self._work = work
 
-    def __await__(self) -> Generator[object, object, Result]:
+    def __await__(self) -> Generator[Any, None, Result]:
         return self._work.__await__()
 
     def __bool__(self) -> NoReturn:

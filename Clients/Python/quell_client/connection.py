@@ -73,8 +73,8 @@ class ReplyReader:
         self._status, self._at = int(line[2]), end
         options = ",".join(headers.get_all("Connection", [])).lower()
         self._keeps = line[1] == b"1" and "close" not in options
-        lengths = headers.get_all("Content-Length", [])
-        codings = headers.get_all("Transfer-Encoding", [])
+        lengths: list[str] = headers.get_all("Content-Length", [])
+        codings: list[str] = headers.get_all("Transfer-Encoding", [])
         if len(lengths) == 1 and not codings and re.fullmatch("[0-9]{1,9}", lengths[0]):
             self._end = end + int(lengths[0])
         elif lengths or [coding.lower() for coding in codings] != ["chunked"]:

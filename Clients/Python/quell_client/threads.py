@@ -93,7 +93,7 @@ class Client:
                 tls=tls, cache=cache)
         self._make = make
         # Checked by then: `make` is called below.
-        self._followed = lambda: [Node(url, key, tls) for url in nodes]
+        self._followed: Callable[[], List[Node]] = lambda: [Node(url, key, tls) for url in nodes]
         # By process. That of a parent is kept: ending it here would end it there.
         self._running: Dict[int, Background] = {}
         self._background()

@@ -158,7 +158,7 @@ const complain = (text) => say("", text);
 /** Does something that may fail, and says so; a button rests meanwhile. */
 async function attempt(action, source = null) {
   const number = turnNumber;
-  if (source) source.disabled = true;
+  source?.toggleAttribute("disabled", true);
   try {
     return await action();
   } catch (error) {
@@ -166,7 +166,7 @@ async function attempt(action, source = null) {
     else if (number === turnNumber) complain(error.message);
     return undefined;
   } finally {
-    if (source) source.disabled = false;
+    source?.toggleAttribute("disabled", false);
     // A button that rests loses the focus.
     if (source?.isConnected && document.activeElement === document.body) source.focus();
   }
@@ -179,7 +179,7 @@ async function turn() {
   clearTimeout(refresh);
   say();
   for (const link of place("pages").children) {
-    if (link.hash === "#" + name) link.setAttribute("aria-current", "page");
+    if (link.getAttribute("href") === "#" + name) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
   }
   show(pages[name].title, make("p", {}, "One moment."));
@@ -302,7 +302,8 @@ function plot(title, counts, kind = "") {
   const width = Math.max(60, counts.length);
   const most = Math.max(...counts);
   const words = `${number(sum(counts))} in total, at most ${number(most)} per minute`;
-  const picture = place("plot").content.firstElementChild.cloneNode(true);
+  const template = /** @type {HTMLTemplateElement} */ (place("plot"));
+  const picture = /** @type {SVGElement} */ (template.content.firstElementChild.cloneNode(true));
   picture.setAttribute("viewBox", `0 0 ${width} 100`);
   picture.setAttribute("aria-label", `${title}: ${words}`);
   picture.setAttribute("class", kind);
@@ -364,7 +365,7 @@ async function person() {
       event.preventDefault();
       say();
       const { tenant, address } = Object.fromEntries(new FormData(form));
-      attempt(() => about(tenant, address.trim(), result), form.querySelector("button"));
+      attempt(() => about(tenant, String(address).trim(), result), form.querySelector("button"));
     },
   }, field("Tenant", select("tenant", await tenants())),
   field("Address", input("address", { inputmode: "email" })),
@@ -520,6 +521,7 @@ async function lists() {
     const add = (path, text, members) => make("form", {
       onsubmit: (event) => {
         event.preventDefault();
+        /** @type {Record<string, FormDataEntryValue>} */
         const body = { tenant, ...Object.fromEntries(new FormData(event.target)) };
         attempt(async () => {
           await ask("POST", path, {}, body);
