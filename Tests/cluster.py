@@ -50,6 +50,16 @@ def eventually(condition, what, seconds=DEADLINE, every=0.01):
         time.sleep(every)
 
 
+def outlast(seconds, since=None):
+    """Lets time pass where time is the test's input: a timer runs out, or a fault lasts.
+
+    Use it only where waiting longer cannot change the result. Wait for a state with `eventually`.
+    """
+    end = (time.monotonic() if since is None else since) + seconds
+    while (left := end - time.monotonic()) > 0:
+        time.sleep(left)
+
+
 def is_heard(port):
     """True once somebody listens on the port: sooner than any answer."""
     with socket.socket() as caller:

@@ -11,8 +11,8 @@ from cluster import split
 class Wire:
     """A relay before a holder's peer port: cut in one direction, or slow towards the cache node."""
 
-    def __init__(self, node):
-        self.target = split(node.entry["peer"])
+    def __init__(self, node, listener="peer"):
+        self.target = split(node.entry[listener])
         self.held, self.delay = set(), 0
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
@@ -33,6 +33,9 @@ class Wire:
         for ends in ((near, far, "up"), (far, near, "down")):
             threading.Thread(target=self.carry, args=ends, daemon=True).start()
 
+    def admit(self, source, part):
+        """Called before bytes go to the node; a subclass may wait here."""
+
     def carry(self, source, sink, way):
         """Bytes of one direction, until either end has gone."""
         with contextlib.suppress(OSError):
@@ -40,6 +43,8 @@ class Wire:
                 time.sleep(self.delay if way == "down" else 0)
                 while way in self.held:
                     time.sleep(0.005)
+                if way == "up":
+                    self.admit(source, part)
                 sink.sendall(part)
         for end in (source, sink):
             with contextlib.suppress(OSError):

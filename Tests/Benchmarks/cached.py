@@ -3,14 +3,16 @@
 import itertools
 import os
 import random
+import time
 import urllib.parse
 
 import cluster
 import people
+from api import Api
 from drivers import redis_benchmark, write_requests, wrk
 from processes import Failed, metrics
 from reading import decisions
-from rounds import alternate
+from rounds import alternate, percentile
 from session import Row, middle, paired
 
 FEW = 500
@@ -21,6 +23,8 @@ MANY = 100_000
 
 CROWD = 100_000
 """People who are asked for by Zipf's law: the second half as often as the first, and so on."""
+
+OPT_OUTS = 200
 
 
 class Asked:
@@ -135,10 +139,27 @@ def crowd_row(session, holder, cache):
         figures={"rate": rate, **spent})
 
 
+def denial_row(holder, cache):
+    """From an acknowledged opt-out until the cache node denies a recipient it has just allowed."""
+    writer, reader, taken = Api(holder), Api(cache), []
+    for _ in range(OPT_OUTS):
+        person = cluster.address()
+        cluster.eventually(lambda: reader.decision(person) == "allow", "an allow")
+        writer.suppress(person)
+        began = time.perf_counter()
+        cluster.eventually(lambda: reader.decision(person) == "deny", "a denial", every=0)
+        taken.append((time.perf_counter() - began) * 1e3)
+    p50, p99 = percentile(taken, 0.5), percentile(taken, 0.99)
+    return Row(
+        "n", f"opt-out until a cache node denies ({OPT_OUTS} opt-outs)",
+        f"p50 {p50:.2f} p99 {p99:.2f} ms", goal="p50 < 100 ms", is_met=p50 < 100,
+        figures={"p50": p50, "p99": p99})
+
+
 def cache_rows(session):
     """n: checks at a cache node of one loop beside its holder: hits, misses, Zipf's law."""
     with session.nodes(1, "--loops", "1", caches=1) as (holder, cache):
         people.load(holder, session.csv(session.marks), people.suppressed(session.marks))
         return [
             *resp_rows(session, holder, cache), *http_rows(session, holder, cache),
-            crowd_row(session, holder, cache)]
+            crowd_row(session, holder, cache), denial_row(holder, cache)]

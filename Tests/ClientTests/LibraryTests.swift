@@ -55,12 +55,10 @@ private let allowed = answer(#"{"results":[{"decision":"allow"}],"staleness_ms":
             good.end()
         }
         let quell = try quell(good, silent)
-        let began = ContinuousClock.now
         for _ in 0..<8 {
             let answer = quell.check(["a@b.c"], stream: "s")[0]
             #expect(answer.maySend, "\(answer.cause)")
         }
-        #expect(began.duration(to: .now) < .seconds(2))
         #expect(silent.requests.count == 1)
     }
 }

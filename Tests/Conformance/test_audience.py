@@ -2,7 +2,6 @@
 
 import json
 import threading
-import time
 
 import pytest
 
@@ -115,8 +114,12 @@ def test_it_goes_on_at_other_nodes(three, tmp_path):
     for node in three.nodes[1:]:
         eventually(lambda: Api(node).decision(stopped) == "deny", f"the opt-out at {node.name}")
 
-    def disturb():
-        time.sleep(0.3)
+    def allowed():
+        return sum(node.metric('quell_check_decisions_total{decision="allow"}')
+                   for node in three.nodes)
+
+    def disturb(before=allowed()):
+        eventually(lambda: allowed() > before + 1_000, "the first answers")
         three.nodes[1].kill()
 
     killer = threading.Thread(target=disturb)

@@ -12,7 +12,7 @@ import pytest
 import redis
 
 from api import Api, Page, one_click, problem, submit, visit
-from cluster import Cluster, address, call, eventually, quell
+from cluster import Cluster, address, call, eventually, outlast, quell
 from fn import deploy, greet, greets
 from joining import joiner
 from relay import Wire
@@ -139,20 +139,18 @@ def test_checks(three):
 
 
 def test_an_allow_turns_to_deny_at_once(three):
-    """Opted out at a voter: a cache node that has just allowed hears of it in milliseconds."""
-    took = []
-    with client(three.caches[0]) as asker:
+    """Opted out at a voter: a cache node that has just allowed is told, and need not ask again."""
+    node, asked_again = three.caches[0], 0
+    with client(node) as asker:
         for n in range(100):
             reader = address()
             assert member(asker, reader) == 0
+            misses = node.metric("quell_cache_misses_total")
             Api(three.nodes[n % 3]).suppress(reader)
-            began = time.monotonic()
             eventually(lambda: member(asker, reader) == 1, "a denial", every=0)
-            took.append(time.monotonic() - began)
-    took.sort()
-    print(f"ms until denied: p50 {took[50] * 1e3:.1f}, max {took[-1] * 1e3:.1f}")
-    # Without news each takes the 2 s of an entry; a few may meet a machine that stalls.
-    assert took[50] < 0.1 and took[-4] < 1 and took[-1] < BOUND
+            asked_again += node.metric("quell_cache_misses_total") > misses
+    # Without news every entry would have to expire; on a machine that stalls, some do.
+    assert asked_again < 50
 
 
 def test_opt_outs_taken_there(three):
@@ -359,7 +357,8 @@ def test_machines_made_from_one_image(three):
         for name in ("i1", "i2"):
             shutil.copytree(image.data, three.dir / name)
             copies.append(joiner(three, name, "z1", first, flags=(("--holds", "cache"),)))
-        time.sleep(1)
+        for node in copies:
+            eventually(lambda: len(node.status()["peers"]) == 2, f"two holders of {node.name}")
         assert [decided(Api(node), address()) for node in copies] == ["allow"] * 2
         assert not any(node.status()["cloned"] for node in [*three.nodes, *copies])
     finally:
@@ -383,7 +382,7 @@ def test_asleep_for_longer_than_the_bound(three):
     with paused(node):
         for reader in readers:
             Api(three.nodes[0]).suppress(reader)
-        time.sleep(BOUND + 0.5)
+        outlast(BOUND + 0.5)
     decisions = [result["decision"] for result in api.check_many(readers)]
     assert "allow" not in decisions, decisions
     eventually(lambda: api.decision(readers[0]) == "deny", "a holder again")
@@ -396,7 +395,7 @@ def test_without_holders_nobody_is_allowed(three):
     assert decided(api, reader) == "allow"
     token = api.token(address())
     with paused(*three.nodes):
-        time.sleep(2.2)
+        outlast(2.2)
         assert api.decision(reader) == "unknown"
         assert one_click(node, token).status == 503
         eventually(lambda: api.send("GET", "/readyz").status == 503, "not ready")
@@ -420,15 +419,16 @@ def test_holders_that_answer_a_hello_late(three):
     node = joiner(three, "patient", "z1", *peers, flags=(("--holds", "cache"),), run=False)
     with paused(*three.nodes):
         node.run(wait=False)
-        time.sleep(1.7)
+        outlast(1.7)
     node.wait_ready()
 
-    def is_calm():
-        before = node.log.read_text()
-        time.sleep(2)
-        return node.log.read_text() == before and len(node.status()["peers"]) == 2
+    logs = [None]
 
-    eventually(is_calm, "no more links that come and go")
+    def is_calm():
+        logs.append(node.log.read_text())
+        return logs[-1] == logs[-2] and len(node.status()["peers"]) == 2
+
+    eventually(is_calm, "no more links that come and go", every=2)
     assert node.stop() == 0
 
 
@@ -503,7 +503,7 @@ def test_an_answer_that_comes_late_is_old(wired):
     node, wires = wired
     for wire in wires:
         wire.delay = 0.2
-    time.sleep(0.5)
+    eventually(lambda: vouched(Api(node), address())["staleness_ms"] >= 200, "a late answer")
     late = [vouched(Api(node), address()) for _ in range(5)]
     assert all(
         body["staleness_ms"] >= 200 and body["results"][0]["decision"] == "allow"

@@ -1,6 +1,5 @@
 """DESIGN 5, 6 and 10.1 with three voters: acknowledged means on a majority, allow means fresh."""
 
-import concurrent.futures
 import json
 
 import shutil
@@ -10,7 +9,7 @@ import time
 import pytest
 
 from api import Api, one_click
-from cluster import address, eventually, quell
+from cluster import Dialed, address, eventually, outlast, quell, split
 
 BOUND = 5
 
@@ -100,7 +99,7 @@ def test_isolated_node(three):
         strict = api.send("POST", "/v1/suppressions", {
             "address": known, "stream": "marketing", "topic": "news"})
         assert strict.status == 503 and strict.header("retry-after")
-        time.sleep(max(0, stopped + BOUND + 1.5 - time.monotonic()))
+        outlast(BOUND + 1.5, since=stopped)
         assert api.decision(reader) == "deny"
         assert api.decision(known) == "deny"
         assert api.decision(address()) == "unknown"
@@ -134,14 +133,17 @@ def test_paused_longer_than_the_bound(three):
     node = three.nodes[2]
     reader = address()
     node.pause()
-    with concurrent.futures.ThreadPoolExecutor(20) as pool:
-        waiting = [pool.submit(Api(node).decision, reader) for _ in range(20)]
-        time.sleep(0.3)
-        answer = one_click(three.nodes[0], Api(three.nodes[0]).token(reader))
-        assert answer.header("quell-durability") == "quorum"
-        time.sleep(BOUND + 1)
-        node.signal(signal.SIGCONT)
-        decisions = [future.result() for future in waiting]
+    waiting = [Dialed(*split(node.http), timeout=30) for _ in range(20)]
+    for link in waiting:
+        link.request("GET", f"/v1/check?stream=marketing&topic=news&address={reader}",
+                     headers={"Authorization": f"Bearer {three.api_key}"})
+    answer = one_click(three.nodes[0], Api(three.nodes[0]).token(reader))
+    assert answer.header("quell-durability") == "quorum"
+    outlast(BOUND + 1)
+    node.signal(signal.SIGCONT)
+    decisions = [json.load(link.getresponse())["results"][0]["decision"] for link in waiting]
+    for link in waiting:
+        link.close()
     assert "allow" not in decisions, decisions
     eventually(lambda: Api(node).decision(reader) == "deny", "the opt-out on the paused node")
 

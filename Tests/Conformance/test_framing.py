@@ -1,7 +1,7 @@
 """DESIGN 11: HTTP/1.1 strict. What two parsers may read in two ways is refused and closed."""
 
+import select
 import socket
-import time
 
 import pytest
 
@@ -107,9 +107,8 @@ def test_many_idle_connections(node):
     """200 connections that say nothing keep nobody else from an answer."""
     idle = [socket.create_connection(split(node.http), timeout=10) for _ in range(200)]
     try:
-        begun = time.monotonic()
         assert raw(node.http, GOOD + b"Connection: close\r\n\r\n").startswith(b"HTTP/1.1 200 ")
-        assert time.monotonic() - begun < 5
+        assert not select.select(idle, [], [], 0)[0], "it answered only after closing idle ones"
     finally:
         for link in idle:
             link.close()

@@ -89,8 +89,7 @@ def test_digest_follows_the_marks(fresh):
     """`digest` is cell 0 of the global sketch: equal sets give equal digests, whatever happened."""
     node = fresh().node
     empty = node.status()["marks"]["digest"]
-    if empty is None:
-        pytest.skip("`digest` is null: sketches are not in this version yet")
+    assert empty is not None
     api = Api(node)
     api.suppress(address())
     one = eventually(

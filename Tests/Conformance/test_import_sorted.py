@@ -2,13 +2,12 @@
 
 import collections
 import json
-import signal
-import subprocess
 
 import pytest
 
 from api import Api
-from cluster import BINARY, address, eventually, quell
+from cluster import address, quell
+from interrupted import kill_import
 
 NEWS = ("--stream", "marketing", "--topic", "news")
 
@@ -80,16 +79,10 @@ def test_goes_on_in_the_sorted_order(fresh, tmp_path):
     # All in one line, so that no line number tells the rows apart.
     file.write_text(json.dumps([{"email": person} for person in people]))
     sorts = (*NEWS, "--sort-behind", "0")
-    child = subprocess.Popen([BINARY, "import", file, "--cluster", cluster.file, *sorts])
-    journal = tmp_path / "people.csv.quell-import"
-    eventually(lambda: journal.exists() or child.poll() is not None, "a piece", 90, every=0.001)
-    child.send_signal(signal.SIGKILL)
-    child.wait()
-    if not journal.exists():
-        pytest.skip("the whole import was faster than the signal")
-    kept = journal.read_text()
     sample = people[::40]
     digests = api.ok("POST", "/v1/people", {"addresses": sample})["people"]
+    journal = kill_import(cluster, file, max(zip(digests, sample))[1], *sorts)
+    kept = journal.read_text()
     first = [person for person, digest in zip(sample, digests) if digest < "10"]
     assert {answer["decision"] for answer in api.check_many(first)} == {"deny"}
 

@@ -3,15 +3,14 @@
 import json
 import os
 import shutil
-import signal
-import subprocess
 import threading
-import time
 
-import pytest
 
 from api import Api
-from cluster import BINARY, address, eventually, quell
+from cluster import address, eventually, quell
+from interrupted import held_at, kill_import
+
+NEWS = ("--stream", "marketing", "--topic", "news")
 
 
 def test_dry_run(tmp_path):
@@ -73,15 +72,7 @@ def test_import_goes_on(fresh, tmp_path):
     with open(list_file, "w", encoding="ascii") as out:
         out.write("address\n")
         out.writelines(f"long{n}@people.example\n" for n in range(rows))
-    command = [str(BINARY), "import", str(list_file), "--cluster", str(cluster.file),
-               "--stream", "marketing", "--topic", "news"]
-    first = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-    journal = tmp_path / "long.csv.quell-import"
-    eventually(lambda: journal.exists() or first.poll() is not None, "a first piece", every=0.001)
-    first.send_signal(signal.SIGKILL)
-    first.communicate()
-    if not journal.exists():
-        pytest.skip("the whole import was faster than the signal")
+    journal = kill_import(cluster, list_file, f"long{rows - 1}@people.example", *NEWS)
     again = quell("import", str(list_file), "--cluster", str(cluster.file),
                   "--stream", "marketing", "--topic", "news", "--json")
     assert again.returncode == 0 and "going on behind row" in again.stderr, again
@@ -94,16 +85,7 @@ def cut_off(cluster, list_file, rows=400_000):
     """An import of a long list that was killed behind some rows; returns its journal."""
     if not list_file.exists():
         list_file.write_text("address\n" + "".join(f"cut{n}@people.example\n" for n in range(rows)))
-    command = [str(BINARY), "import", str(list_file), "--cluster", str(cluster.file),
-               "--stream", "marketing", "--topic", "news"]
-    child = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-    journal = list_file.with_name(list_file.name + ".quell-import")
-    eventually(lambda: journal.exists() or child.poll() is not None, "a first piece", every=0.001)
-    child.send_signal(signal.SIGKILL)
-    child.communicate()
-    if not journal.exists():
-        pytest.skip("the whole import was faster than the signal")
-    return journal
+    return kill_import(cluster, list_file, list_file.read_text().split()[-1], *NEWS)
 
 
 def test_import_goes_on_only_with_its_own_rows(fresh, tmp_path):
@@ -174,19 +156,19 @@ def test_import_over_a_restart(fresh, tmp_path):
         out.writelines(f"over{n}@people.example\n" for n in range(rows))
     result = {}
 
-    def run():
+    def run(relayed):
         result["done"] = quell(
-            "import", str(list_file), "--cluster", str(cluster.file),
+            "import", str(list_file), "--cluster", str(relayed),
             "--stream", "marketing", "--topic", "news", "--json", timeout=120)
 
-    thread = threading.Thread(target=run)
-    thread.start()
-    journal = tmp_path / "over.csv.quell-import"
-    eventually(lambda: journal.exists() or not thread.is_alive(), "a first piece", every=0.001)
-    cluster.node.kill()
-    time.sleep(0.3)
-    cluster.node.run()
-    thread.join()
+    with held_at(cluster, f"over{rows - 1}@people.example") as (relayed, release):
+        thread = threading.Thread(target=run, args=(relayed,))
+        thread.start()
+        eventually((tmp_path / "over.csv.quell-import").exists, "a first piece")
+        cluster.node.kill()
+        release()
+        cluster.node.run()
+        thread.join()
     assert result["done"].returncode == 0, result["done"]
     cluster.node.wait_ready()
     readers = [f"over{n}@people.example" for n in range(0, rows, 11)]

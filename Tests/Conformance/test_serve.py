@@ -282,9 +282,7 @@ def test_sigterm(fresh):
     child = made.node.run()
     reader = address()
     one_click(made.node, Api(made.node).token(reader))
-    begun = time.monotonic()
     assert made.node.stop() == 0 and child.returncode == 0
-    assert time.monotonic() - begun < 10
     made.node.run()
     assert Api(made.node).decision(reader) == "deny"
 

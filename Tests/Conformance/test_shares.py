@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -9,7 +10,7 @@ import pytest
 
 import dial
 from api import problem
-from cluster import DEADLINE, Cluster, address, call, eventually, quell, split
+from cluster import DEADLINE, Cluster, Dialed, address, call, eventually, quell, split
 
 
 @pytest.fixture(scope="module")
@@ -70,26 +71,30 @@ def test_one_tenant_never_has_all_places(one):
 
 @pytest.mark.alone
 def test_many_batches_of_one_tenant_delay_another_tenants_by_one(one):
-    """With 24 batches of one tenant on the loop, another's takes about twice its time, not 25."""
+    """Another tenant's batch, sent behind 24 of one tenant, is answered before most of them."""
     people = json.dumps({"stream": "marketing", "addresses": [
         f"p{n}@example.org" for n in range(10_000)]})
+    answered = []
 
-    def batch(key):
-        headers = {"Authorization": f"Bearer {key}", "Content-Type": "application/json"}
-        started = time.monotonic()
-        answer = call(one.node.http, "POST", "/v1/check", people, headers, timeout=120)
-        assert answer.status == 200, answer
-        return time.monotonic() - started
+    def finish(link):
+        answer = link.getresponse()
+        assert answer.status == 200 and answer.read()
+        answered.append(link)
+        link.close()
 
-    alone = min(batch(one.other_key) for _ in range(3))
-    with ThreadPoolExecutor(24) as pool:
-        crowd = [pool.submit(batch, one.api_key) for _ in range(24)]
-        time.sleep(2 * alone)
-        beside = batch(one.other_key)
-        times = sorted(each.result() for each in crowd)
-    print(f"alone {alone:.3f} s, beside 24 others {beside:.3f} s, those {times[0]:.3f} "
-          f"to {times[-1]:.3f} s")
-    assert beside < times[-1] / 2, (alone, beside, times)
+    links = [Dialed(*split(one.node.http), timeout=120) for _ in range(25)]
+    with ThreadPoolExecutor(len(links)) as pool:
+        # All requests wait in their sockets before the node sees the first.
+        one.node.pause()
+        try:
+            for link, key in zip(links, [one.api_key] * 24 + [one.other_key]):
+                link.request("POST", "/v1/check", people, {
+                    "Authorization": f"Bearer {key}", "Content-Type": "application/json"})
+            finished = pool.map(finish, links)
+        finally:
+            one.node.signal(signal.SIGCONT)
+        list(finished)
+    assert answered.index(links[-1]) < 12
 
 
 @pytest.mark.alone

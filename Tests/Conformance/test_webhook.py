@@ -264,6 +264,9 @@ def test_the_log_says_so_once(hooked):
     for _ in range(20):
         assert post(hooked, {"event": "opted-out", "email": reader}).status == 422
     eventually(lambda: words in log(), "the line in the log")
-    time.sleep(0.5)
+    # The node logs at its ticks; a checkpoint of a later write comes after several of them.
+    digest = hooked.node.status()["marks"]["digest"]
+    Api(hooked.node).suppress(address())
+    eventually(lambda: hooked.node.status()["marks"]["digest"] != digest, "a later checkpoint")
     assert log().count(words) <= before + 1
     assert reader not in log() and "opted-out" not in log()

@@ -11,7 +11,7 @@ import urllib.parse
 
 import dial
 from api import Api
-from cluster import address, split
+from cluster import address, eventually, split
 from history import now
 from load import one_click_bytes
 
@@ -183,6 +183,12 @@ class Crowd:
                 await asyncio.wait_for(asyncio.gather(*tasks), 2 * PATIENCE)
         asyncio.run(whole())
         self.stopping = False
+
+    def wait_for(self, count):
+        """Waits until so many more opt-outs are acknowledged by a majority."""
+        operations, first = self.history.operations, len(self.history.operations)
+        eventually(lambda: sum(one["durability"] == "quorum" for one in operations[first:])
+                   >= count, f"{count} more opt-outs", every=0.05)
 
     def finish(self):
         """Asks every node about everybody whom an opt-out was tried for, and records it."""

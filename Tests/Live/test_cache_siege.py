@@ -16,7 +16,7 @@ import time
 
 from api import Api
 from clients import Connection
-from cluster import eventually
+from cluster import eventually, outlast
 from joining import joiner
 from load import one_click_bytes
 from relay import Wire
@@ -185,21 +185,21 @@ def strike(siege, cluster, post, turn):
     stop(voter)
     siege.fault = f"one link cut, {way}"
     with post.held(way, post.holder()):
-        time.sleep(STILL)
+        outlast(STILL)
     siege.fault = f"all links cut, {way}"
     with post.broken(), post.held(way, *post.wires.values()):
-        time.sleep(STILL)
+        outlast(STILL)
     siege.fault = "holder answers late"
     slow = post.holder()
     slow.delay = LATE
-    time.sleep(1)
+    outlast(5 * LATE)
     slow.delay = 0
 
 
 def stop(node):
     """A process stands still for longer than S."""
     node.pause()
-    time.sleep(STILL)
+    outlast(STILL)
     node.signal(signal.SIGCONT)
 
 

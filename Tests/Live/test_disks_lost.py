@@ -5,7 +5,6 @@ out of reach, and the third never heard of it. No majority that is left may allo
 """
 
 import concurrent.futures
-import re
 import shutil
 import subprocess
 import time
@@ -13,7 +12,7 @@ import time
 import pytest
 
 from api import Api, one_click
-from cluster import address, call, eventually
+from cluster import address, eventually
 from outcome import BOUND
 
 FLAGS = ("--staleness-bound", f"{BOUND}s")
@@ -129,17 +128,15 @@ def test_wiped_with_its_receipt_in_flight(networked, figure):
     token = Api(second).token(reader)
     cluster.network.delay(0, 1, 1_200)
 
-    def committed():
-        page = call(first.admin, "GET", "/metrics").text
-        return re.search(r"\nquell_log_records_total .*", page)[0]
+    def receipts():
+        return first.metric('quell_peer_receipts_total{direction="sent"}')
 
-    before = committed()
+    before = receipts()
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         begun = time.monotonic()
         answering = pool.submit(one_click, second, token)
         eventually(lambda: decision(first, reader) == "deny", "the write on n1")
-        time.sleep(0.1)  # a note of its own may be committed just before
-        eventually(lambda: committed() != before, "in its log")
+        eventually(lambda: receipts() > before, "its receipt on the way")
         first.kill()
         wipe(first)
         wiped = time.monotonic() - begun

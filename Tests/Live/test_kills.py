@@ -1,7 +1,5 @@
 """kill -9 of one node after the other under load, and the history of it checked (DESIGN 14)."""
 
-import time
-
 import pytest
 
 from api import Api
@@ -21,12 +19,12 @@ def test_kill_each_in_turn(fresh, full, history, figure):
     def strike():
         for _ in range(10 if full else 1):
             for node in cluster.nodes:
-                time.sleep(0.5)
+                crowd.wait_for(500)
                 with history.down(node.name):
                     node.kill()
-                    time.sleep(0.2)
+                    crowd.wait_for(100)
                     node.run()
-        time.sleep(0.5)
+        crowd.wait_for(500)
 
     crowd.run(CLICKS, CHECKS, strike, consents=2)
     cluster.settle()

@@ -3,13 +3,11 @@
 The shim makes every write and flush of that node's log fail with ENOSPC once the trigger exists.
 """
 
-import time
-
 import pytest
 
 from api import Api
 from clients import Crowd, People
-from cluster import address, call, eventually, is_running
+from cluster import address, call, eventually, is_running, outlast
 from faults import SEGMENTS, Fault, built
 from outcome import BOUND, checked
 
@@ -33,10 +31,10 @@ def test_one_of_three(fresh, tmp_path, full, history, figure, error):
     crowd = Crowd(cluster, history, People(Api(cluster.node), 10_000))
 
     def strike():
-        time.sleep(0.5)
+        crowd.wait_for(300)
         with history.down(third.name):
             fault.arm()
-            time.sleep(2 * BOUND if full else BOUND + 1)
+            outlast(2 * BOUND if full else BOUND + 1)
             eventually(lambda: fault.failed, "a write that fails")
             for node in cluster.nodes[:2]:
                 assert Api(node).decision(address()) == "allow", "two of three are a majority"

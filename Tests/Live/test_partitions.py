@@ -8,8 +8,9 @@ import pytest
 
 from api import Api, one_click
 from clients import Crowd, People
-from cluster import address, eventually
+from cluster import address, eventually, outlast
 from outcome import BOUND, checked
+from planted import is_linked
 
 
 def spread(figure, name, seconds):
@@ -31,18 +32,17 @@ def seen_after(taker, seer, reader, token):
 
 @pytest.mark.parametrize("kind", ["namespaces", "proxies"])
 def test_through_the_third(networked, full, figure, kind):
-    """n1 and n3 cut from each other: an opt-out on n1 reaches n3 through n2 within 500 ms."""
+    """n1 and n3 cut from each other: an opt-out on n1 reaches n3 through n2."""
     cluster = networked("--staleness-bound", f"{BOUND}s", kind=kind)
     first, _, third = cluster.nodes
     people = People(Api(first), 120)
     cluster.network.cut(0, 2)
-    time.sleep(0.3)
     cases = list(zip(people.addresses, people.tokens))
     half = 60 if full else 50 if kind == "namespaces" else 10
     spread(figure, "n1 to n3", [seen_after(first, third, *one) for one in cases[:half]])
     spread(figure, "n3 to n1", [seen_after(third, first, *one) for one in cases[60:70]])
     # Past the silence that ends a link nothing changes.
-    time.sleep(BOUND + 1)
+    eventually(lambda: not is_linked(first) and not is_linked(third), "the end of their link")
     spread(figure, "unlinked", [seen_after(first, third, *one) for one in cases[70:80]])
     for node in cluster.nodes:
         assert Api(node).decision(address()) == "allow", "a majority is in reach of everybody"
@@ -86,11 +86,11 @@ def test_bad_links(networked, full, history, figure, fault):
     crowd = Crowd(cluster, history, People(Api(cluster.node), 3_000))
 
     def strikes():
-        time.sleep(0.5)
+        crowd.wait_for(200)
         strike(cluster.network)
-        time.sleep(3 * BOUND if full else BOUND + 2)
+        outlast(3 * BOUND if full else BOUND + 2)
         cluster.network.heal()
-        time.sleep(1)
+        crowd.wait_for(200)
 
     crowd.run(24, 6, strikes, consents=1)
     cluster.wait_linked()

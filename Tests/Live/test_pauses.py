@@ -11,7 +11,7 @@ import stall
 from api import Api, one_click
 from clients import Crowd, People
 from clock import Pauses
-from cluster import address, eventually, split
+from cluster import address, eventually, outlast, split
 from outcome import BOUND, checked
 
 FLAGS = ("--staleness-bound", f"{BOUND}s")
@@ -26,11 +26,11 @@ def test_two_stopped_under_load(fresh, history, figure, policy):
     crowd = Crowd(cluster, history, People(Api(cluster.node), 20_000))
 
     def strike():
-        time.sleep(1)
+        crowd.wait_for(500)
         for node in cluster.nodes[1:]:
             node.pause()
         try:
-            time.sleep(BOUND + 2)
+            outlast(BOUND + 2)
             assert Api(cluster.node).decision(address()) == "unknown"
         finally:
             for node in cluster.nodes[1:]:
@@ -103,7 +103,7 @@ def test_resp_waits_longer_than_the_bound(fresh, tmp_path, figure, clocks):
             link.sendall(QUESTIONS[word](reader))
         answer = one_click(cluster.node, Api(cluster.node).token(reader))
         assert answer.header("quell-durability") == "quorum"
-        time.sleep(BOUND + 1)
+        outlast(BOUND + 1)
         if clocks == "stand still":
             pauses.lose(time.monotonic() - paused)
     finally:
@@ -128,13 +128,13 @@ def test_a_machine_that_lost_time_ends_its_life(fresh, tmp_path, full):
     pauses = Pauses(tmp_path)
     node.stop()
     node.run(env=pauses.env)
-    time.sleep(3)  # clocks are told every second, and must have gone there and back
+    outlast(3)  # clocks are told every second, and must have gone there and back
     for one in (stopped, node):
         one.pause()
     paused = time.monotonic()
     try:
         Api(cluster.node).suppress(reader := address())
-        time.sleep(15)
+        outlast(15)
         pauses.lose(time.monotonic() - paused)
     finally:
         for one in (stopped, node):
@@ -159,7 +159,7 @@ def test_one_loop_stalled(fresh, figure):
         assert answer.header("quell-durability") == "quorum"
         for link in idle:
             link.sendall(QUESTIONS["GET"](reader))
-        time.sleep(BOUND + 1)
+        outlast(BOUND + 1)
         prompt = select.select(idle, [], [], 0)[0]
         waiting = [link for link in idle if link not in prompt]
         assert waiting, "no connection was on the stalled loop"

@@ -86,18 +86,22 @@ def test_rolling_upgrade(fresh, full, figure):
     clients = [Balanced(cluster, tokens, queries, seed) for seed in range(THREADS)]
     for client in clients:
         client.start()
+
+    def serve_more():
+        wanted = sum(client.served for client in clients) + (5_000 if full else 500)
+        eventually(lambda: sum(client.served for client in clients) > wanted, "more requests")
+
     begun = time.monotonic()
     try:
         for node in cluster.nodes:
-            time.sleep(5 if full else 1)
+            serve_more()
             become(node, None)
             node.wait_ready()
-        time.sleep(1)
+        serve_more()
         eventually(
             lambda: quell("upgrade", "finalize", "--cluster", cluster.file).returncode == 0,
             "finalized", every=0.5)
-        time.sleep(5 if full else 1)
-        eventually(lambda: sum(client.served for client in clients) > 1_000, "enough requests")
+        serve_more()
     finally:
         for client in clients:
             client.stopping = True
