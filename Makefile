@@ -1,40 +1,30 @@
-# The few verbs a newcomer needs; each is one script or one command, readable below.
-#
-#   make setup   install what is missing (idempotent, asks nothing)
-#   make run     build and serve a local node in the foreground, with the first commands printed
-#   make install copy binary, functions, engine and kit below PREFIX (/usr/local)
-#   make package a .deb and a tarball for machines without Swift, in .build/packages
-#   make test    every test; the last line is `N passed, N failed, N skipped`
-#   make faults  a node that kills itself at each stage of a deploy (part of make live)
-#   make live    the real-process tests at full length (about half an hour)
-#   make fuzz    every reader of strangers' bytes, SECONDS=60 each (about ten minutes)
-#   make sim     simulated clusters from one seed after the other; SECONDS=600
-#   make crowd   membership of 100 and 1,000 simulated nodes beside memberlist's rules
-#   make bench   speed and size beside Redis, nginx and PostgreSQL (about ten minutes)
-#   make format  lay out the Swift code as the house does
+# Each target is one script or one command, and installs only what it needs. `make help` lists them.
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help setup build install package run test live faults fuzz sim crowd bench format clean
+.PHONY: help setup build install package run check test test-integration live faults fuzz sim crowd bench format clean
 
 help:
-	@echo 'make setup   install what is missing (idempotent, asks nothing)'
-	@echo 'make build   build .build/release/quell'
-	@echo 'make install copy binary, functions, engine and kit below PREFIX=/usr/local'
-	@echo 'make package a .deb and a tarball for machines without Swift, in .build/packages'
-	@echo 'make run     build, then serve a local node in the foreground'
-	@echo 'make test    set up, build and run every test'
-	@echo 'make faults  a node that kills itself at each stage of a deploy (part of make live)'
-	@echo 'make live    kill -9, cut links, disk faults, bursts against real processes, full length'
-	@echo 'make fuzz    libFuzzer on every parser, SECONDS=60 each; TARGET=csv for one'
-	@echo 'make sim     simulated clusters, every fault, one seed after the other; SECONDS=600'
-	@echo 'make crowd   membership of 100 and 1,000 simulated nodes beside memberlist; NODES SECONDS'
-	@echo 'make bench   speed and size beside Redis, nginx and PostgreSQL; MARKS=10000000 for all'
-	@echo 'make format  lay out the Swift code as the house does'
-	@echo 'make clean   remove what was built (a local node in .quell/ stays)'
+	@echo 'make run               build, then serve a local cluster in the foreground'
+	@echo 'make build             build .build/release/quell'
+	@echo 'make install           copy program, functions, engine and kit below PREFIX=/usr/local'
+	@echo 'make package           a .deb and a tarball for machines without Swift, in .build/packages'
+	@echo 'make check             linters, type checkers, unit tests and a smoke test; a debug build'
+	@echo 'make check ONLY=NAME   one Swift or Python test; a debug build'
+	@echo "make test              all of Quell's own tests"
+	@echo 'make test-integration  tests against Postfix, Chromium, Prometheus and other programs'
+	@echo 'make live              kill -9, cut networks, disk faults and bursts, at full length'
+	@echo 'make faults            a node that kills itself at each stage of a deploy (in make live)'
+	@echo 'make fuzz              libFuzzer on every parser, SECONDS=60 each; TARGET=csv for one'
+	@echo 'make sim               simulated clusters with every fault; SECONDS=600'
+	@echo 'make crowd             membership of 100 and 1,000 simulated nodes; NODES, SECONDS'
+	@echo 'make bench             speed and size beside Redis, nginx and PostgreSQL; MARKS, ROWS'
+	@echo 'make setup             only install: the build dependencies, or those of FOR=test'
+	@echo 'make format            format the Swift code'
+	@echo 'make clean             remove what was built (a local cluster in .quell/ stays)'
 
 setup:
-	@Scripts/setup.sh
+	@Scripts/setup.sh $(FOR)
 
 build: setup
 	@Scripts/build.sh
@@ -42,18 +32,24 @@ build: setup
 install: build
 	@Scripts/install.sh $(or $(PREFIX),/usr/local)
 
+package: FOR = package
 package: build
 	@Scripts/package.sh
 
 run: build
 	@exec .build/release/quell dev --dir .quell/dev
 
-test:
-	@Scripts/test.sh
+check:
+	@Scripts/test.sh check "$$ONLY"
 
+test test-integration:
+	@Scripts/test.sh $@
+
+faults: FOR = test
 faults: build
 	@Scripts/faults.sh
 
+live: FOR = test-integration
 live: build faults
 	@QUELL_LIVE=full /usr/bin/python3 -m pytest Tests/Live -v -s
 
@@ -66,8 +62,8 @@ sim: setup
 crowd: setup
 	@Scripts/crowd.sh $(NODES) $(SECONDS)
 
+bench: FOR = bench
 bench: build
-	@Scripts/setup.sh bench
 	@/usr/bin/python3 Tests/Benchmarks/bench.py $(if $(MARKS),--marks $(MARKS)) \
 	    $(if $(ROWS),--rows $(ROWS)) $(if $(JSON),--json $(JSON))
 

@@ -9,14 +9,23 @@ QUELL_COMMIT=$(Scripts/commit.sh)
 export QUELL_COMMIT
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
-if [[ ${1:-} != program ]]; then
+# Everything that the functions are built from; they are built again only when it has changed.
+stamp=.build/functions/inputs.sha256
+inputs=$({
+    readlink -f "$(command -v swiftc)"
+    find Functions Sources/Suppression Sources/FunctionKit Scripts/wasm.sh -type f \
+        -not -path '*/.build/*' -not -name '*.md' -exec sha256sum {} + | LC_ALL=C sort
+} | sha256sum)
+if [[ ${1:-} != program && $inputs != "$(cat $stamp 2>/dev/null)" ]]; then
     echo 'build: the functions, as wasm'
+    rm -f $stamp
     if ! Scripts/wasm.sh >"$log" 2>&1; then
         cat "$log" >&2
         echo 'build: the functions do not build for wasm, see above' >&2
         exit 1
     fi
     cat "$log"
+    echo "$inputs" >$stamp
 fi
 [[ ${1:-} != functions ]] || exit 0
 echo 'build: swift build -c release --product quell (the first time takes some minutes)'

@@ -1,12 +1,15 @@
-"""Lints what was added since the release; `make test` counts each file as a test.
+"""Lints and type-checks what was added since release 0.1.0; each file and tool counts as a test.
 
     Scripts/lint.py [RESULTS.xml]
 
 Swift files go through `swift format lint --strict`, Python through `ruff check`, shell scripts
-through `shellcheck`. Older files are left alone, renamed ones as well: reformatting them for its
-own sake would only hide who wrote which line and why.
+through `shellcheck`, and JavaScript through eslint. The Python client also goes through
+`mypy --strict`, and the console's script through `tsc --checkJs`. Older files are left alone,
+renamed ones as well: reformatting them would only hide who wrote which line and why.
 """
 
+import os
+import re
 import subprocess
 import sys
 import time
@@ -16,12 +19,22 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 # The commit of release 0.1.0: all that was there before it stays as it is.
 RELEASE = "7c32178"
+# Each tool's command, and the files that it checks as a regular expression.
 TOOLS = {
-    ".swift": ["swift", "format", "lint", "--strict"],
-    ".py": [str(ROOT / ".build" / "tools" / "bin" / "ruff"), "check", "--no-cache", "--quiet",
-            "--output-format", "concise"],
-    ".sh": ["shellcheck", "--external-sources", "--format", "gcc"],
+    "swift-format": (r".*\.swift", ["swift", "format", "lint", "--strict"]),
+    "ruff": (r".*\.py", [
+        str(ROOT / ".build" / "lint" / "bin" / "ruff"), "check", "--no-cache", "--quiet",
+        "--output-format", "concise"]),
+    "shellcheck": (r".*\.sh", ["shellcheck", "--external-sources", "--format", "gcc"]),
+    "mypy": (r"Clients/Python/quell_client/.*\.py", [
+        "mypy", "--strict", "--cache-dir", os.devnull]),
+    "eslint": (r".*\.js", ["eslint", "--format", "unix"]),
+    "tsc": (r"Runtime/CConsole/.*\.js", [
+        "tsc", "--allowJs", "--checkJs", "--noEmit", "--skipLibCheck", "--target", "es2021",
+        "--lib", "es2022,dom,dom.iterable", "--typeRoots", os.devnull]),
 }
+# Debian's eslint finds its modules there even under a Node that is not Debian's.
+ENVIRONMENT = {**os.environ, "NODE_PATH": "/usr/share/nodejs"}
 # Above what the slowest tool takes for all files, and far below what anybody would wait.
 SECONDS = 120
 
@@ -30,10 +43,10 @@ def run(command):
     """Exit status and output of a command in the repository."""
     try:
         done = subprocess.run(
-            command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+            command, cwd=ROOT, env=ENVIRONMENT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT, text=True, timeout=SECONDS, check=False)
     except (OSError, subprocess.TimeoutExpired) as error:
-        return 127, f"{error}; `make setup` installs what is missing"
+        return 127, f"{error}; `make check` installs what is missing"
     return done.returncode, done.stdout
 
 
@@ -63,16 +76,16 @@ def added():
     return sorted(name for name in names if (ROOT / name).exists())
 
 
-def findings(suffix, files):
+def findings(tool, files):
     """What the tool says, by file; under the tool's own name what names no file."""
-    status, output = run([*TOOLS[suffix], *files])
+    status, output = run([*TOOLS[tool][1], *files])
     found = {}
     for line in output.splitlines():
-        name = line.split(":")[0].removeprefix(str(ROOT) + "/")
+        name = re.split("[:(]", line)[0].removeprefix(str(ROOT) + "/")
         if name in files:
             found.setdefault(name, []).append(line)
     if status != 0 and not found:
-        found[Path(TOOLS[suffix][0]).name] = [output or f"exit status {status}"]
+        found[tool] = [output or f"exit status {status}"]
     return found
 
 
@@ -85,17 +98,17 @@ def main(results=None):
         reason = f"this clone has no commit {RELEASE}, so nobody can tell which files are newer"
         ElementTree.SubElement(case, "skipped", message=reason)
         print(f"lint: skipped: {reason}")
-    for suffix in TOOLS if names is not None else ():
-        files = [name for name in names if name.endswith(suffix)]
-        found = findings(suffix, files) if files else {}
+    for tool in TOOLS if names is not None else ():
+        files = [name for name in names if re.fullmatch(TOOLS[tool][0], name)]
+        found = findings(tool, files) if files else {}
         for name in sorted({*files, *found}):
-            case = ElementTree.SubElement(suite, "testcase", classname="lint", name=name)
+            case = ElementTree.SubElement(suite, "testcase", classname=tool, name=name)
             if name in found:
                 is_clean = False
                 text = "\n".join(found[name])
                 ElementTree.SubElement(case, "failure", message=text)
                 print(text)
-    print(f"lint: {len(suite)} files in {time.monotonic() - start:.1f} s")
+    print(f"lint: {len(suite)} checks in {time.monotonic() - start:.1f} s")
     if results:
         ElementTree.ElementTree(suite).write(results)
     return 0 if is_clean else 1

@@ -1,115 +1,94 @@
 #!/bin/bash
-# Makes a Debian 12 that has only the Swift toolchain ready to build and test Quell.
+# Installs what one make target needs, on a Linux system that has the Swift toolchain.
 #
-# Asks nothing and may be run at any time: what is installed is left alone, so a second run needs no
-# network and takes a fraction of a second. Without root it prints the one line to run and stops.
-# `Scripts/setup.sh bench` installs, besides, the servers that `make bench` measures us against.
-# None of them is started, now or at the next boot: the harness runs its own, on ports of its own.
+#     Scripts/setup.sh [--list] [build | package | check | test | test-integration | bench]
+#
+# On Debian 12 and 13 the script prints the missing packages of Scripts/packages.txt and installs
+# them with apt. Without root it prints the command to run and stops. On other systems it installs
+# no system package: it names what it needs, and continues if all of it is there. It asks no
+# questions, and a second run needs no network. `--list` only prints the target's Debian packages.
 set -euo pipefail
-
-# Libraries that the server links; the versions are Debian 12's (DESIGN section 12).
-build=(libuv1-dev liblmdb-dev node-llhttp libssl-dev libidn2-dev libunistring-dev pkg-config
-    libgmime-3.0-0)
-# What SwiftPM and clang themselves need to fetch and link packages.
-toolchain=(git ca-certificates make binutils dpkg-dev libc6-dev libstdc++-12-dev zlib1g-dev)
-# What the black-box tests drive and inspect with.
-tests=(curl redis-tools python3 python3-pytest python3-h11 python3-redis python3-lmdb python3-yaml
-    python3-pip e2fsprogs prometheus iproute2 nftables util-linux wrk nginx haproxy openssl
-    python3-cryptography shellcheck systemd debootstrap prometheus-alertmanager
-    php-cli php-curl node-redis libjackson2-databind-java postfix swaks redis-server nats-server
-    chromium chromium-driver python3-selenium rustc libstd-rust-dev-wasm32 lld-14 kcat
-    python3-botocore python3-dkim opendkim golang-go lmdb-utils)
-# What `make bench` measures beside Quell.
-references=(postgresql-15 serf linux-perf)
+cd "$(dirname "$0")/.."
 
 fail() { printf 'setup: %s\n' "$1" >&2; exit 1; }
 
-command -v swift >/dev/null || fail \
-    'no `swift` on PATH; install Swift 6.3 from https://www.swift.org/install/linux/ and retry'
-command -v dpkg-query >/dev/null || fail \
-    'this is not a Debian system; install the packages named in Scripts/setup.sh your own way'
-
-wanted=("${build[@]}" "${toolchain[@]}" "${tests[@]}")
-case ${1-} in
-'') ;;
-bench) wanted+=("${references[@]}") ;;
-*) fail "unknown argument \`$1\`; it is \`bench\` or nothing" ;;
+only_list=
+if [[ ${1-} == --list ]]; then only_list=yes && shift; fi
+target=${1:-build}
+case $target in
+build) groups=(build) ;;
+package) groups=(build package) ;;
+check) groups=(build lint blackbox) ;;
+test) groups=(build package lint blackbox live) ;;
+test-integration) groups=(build package blackbox live integration) ;;
+bench) groups=(build bench) ;;
+*) fail "unknown target \`$target\`; use build, package, check, test, test-integration or bench" ;;
 esac
+is_wanted() { [[ " ${groups[*]} " == *" $1 "* ]]; }
 
-missing=()
-installed=" $(dpkg-query -W -f '${Package}=${db:Status-Status} ' "${wanted[@]}" 2>/dev/null ||
-    true)"
-for package in "${wanted[@]}"; do
-    [[ $installed == *" $package=installed "* ]] || missing+=("$package")
-done
-# What comes from PyPI lies in folders of its own, stamped with the pins that it came from: the
-# wasm engine, which the node finds there, what tests need, and what checks the repository itself.
-here=$(dirname "$0")/..
-wheels=("$here/Runtime/CWasmtime/requirements.txt:$here/.build/wasmtime"
-    "$here/Tests/requirements.txt:$here/.build/python"
-    "$here/Scripts/requirements.txt:$here/.build/tools")
-add_wheels() {
-    local wheel pins target
-    for wheel in "${wheels[@]}"; do
-        pins=${wheel%%:*} target=${wheel##*:}
-        if cmp -s "$pins" "$target/pins.txt"; then continue; fi
-        rm -rf "$target"
-        mkdir -p "$target"
-        /usr/bin/python3 -m pip install --quiet --disable-pip-version-check \
-            --root-user-action=ignore --no-deps --require-hashes --target "$target" \
-            --requirement "$pins" </dev/null || fail "pip could not install $pins; see above"
-        cp "$pins" "$target/pins.txt"
-    done
-}
-have_wheels() {
-    local wheel
-    for wheel in "${wheels[@]}"; do
-        cmp -s "${wheel%%:*}" "${wheel##*:}/pins.txt" || return 1
-    done
-}
-if [[ ${#missing[@]} -eq 0 ]]; then
-    if have_wheels; then
-        echo 'setup: nothing to do'
-    else
-        add_wheels
-        echo 'setup: done'
-    fi
+# Packages from PyPI, pinned by hash: the group, the file of pins, and the folder below .build.
+wheels=("build Runtime/CWasmtime/requirements.txt wasmtime"
+    "lint Scripts/requirements.txt lint"
+    "blackbox Tests/requirements.txt python"
+    "integration Tests/requirements-integration.txt tools")
+
+# Such as debian-12. OS_RELEASE names another system's file, to list its packages.
+# shellcheck disable=SC1090
+system=$(. "${OS_RELEASE:-/etc/os-release}" 2>/dev/null && echo "${ID-}-${VERSION_ID-}") || true
+
+packages=() probes=()
+while read -r group package on_13 probe; do
+    is_wanted "$group" || continue
+    if [[ $system != debian-12 && $on_13 != = ]]; then package=$on_13; fi
+    packages+=("$package") probes+=("$probe")
+done <Scripts/packages.txt
+if [[ -n $only_list ]]; then
+    printf '%s\n' "${packages[@]}"
     exit 0
 fi
 
-# What of it runs as a service; we want the programs only.
-services=()
-for service in redis-server nats-server nginx haproxy postgresql prometheus \
-    prometheus-alertmanager serf postfix opendkim; do
-    if [[ " ${missing[*]} " == *" $service"[\ -]* ]]; then services+=("$service"); fi
-done
+command -v swift >/dev/null ||
+    fail "no \`swift\` on PATH; install Swift 6.3 from https://www.swift.org/install/linux/"
 
-become=()
-if [[ $(id -u) -ne 0 ]]; then
-    if command -v sudo >/dev/null && sudo -n true 2>/dev/null; then
-        become=(sudo -n)
-    else
-        echo 'setup: root is needed once; run this line, then repeat:' >&2
-        line="apt-get update && apt-get install -y --no-install-recommends ${missing[*]}"
-        # Ours to end, since nobody tells that line not to start them.
-        [[ ${#services[@]} -eq 0 ]] || line+=" && systemctl disable --now ${services[*]}"
-        echo "$line" >&2
-        exit 1
-    fi
-fi
+did_install=
 
-# Debian starts a service as soon as it is installed, unless this file says no; ours says it for the
-# length of the installation only.
+is_present() {
+    local name=${1#*:} path=$PATH:/usr/sbin:/sbin
+    case $1 in
+    header:*) echo "#include <$name>" | clang -I Runtime/CLLHTTP/include -x c++ -E - ;;
+    library:*) /usr/bin/python3 -c "import ctypes; ctypes.CDLL('$name')" ;;
+    program:*) PATH=$path command -v "$name" ;;
+    module:*) /usr/bin/python3 -c "import $name" ;;
+    esac >/dev/null 2>&1
+}
+
+check_other_system() {
+    local index probe missing=0
+    echo "setup: this is not Debian 12 or 13, so no system package is installed. \`$target\` needs:"
+    for index in "${!probes[@]}"; do
+        probe=${probes[index]}
+        [[ $probe != - ]] || continue
+        if is_present "$probe"; then
+            echo "    found    ${probe/:/ }"
+        else
+            echo "    MISSING  ${probe/:/ } (on Debian: ${packages[index]})"
+            missing=$((missing + 1))
+        fi
+    done
+    [[ $missing -eq 0 ]] || fail "$missing missing; install them with your package manager"
+}
+
+# Debian starts a service as soon as it is installed, unless this file forbids it. The tests start
+# their own servers, so the file is there for the length of the installation.
 policy=/usr/sbin/policy-rc.d
-log=$(mktemp)
-made_policy=
+become=() made_policy='' log=''
 clean_up() {
-    rm -f "$log"
+    if [[ -n $log ]]; then rm -f "$log"; fi
     if [[ -n $made_policy ]]; then "${become[@]}" rm -f "$policy"; fi
 }
 trap clean_up EXIT
-echo "setup: installing ${missing[*]}"
-install() {
+
+apt_install() {
     if [[ ! -e $policy ]]; then
         made_policy=yes
         printf '#!/bin/sh\nexit 101\n' | "${become[@]}" tee "$policy" >/dev/null
@@ -117,16 +96,68 @@ install() {
     fi
     "${become[@]}" env DEBIAN_FRONTEND=noninteractive apt-get update -q &&
         "${become[@]}" env DEBIAN_FRONTEND=noninteractive \
-            apt-get install -y -q --no-install-recommends "${missing[@]}"
+            apt-get install -y -q --no-install-recommends "$@"
 }
-if ! install </dev/null >"$log" 2>&1; then
-    tail -n 20 "$log" >&2
-    fail 'apt failed, see above'
-fi
-# Only what was installed just now: a service that was here before is somebody's. Without systemd
-# there is nothing to disable, and nothing will start it.
-if [[ ${#services[@]} -gt 0 ]] && command -v systemctl >/dev/null; then
-    "${become[@]}" systemctl --quiet disable "${services[@]}" >/dev/null 2>&1 || true
-fi
-add_wheels
-echo 'setup: done'
+
+install_on_debian() {
+    local installed package service line missing=() services=()
+    installed=" $(dpkg-query -W -f '${Package}=${db:Status-Status} ' "${packages[@]}" 2>/dev/null ||
+        true)"
+    for package in "${packages[@]}"; do
+        [[ $installed == *" $package=installed "* ]] || missing+=("$package")
+    done
+    [[ ${#missing[@]} -gt 0 ]] || return 0
+
+    # Only services that are installed now get disabled: one that was there before may be in use.
+    for service in redis-server nats-server nginx haproxy postgresql prometheus \
+        prometheus-alertmanager serf postfix opendkim; do
+        if [[ " ${missing[*]} " == *" $service"[\ -]* ]]; then services+=("$service"); fi
+    done
+    if [[ $(id -u) -ne 0 ]]; then
+        if ! sudo -n true 2>/dev/null; then
+            echo 'setup: root is needed once; run this line, then repeat:' >&2
+            line="apt-get update && apt-get install -y --no-install-recommends ${missing[*]}"
+            [[ ${#services[@]} -eq 0 ]] || line+=" && systemctl disable --now ${services[*]}"
+            echo "$line" >&2
+            exit 1
+        fi
+        become=(sudo -n)
+    fi
+
+    echo "setup: installing ${#missing[@]} packages for \`$target\`: ${missing[*]}"
+    log=$(mktemp)
+    if ! apt_install "${missing[@]}" </dev/null >"$log" 2>&1; then
+        tail -n 20 "$log" >&2
+        fail 'apt failed, see above'
+    fi
+    if [[ ${#services[@]} -gt 0 ]] && command -v systemctl >/dev/null; then
+        "${become[@]}" systemctl --quiet disable "${services[@]}" >/dev/null 2>&1 || true
+    fi
+    did_install=yes
+}
+
+# Each folder keeps a copy of the pins that it was installed from.
+install_wheels() {
+    local wheel group pins folder
+    for wheel in "${wheels[@]}"; do
+        read -r group pins folder <<<"$wheel"
+        folder=.build/$folder
+        if ! is_wanted "$group" || cmp -s "$pins" "$folder/pins.txt"; then continue; fi
+        echo "setup: installing from PyPI into $folder:" \
+            "$(sed -n 's/^\([^#= ]*\)==.*/\1/p' "$pins" | paste -sd ' ')"
+        rm -rf "$folder"
+        mkdir -p "$folder"
+        PIP_ROOT_USER_ACTION=ignore /usr/bin/python3 -m pip install --quiet \
+            --disable-pip-version-check --no-deps --require-hashes --target "$folder" \
+            --requirement "$pins" </dev/null || fail "pip could not install $pins; see above"
+        cp "$pins" "$folder/pins.txt"
+        did_install=yes
+    done
+}
+
+case $system in
+debian-12 | debian-13) install_on_debian ;;
+*) check_other_system ;;
+esac
+install_wheels
+if [[ -n $did_install ]]; then echo 'setup: done'; else echo 'setup: nothing to do'; fi

@@ -1,60 +1,40 @@
 #!/bin/bash
-# Sets up, builds and runs every test, then sums the runners in one last line.
+# Sets up, builds and runs one of the three test targets, then sums the results in one last line.
 #
-# The release build leaves a core idle for minutes, so the Swift tests are built and run beside it,
-# in .build-tests. Most black-box tests wait: for a lease to end, for a node to be missed. So three
-# runs of pytest go side by side: one for Tests/Live and two that share Tests/Conformance file by
-# file (Tests/dealt.py), with the help of the first once that has ended. Whatever measures or loads
-# the machine (marked `alone`) comes after them, by itself.
+#     Scripts/test.sh check [NAME]    linters, unit tests and a smoke test on a debug build
+#     Scripts/test.sh test            all of Quell's own tests
+#     Scripts/test.sh test-integration    the tests marked `integration`
+#
+# The debug build has its own folder, .build-tests, so that it can run beside the release build,
+# which leaves a core idle for minutes. Most black-box tests wait: for a lease to expire, or for a
+# node to be missed. So several runs of pytest share the files (Tests/dealt.py). Tests that load the
+# machine are marked `alone` and run after them.
 #
 # The runners write their results as JUnit XML, because exit codes and printed totals have holes: a
 # runner that crashed, or ran nothing, must count as a failure (Scripts/tally.py does that sum).
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit 1
+
+target=${1:-test} only=${2-}
+pytest_runs=5
+# The black-box tests of `make check`: one of each main path.
+smoke=(Tests/Conformance/test_{check,one_click,resp,suppressions,reference}.py)
+# Swift tests that simulate whole clusters for minutes; `make check` leaves them to `make test`.
+simulations='^(SimulatorTests|CrowdTests)\.'
 
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
 stop() {
-    echo "test: $1" >&2
+    for part in $(jobs -p); do kill -- "-$part" 2>/dev/null; done
+    wait
+    echo "$target: $1" >&2
     echo '0 passed, 1 failed, 0 skipped'
     exit 1
 }
+say() { printf '%s: %d:%02d %s\n' "$target" $((SECONDS / 60)) $((SECONDS % 60)) "$1"; }
 
-swift_tests() {
-    # Whoever waits for an answer goes first.
-    renice -n 5 $BASHPID >/dev/null
-    export QUELL_OPTIMISED=yes
-    swift build --scratch-path .build-tests --build-tests -debug-info-format none -Xcc -g0 \
-        >"$results/build.log" 2>&1 || {
-        cat "$results/build.log"
-        return 1
-    }
-    ln -sfn ../.build/wasmtime .build-tests/wasmtime
-    touch "$results/tests-built"
-    # Some of them run the functions as wasm.
-    until [[ -e $results/functions-built ]]; do
-        kill -0 $$ 2>/dev/null || return 1
-        sleep 1
-    done
-    timeout --foreground --signal INT --kill-after 20 1800 \
-        swift test --scratch-path .build-tests --skip-build --disable-xctest \
-        --xunit-output "$results/swift.xml" >"$results/swift.log" 2>&1
-    local status=$?
-    [[ $status -eq 0 ]] || grep -vE '^(◇|✔|➜)' "$results/swift.log"
-    return $status
-}
-
-# black_box NAME ARGUMENT...
-black_box() {
-    /usr/bin/python3 -m pytest -q -rs --junitxml "$results/$1.xml" "${@:2}"
-}
-
-Scripts/setup.sh || stop 'set-up failed'
-# Once, or both builds would write Package.resolved.
-swift package resolve >"$results/resolve.log" 2>&1 || stop "$(cat "$results/resolve.log")"
-
-# Each part is a process group of its own, and an end by Ctrl-C reaches each as if it were alone:
-# pytest then stops its nodes.
+# Each part is a process group of its own, and Ctrl-C reaches each as if it were alone: pytest then
+# stops its nodes.
 set -m
 end_parts() {
     for part in $(jobs -p); do kill -INT -- "-$part" 2>/dev/null; done
@@ -63,57 +43,139 @@ end_parts() {
 }
 trap end_parts HUP INT TERM
 
-swift_tests >"$results/swift.out" 2>&1 &
-swift=$!
-for product in functions program; do
-    Scripts/build.sh $product &
-    wait $! || {
-        kill -- "-$swift" 2>/dev/null
-        wait $swift 2>/dev/null
-        stop 'the release build failed'
-    }
-    touch "$results/$product-built"
-done
-/usr/bin/python3 Scripts/lint.py "$results/lint.xml" &
-wait $!
-lint_status=$?
-
-# The worker in Swift is built with the tests; black-box tests that found none would skip.
-while [[ ! -e $results/tests-built ]] && kill -0 $swift 2>/dev/null; do
-    sleep 1 &
+# Runs a command as a part and waits for it; bash handles signals only while it is in `wait`.
+part() {
+    "$@" &
     wait $!
-done
+}
 
-echo 'test: Tests/Conformance and Tests/Live side by side'
-export QUELL_TEST_WORKER=$PWD/.build-tests/debug/worker
-mkdir "$results/deal"
-beside=(-m 'not alone' --deal="$results/deal")
-black_box live "${beside[@]}" Tests/Live Tests/Conformance >"$results/live.out" 2>&1 &
-live=$!
-black_box second "${beside[@]}" Tests/Conformance >"$results/second.out" 2>&1 &
-second=$!
-black_box first "${beside[@]}" Tests/Conformance &
-wait $!
-first_status=$?
-wait $second
-second_status=$?
-cat "$results/second.out"
-wait $live
-live_status=$?
-cat "$results/live.out"
-wait $swift
-swift_status=$?
-cat "$results/swift.out" >&2
+# start NAME COMMAND...: starts a runner that writes $results/NAME.xml.
+declare -A runners
+sums=()
+start() {
+    "${@:2}" "$results/$1.xml" >"$results/$1.out" 2>&1 &
+    runners[$1]=$!
+}
 
-echo 'test: what measures or loads this machine, alone'
-black_box alone -m alone Tests/Conformance Tests/Live &
-wait $!
-alone_status=$?
+# finish NAME...: waits for these runners and prints their output.
+finish() {
+    local name status
+    for name in "$@"; do
+        wait "${runners[$name]}"
+        status=$?
+        cat "$results/$name.out"
+        sums+=("$name:$status:$results/$name-swift-testing.xml,$results/$name.xml")
+    done
+}
 
-/usr/bin/python3 Scripts/tally.py \
-    "lint:$lint_status:$results/lint.xml" \
-    "Swift:$swift_status:$results/swift-swift-testing.xml,$results/swift.xml" \
-    "Conformance 1:$first_status:$results/first.xml" \
-    "Conformance 2:$second_status:$results/second.xml" \
-    "Live:$live_status:$results/live.xml" \
-    "alone:$alone_status:$results/alone.xml"
+# With the same flags for every target, so that one never rebuilds what another has built.
+debug_build() {
+    QUELL_OPTIMISED=yes swift build --scratch-path .build-tests -debug-info-format none -Xcc -g0 \
+        "$@" >"$results/build.log" 2>&1 || {
+        cat "$results/build.log"
+        return 1
+    }
+    ln -sfn ../.build/wasmtime .build-tests/wasmtime
+    ln -sfn ../.build/functions .build-tests/functions
+}
+
+# swift_tests [ARGUMENT...] RESULTS
+swift_tests() {
+    QUELL_OPTIMISED=yes timeout --foreground --signal INT --kill-after 20 1800 \
+        swift test --scratch-path .build-tests --skip-build --disable-xctest \
+        "${@:1:$#-1}" --xunit-output "${!#}" >"$results/swift.log" 2>&1
+    local status=$?
+    [[ $status -eq 0 ]] || grep -vE '^(◇|✔|➜)' "$results/swift.log"
+    return $status
+}
+
+# black_box [ARGUMENT...] RESULTS
+black_box() {
+    /usr/bin/python3 -m pytest -q -rs "${@:1:$#-1}" --junitxml "${!#}"
+}
+
+# all_black_box MARKERS
+all_black_box() {
+    local names=() number
+    say "black-box tests, $pytest_runs at a time"
+    mkdir "$results/deal"
+    for number in $(seq $pytest_runs); do
+        names+=("black-box-$number")
+        start "black-box-$number" black_box -m "$1 and not alone" --deal="$results/deal" \
+            Tests/Live Tests/Conformance
+    done
+    finish "${names[@]}"
+}
+
+alone() {
+    say 'black-box tests that load the machine, one at a time'
+    start alone black_box -m "$1 and alone"
+    finish alone
+}
+
+use_debug_build() {
+    say 'debug build'
+    part Scripts/build.sh functions || stop 'the functions do not build'
+    part debug_build "$@" || stop 'the debug build failed'
+    export QUELL_TEST_BINARY=$PWD/.build-tests/debug/quell
+}
+
+run_one() {
+    if [[ $only == *.py* || $only == test_* ]]; then
+        use_debug_build --product quell
+        local selection=(-k "$only")
+        if [[ $only == */* ]]; then selection=("$only"); fi
+        start black-box black_box "${selection[@]}"
+        finish black-box
+    else
+        use_debug_build --build-tests
+        start swift swift_tests --filter "$only"
+        finish swift
+    fi
+}
+
+run_check() {
+    start lint /usr/bin/python3 Scripts/lint.py
+    use_debug_build --build-tests
+    say 'unit tests and smoke test'
+    start swift swift_tests --skip "$simulations"
+    start smoke black_box "${smoke[@]}"
+    finish lint swift smoke
+}
+
+run_test() {
+    # Once, or both builds would write Package.resolved.
+    swift package resolve >"$results/resolve.log" 2>&1 || stop "$(cat "$results/resolve.log")"
+    say 'release build and debug build'
+    debug_build --build-tests &
+    local debug=$!
+    part Scripts/build.sh || stop 'the release build failed'
+    wait $debug || stop 'the debug build failed'
+    start lint /usr/bin/python3 Scripts/lint.py
+    start swift at_low_priority swift_tests
+    all_black_box 'not integration'
+    finish lint swift
+    alone 'not integration'
+}
+
+# The black-box tests beside it wait for answers with deadlines, so they go first.
+at_low_priority() {
+    renice -n 5 $BASHPID >/dev/null
+    "$@"
+}
+
+run_integration() {
+    part Scripts/build.sh || stop 'the release build failed'
+    all_black_box integration
+    alone integration
+}
+
+part Scripts/setup.sh "$target" || stop 'set-up failed'
+case $target in
+check) if [[ -n $only ]]; then run_one; else run_check; fi ;;
+test) run_test ;;
+test-integration) run_integration ;;
+*) stop 'no such target' ;;
+esac
+say 'done'
+/usr/bin/python3 Scripts/tally.py "${sums[@]}"

@@ -8,12 +8,14 @@ import sys
 import threading
 from pathlib import Path
 
+import pytest
+
 from cluster import ROOT
 
 JARS = ":".join(f"/usr/share/java/jackson-{part}.jar" for part in (
     "core", "annotations", "databind"))
 # `swift build --build-tests` makes it; another package would build all of this one anew.
-WORKER = Path(os.environ.get("QUELL_TEST_WORKER", ROOT / ".build" / "debug" / "worker"))
+WORKER = Path(os.environ.get("QUELL_TEST_WORKER", ROOT / ".build-tests" / "debug" / "worker"))
 TOOLS = {"python": sys.executable, "swift": str(WORKER), "js": "node", "java": "javac", "go": "go",
          "php": "php"}
 # Where Debian has them; its own Node looks there by itself.
@@ -22,6 +24,19 @@ ENV = {"PATH": os.environ["PATH"], "HOME": str(Path.home()), "NODE_PATH": MODULE
        "PYTHONPATH": str(ROOT / "Clients" / "Python"),
        # Java spends most of its time on making itself faster.
        "JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"}
+
+
+def cases(clients):
+    """Test parameters; all languages but Python and Swift are integration tests."""
+    return [pytest.param(name, marks=[] if name.split()[0] in ("python", "swift")
+                         else [pytest.mark.integration]) for name in clients]
+
+
+def selected(request):
+    """The languages that this run has selected from the requesting file, if they can run here."""
+    words = {word for item in request.session.items if item.module is request.module
+             for word in item.name.partition("[")[2].rstrip("]").split()}
+    return [language for language in TOOLS if language in words and not lack(language)]
 
 
 def programs(language):

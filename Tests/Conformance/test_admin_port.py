@@ -137,6 +137,7 @@ def proxy(tmp_path, cluster):
         nginx.wait(timeout=10)
 
 
+@pytest.mark.integration
 def test_proxy_of_the_manual(proxy, cluster):
     """Over TLS: metrics for Prometheus, the state with the admin key; strangers are refused."""
     port, certificate = proxy

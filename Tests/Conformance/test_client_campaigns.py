@@ -12,20 +12,20 @@ import threading
 
 import pytest
 
-from guide import TOOLS, Program, compiled, lack, source
+from guide import TOOLS, Program, cases, compiled, lack, selected, source
 from test_client_python import FULL, Campaign, three  # noqa: F401 - pytest finds it here
 
 CLIENTS = [*TOOLS, "python with cache", "swift with cache"]
 
-pytestmark = pytest.mark.alone  # `make test` has built the Swift worker by then
+pytestmark = pytest.mark.alone
 
 
 class Sender(threading.Thread):
     """The queue before one program; what is `unknown` goes back into it."""
 
-    def __init__(self, program, selected):
+    def __init__(self, program, wavering):
         super().__init__(daemon=True)
-        self.program, self.selected = program, selected
+        self.program, self.wavering = program, wavering
         self.waiting, self.sent, self.decided = queue.Queue(), [], set()
 
     def run(self):
@@ -35,16 +35,16 @@ class Sender(threading.Thread):
             self.sent += [who for word, who in said if word == "send"]
             if again := [who for word, who in said if word == "unknown"]:
                 self.waiting.put(again)
-            self.program.lines(self.selected)
+            self.program.lines(self.wavering)
             self.decided.update(set(batch) - set(again))
 
 
 @pytest.fixture(scope="module")
-def ended(three, tmp_path_factory):  # noqa: F811
+def ended(request, three, tmp_path_factory):  # noqa: F811
     """The campaign, and whom each client sent it."""
     campaign = Campaign(three, 50_000 if FULL else 2_500)
     commands = {language: compiled(language, tmp_path_factory.mktemp(language))
-                for language in TOOLS if not lack(language)}
+                for language in selected(request)}
     urls = [f"http://{node.http}" for node in three.nodes]
     with contextlib.ExitStack() as stack:
         stack.callback(campaign.client.close)
@@ -69,7 +69,7 @@ def ended(three, tmp_path_factory):  # noqa: F811
     return campaign, {name: sender.sent for name, sender in senders.items()}
 
 
-@pytest.mark.parametrize("name", CLIENTS)
+@pytest.mark.parametrize("name", cases(CLIENTS))
 def test_a_campaign_through_failures(ended, name):
     """Sent wrongly 0, sent twice 0, left out 0."""
     campaign, sent = ended

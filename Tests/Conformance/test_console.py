@@ -8,13 +8,14 @@ import re
 import urllib.parse
 
 import pytest
-from selenium.webdriver.common.keys import Keys
 
 from api import Api, one_click, problem
-from browser import Browser
 from cluster import Cluster, address, call, eventually, quell
 from fn import deploy, edit, greet
 from planted import delete, linked
+
+ENTER = "\ue007"
+"""The Enter key in the WebDriver protocol."""
 
 PAGES = ["Health", "Traffic", "Person", "Functions", "Lists", "Voters and repair"]
 
@@ -30,6 +31,7 @@ def three(tmp_path_factory):
 @pytest.fixture(scope="module")
 def browser(tmp_path_factory):
     """One browser for all of this file; each test logs in anew."""
+    from browser import Browser
     made = Browser(tmp_path_factory.mktemp("chromium"))
     yield made
     made.close()
@@ -64,13 +66,13 @@ def enter(browser, node, key):
     browser.driver.get(f"http://{node.admin}/")
     browser.driver.execute_script("localStorage.clear()")
     browser.driver.get(f"http://{node.admin}/")
-    browser.write("Admin key, or an API key of scope view", key + Keys.ENTER)
+    browser.write("Admin key, or an API key of scope view", key + ENTER)
     browser.named("button", "Log out")
 
 
 def go(browser, page):
     """Follows a link of the head, without a mouse, and waits for the page."""
-    browser.named("nav a", page).send_keys(Keys.ENTER)
+    browser.named("nav a", page).send_keys(ENTER)
     eventually(lambda: browser.driver.title == f"{page} - Quell", page)
     eventually(lambda: "One moment." not in browser.text(), f"{page} is filled")
 
@@ -160,6 +162,7 @@ def test_admin_port_answers_as_the_public_one(three):
 
 
 @pytest.mark.parametrize("width", [1280, 390])
+@pytest.mark.integration
 def test_every_page_is_accessible(browser, three, width):
     """axe-core finds nothing on any page, nobody scrolls sideways, the browser refuses nothing."""
     browser.resize(width)
@@ -176,7 +179,7 @@ def test_every_page_is_accessible(browser, three, width):
         if page == "Person":
             reader = address()
             Api(three.node).suppress(reader)
-            browser.write("Address", reader + Keys.ENTER)
+            browser.write("Address", reader + ENTER)
             browser.reads("What is stored", "suppressed")
         browser.keep_picture(f"{page.split()[0].lower()}-{width}")
         assert not browser.overflows(), page
@@ -188,6 +191,7 @@ def test_every_page_is_accessible(browser, three, width):
     assert any(one.startswith("button-name") for one in browser.findings())
 
 
+@pytest.mark.integration
 def test_health_names_what_is_wrong(browser, three):
     """Who is missing is said at the top, within seconds and by itself."""
     browser.resize(390)
@@ -202,13 +206,14 @@ def test_health_names_what_is_wrong(browser, three):
     eventually(lambda: "not linked" not in browser.text(), "well again, and the page says so")
 
 
+@pytest.mark.integration
 def test_lift_a_person_with_evidence(browser, three):
     """Ask, look, lift with evidence; what people wrote stays text."""
     reader, api = address(), Api(three.node)
     api.suppress(reader)
     enter(browser, three.node, three.admin_key)
     go(browser, "Person")
-    browser.write("Address", reader + Keys.ENTER)
+    browser.write("Address", reader + ENTER)
     browser.reads("deny", "unsubscribe", "marketing:news")
     browser.press("Lift marketing:news unsubscribe")
     browser.press("Cancel")
@@ -219,11 +224,12 @@ def test_lift_a_person_with_evidence(browser, three):
     browser.reads("Lifted: marketing:news, unsubscribe.")
     eventually(lambda: api.decision(reader) == "allow", "lifted")
     eventually(lambda: api.marks(reader)[0].get("consents"), "the evidence is there")
-    browser.write("Address", reader + Keys.ENTER)
+    browser.write("Address", reader + ENTER)
     browser.reads("<img src=x onerror=alert(1)>", "double-opt-in", "What happened")
     assert browser.driver.execute_script("return document.images.length") == 0
 
 
+@pytest.mark.integration
 def test_team_finds_no_button_that_changes(browser, three):
     """A log-in of scope `view` sees its people, and nothing that it may not press."""
     reader = address()
@@ -232,7 +238,7 @@ def test_team_finds_no_button_that_changes(browser, three):
     for page in PAGES:
         go(browser, page)
         if page == "Person":
-            browser.write("Address", reader + Keys.ENTER)
+            browser.write("Address", reader + ENTER)
             browser.reads("suppressed")
         buttons = browser.driver.execute_script(
             "return [...document.querySelectorAll('button')].map(one => one.textContent)")
@@ -241,6 +247,7 @@ def test_team_finds_no_button_that_changes(browser, three):
     browser.reads("You are logged out.")
 
 
+@pytest.mark.integration
 def test_roll_a_function_back(browser, three, tmp_path):
     """The version before serves again."""
     folder = greet(tmp_path)
@@ -272,6 +279,7 @@ def test_roll_a_function_back(browser, three, tmp_path):
                "the canary answers everybody")
 
 
+@pytest.mark.integration
 def test_traffic(browser, fresh):
     """Plots, budgets and lists say what the node has done; a team sees its own lists alone."""
     one = fresh()
@@ -296,6 +304,7 @@ def test_traffic(browser, fresh):
     assert ask(one.node, bearer(rival), "/v1/traffic").json()["imports"] == []
 
 
+@pytest.mark.integration
 def test_repair_with_its_differences(browser, three, tmp_path):
     """Marks that are missing on one node are counted, then mended."""
     victim = three.nodes[2]

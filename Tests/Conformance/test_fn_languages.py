@@ -2,7 +2,6 @@
 
 import re
 import shlex
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -27,7 +26,8 @@ def blocks(kind):
     return re.findall(rf"^```{kind}\n(.*?)^```$", PAGE.read_text(), re.MULTILINE | re.DOTALL)
 
 
-@pytest.mark.parametrize("source, compiler", [("hello.c", "clang"), ("hello.rs", "rustc")])
+@pytest.mark.parametrize("source, compiler", [
+    ("hello.c", "clang"), pytest.param("hello.rs", "rustc", marks=pytest.mark.integration)])
 def test_the_page_builds(one, tmp_path, source, compiler):
     """The manifest, the source and the command of the page, typed as they stand."""
     [text] = blocks(source.split(".")[1].replace("rs", "rust"))
@@ -35,8 +35,8 @@ def test_the_page_builds(one, tmp_path, source, compiler):
                  if line.startswith(f"$ {compiler} ")]
     words = shlex.split(command)
     if compiler == "rustc":
-        if not WASM.exists() or not shutil.which("wasm-ld-14"):
-            pytest.skip("apt-get install rustc libstd-rust-dev-wasm32 lld-14")
+        if not WASM.exists() or not list(WASM.parents[2].glob("bin/wasm-ld-*")):
+            pytest.skip("Debian's rustc for wasm is missing; run `make test-integration`")
         words[0] = "/usr/bin/rustc"
     folder = tmp_path / "hello"
     (folder / "fixtures").mkdir(parents=True)

@@ -187,6 +187,7 @@ def server(stack, *command):
     return started
 
 
+@pytest.mark.integration
 def test_into_a_redis_stream(cluster, api, tmp_path):
     """Each change once, whatever ends the program; the place lies beside the stream."""
     port = free_block()
@@ -257,6 +258,7 @@ class Relayed(socketserver.BaseRequestHandler):
                         self.request.sendall(data)
 
 
+@pytest.mark.integration
 def test_redis_fails_in_between(cluster, api, tmp_path):
     """Nothing is left out where the key is another's, and nothing comes twice for a lost reply."""
     port = free_block()
@@ -288,6 +290,7 @@ def test_redis_fails_in_between(cluster, api, tmp_path):
         assert sorted(found) == sorted(digests), "one entry for each"
 
 
+@pytest.mark.integration
 def test_by_nats(cluster, api, tmp_path):
     """Nothing is taken for delivered before a stream has stored it, and none is stored twice."""
     port, flags = free_block(), ("--state", str(tmp_path / "place"), "--from-now")

@@ -10,6 +10,8 @@ import kafka
 from api import Api
 from cluster import BINARY, address, eventually, quell, thread_states
 
+pytestmark = pytest.mark.integration
+
 
 def test_brokers_that_stand_still(fresh, tmp_path):
     """Longer than a message waits: it is sent again, with its person as the key."""

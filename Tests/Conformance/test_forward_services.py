@@ -12,9 +12,6 @@ import time
 from datetime import datetime
 
 import pytest
-from botocore.auth import SigV4Auth
-from botocore.awsrequest import AWSRequest
-from botocore.credentials import Credentials
 
 from api import Api
 from cluster import BINARY, background, eventually, quell
@@ -42,6 +39,9 @@ class Service(http.server.BaseHTTPRequestHandler):
         if kind == "postmark":
             assert self.headers["X-Postmark-Server-Token"] == "id:key"
             return [row["EmailAddress"] for row in said["Suppressions"]]
+        from botocore.auth import SigV4Auth
+        from botocore.awsrequest import AWSRequest
+        from botocore.credentials import Credentials
         fields = {name: self.headers[name] for name in ("Host", "X-Amz-Date")}
         request = AWSRequest("PUT", f"http://{fields['Host']}{self.path}", fields, body)
         stamp = request.context["timestamp"] = fields["X-Amz-Date"]
@@ -107,7 +107,8 @@ def owes(folder, count):
     eventually(lambda: file.exists() and f"owed_marks {count}\n" in file.read_text(), "it", 90)
 
 
-@pytest.mark.parametrize("kind", PATHS)
+@pytest.mark.parametrize("kind", [
+    pytest.param(kind, marks=[pytest.mark.integration] if kind == "ses" else []) for kind in PATHS])
 def test_each_service(fresh, service, tmp_path, kind):
     """More than a request takes, in the sender's spelling; one who is refused holds up nobody."""
     cluster = fresh()

@@ -4,7 +4,6 @@ import json
 import re
 import subprocess
 
-import dkim
 import pytest
 
 from cluster import ROOT, quell
@@ -55,8 +54,10 @@ def test_what_stands_against_it(field, value, says):
     assert done.stdout.count("\n") == 1, done
 
 
+@pytest.mark.integration
 def test_real_signers(tmp_path):
     """OpenDKIM and dkimpy leave the one-click field out until they are told otherwise."""
+    import dkim
     key, mail, settings = (tmp_path / name for name in ("key", "mail", "settings"))
     subprocess.run(["openssl", "genrsa", "-traditional", "-out", key, "2048"], check=True)
     fields = [f"{name}: {value}\r\n" for name, value in GOOD.items() if name != "DKIM-Signature"]

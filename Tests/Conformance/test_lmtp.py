@@ -300,6 +300,7 @@ def swaks(node, box):
 
 
 @pytest.mark.parametrize("victim", [2, 0], ids=["another", "the one that answers"])
+@pytest.mark.integration
 def test_a_voter_dies_meanwhile(fresh, victim):
     """Each mail that was answered 250 is one mark without the dead voter; the others come again."""
     made = fresh("--mail-domain", DOMAIN, "--loops", "1", nodes=3)

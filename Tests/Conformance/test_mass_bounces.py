@@ -90,6 +90,7 @@ def _firing(three, tmp_path):
         yield firing
 
 
+@pytest.mark.integration
 def test_a_provider_calls_everybody_unknown(three, firing):
     """Nobody stays suppressed for good, the alert fires, and one command takes it back."""
     api = Api(three.node)

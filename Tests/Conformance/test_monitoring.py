@@ -20,7 +20,7 @@ PARTS = re.compile(r"_(bucket|sum|count)$")
 
 def promtool(*arguments):
     """Runs promtool in the folder; it must succeed."""
-    assert shutil.which("promtool"), "promtool is missing; run Scripts/setup.sh"
+    assert shutil.which("promtool"), "promtool is missing; run `make test-integration`"
     done = subprocess.run(
         ["promtool", *arguments], cwd=FOLDER, capture_output=True, text=True, timeout=300,
         check=False)
@@ -69,12 +69,14 @@ def exported(cluster, node):
     return set(types)
 
 
+@pytest.mark.integration
 def test_rules_are_valid():
     """Prometheus accepts every rule."""
     assert "SUCCESS" in promtool(
         "check", "rules", "alerts.yml", "anomalies.yml", "objectives.yml", "probe.yml")
 
 
+@pytest.mark.integration
 def test_rules_fire_when_they_must():
     """What must fire does, and what must not does not."""
     tests = sorted(path.name for path in FOLDER.glob("*_test.yml"))
@@ -94,6 +96,7 @@ def test_what_is_drawn_and_promised_exists(exported, name):
 
 
 @pytest.mark.parametrize("severity, receivers", [("page", "chat,pager"), ("ticket", "mail")])
+@pytest.mark.integration
 def test_each_severity_reaches_somebody(severity, receivers):
     """Alertmanager takes the shipped file, and sends each kind of alert where the table says."""
     file = str(FOLDER / "alertmanager.yml")
@@ -125,6 +128,7 @@ def test_the_probe_tells_what_somebody_outside_meets(cluster, node, tmp_path):
     assert probe(node.http, "127.0.0.1:1") == (1, "0", True)
 
 
+@pytest.mark.integration
 def test_node_page_is_prometheus_text(node):
     """promtool reads a live page; words of taste (HELP texts, names of units) it may say."""
     page = call(node.admin, "GET", "/metrics").body

@@ -56,6 +56,7 @@ def tool(folder, *command, env=None):
 
 
 @pytest.mark.parametrize("listener", LISTENERS)
+@pytest.mark.integration
 def test_is_openapi(described, listener, tmp_path):
     """An OpenAPI 3.1 description, valid by the specification's own schema."""
     file = tmp_path / "openapi.json"
@@ -156,6 +157,7 @@ def test_answers_have_no_other_members(fresh):
 
 
 @pytest.mark.parametrize("listener", LISTENERS)
+@pytest.mark.integration
 def test_node_does_what_it_describes(described, listener, tmp_path):
     """No undocumented status, type or body, no 5xx for bad input, no route without its key."""
     keys = {"public": described.api_key, "admin": described.admin_key}

@@ -62,6 +62,7 @@ def test_the_package_has_all_of_it(packages):
     assert {"adduser", "libuv1", "liblmdb0", "libssl3"} <= set(re.findall(r"[\w-]+", depends))
 
 
+@pytest.mark.integration
 def test_the_units_are_sound(packages, tmp_path):
     """systemd reads them without a complaint."""
     names = [unit.name.replace("@.", "@crm.") for unit in UNIT.parent.glob("*.service")]

@@ -8,7 +8,6 @@ import zlib
 import pytest
 
 from api import Api, Page, one_click, problem, submit, visit
-from browser import Browser
 from cluster import Cluster, address, call, eventually, quell
 
 NAME = "Acme <b>&</b> \"Books\""
@@ -67,6 +66,7 @@ def test_all_pages_at_once(acme):
         assert "img-src" not in other.header("content-security-policy")
 
 
+@pytest.mark.integration
 def test_right_to_left(acme, tmp_path):
     """In the tenant's words for who reads them; in a browser, with no finding of axe-core."""
     path = "/u/" + Api(acme.node).token(address())
@@ -78,6 +78,7 @@ def test_right_to_left(acme, tmp_path):
     assert HEBREW["Unsubscribe from"] + " news" in hebrew and "Unsubscribe" not in hebrew
     assert Page(page("en, he")).language == Page(page("")).language == "en"
 
+    from browser import Browser
     browser = Browser(tmp_path)
     try:
         browser.driver.execute_cdp_cmd(

@@ -49,6 +49,7 @@ def show(mail):
 
 
 @pytest.mark.parametrize("beginning", ["smtpd_recipient", "compatibility_level"])
+@pytest.mark.integration
 def test_refused_when_taken_and_dropped_when_queued(three, tmp_path, beginning):
     """Who opted out is refused at RCPT; who does while the mail waits gets nothing of it either."""
     gone, stays, leaves = address("gone"), address("stays"), address("leaves")
@@ -68,6 +69,7 @@ def test_refused_when_taken_and_dropped_when_queued(three, tmp_path, beginning):
         show(mail)
 
 
+@pytest.mark.integration
 def test_both_ways_in_one_instance(three, tmp_path):
     """An opt-out comes in by mail, and stops the one message that waits."""
     person = address()
@@ -82,6 +84,7 @@ def test_both_ways_in_one_instance(three, tmp_path):
         eventually(lambda: mail.said(person, "status=sent (Quell: suppressed"), "discarded", 20)
 
 
+@pytest.mark.integration
 def test_a_reload_forgets_the_last_answer(three, tmp_path):
     """Without it, Postfix would not ask again about its only recipient for 30 seconds."""
     person = address()
@@ -100,6 +103,7 @@ def test_a_reload_forgets_the_last_answer(three, tmp_path):
         assert mail.said(person, "status=sent (Quell: suppressed"), mail.log
 
 
+@pytest.mark.integration
 def test_a_sender_or_a_header_names_the_stream(three, tmp_path):
     """Who has stopped the news gets receipts from the same Postfix."""
     person = address()
@@ -123,6 +127,7 @@ def test_a_sender_or_a_header_names_the_stream(three, tmp_path):
             eventually(lambda: mail.said(person, "status=sent (250"), "the receipt arrives", 20)
 
 
+@pytest.mark.integration
 def test_waits_while_nobody_knows(three, tmp_path):
     """A node that is cut off delays mail at both doors, as one that is gone; then it goes out."""
     # Two, as Postfix remembers the one that it looked up last.

@@ -3,6 +3,8 @@
 import re
 import smtplib
 
+import pytest
+
 from api import Api
 from cluster import ROOT, address, eventually
 from mails import bounce
@@ -18,6 +20,7 @@ def settings(node) -> str:
     return printed.replace("8106", node.entry["lmtp"].split(":")[1])
 
 
+@pytest.mark.integration
 def test_opt_outs_and_bounces_arrive(fresh, tmp_path):
     """What comes to the domain is a mark; with the node gone it waits, and arrives later."""
     node = fresh("--mail-domain", DOMAIN).node

@@ -1,5 +1,6 @@
 """DESIGN 10.1, first sentence: set-up asks nothing, `make test` is never green by accident."""
 
+import ast
 import os
 import shlex
 import subprocess
@@ -19,37 +20,89 @@ def test_setup_is_idempotent():
         done = subprocess.run(
             [SETUP], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60,
             check=True)
-        assert done.stdout == "setup: nothing to do\n" and done.stderr == ""
+        assert done.stdout.endswith("setup: nothing to do\n") and done.stderr == ""
 
 
-def test_setup_pins_what_comes_from_pypi():
+@pytest.mark.parametrize("file, place", [
+    ("Tests/requirements.txt", "python"), ("Runtime/CWasmtime/requirements.txt", "wasmtime"),
+    ("Scripts/requirements.txt", "lint"),
+    pytest.param("Tests/requirements-integration.txt", "tools", marks=pytest.mark.integration)])
+def test_setup_pins_what_comes_from_pypi(file, place):
     """Whatever is needed the set-up installs: what lies there is what is pinned, by hash."""
-    for folder, place in [
-            ("Tests", "python"), ("Runtime/CWasmtime", "wasmtime"), ("Scripts", "tools")]:
-        pins = (ROOT / folder / "requirements.txt").read_text()
-        assert (ROOT / ".build" / place / "pins.txt").read_text() == pins
-        lines = pins.replace("\\\n", "").splitlines()
-        wanted = [line for line in lines if line and not line.startswith("#")]
-        assert wanted and all("==" in line and "--hash=sha256:" in line for line in wanted)
+    pins = (ROOT / file).read_text()
+    assert (ROOT / ".build" / place / "pins.txt").read_text() == pins
+    lines = pins.replace("\\\n", "").splitlines()
+    wanted = [line for line in lines if line and not line.startswith("#")]
+    assert wanted and all("==" in line and "--hash=sha256:" in line for line in wanted)
+
+
+def set_up(folder, system, *arguments, programs=()):
+    """Runs the set-up as if on another system, with some programs replaced by shell commands."""
+    for name, text in {"apt-get": "echo called >&2; exit 1", **dict(programs)}.items():
+        script = folder / name
+        script.write_text(f"#!/bin/sh\n{text}\n")
+        script.chmod(0o755)
+    (folder / "os-release").write_text('ID={}\nVERSION_ID="{}"\n'.format(*system.split()))
+    env = {"PATH": f"{folder}:{os.environ['PATH']}", "OS_RELEASE": str(folder / "os-release")}
+    return subprocess.run(
+        [SETUP, *arguments], env={**os.environ, **env}, stdin=subprocess.DEVNULL,
+        capture_output=True, text=True, timeout=120, check=False)
 
 
 def test_setup_without_root(tmp_path):
     """without root it prints the one apt line and stops."""
-    for name, text in {
-            "dpkg-query": "exit 1", "id": "echo 1000", "sudo": "exit 1",
-            "apt-get": "echo called >&2; exit 0"}.items():
-        script = tmp_path / name
-        script.write_text(f"#!/bin/sh\n{text}\n")
-        script.chmod(0o755)
-    done = subprocess.run(
-        [SETUP], env={**os.environ, "PATH": f"{tmp_path}:{os.environ['PATH']}"},
-        stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60, check=False)
+    done = set_up(tmp_path, "debian 12", "test", programs={
+        "dpkg-query": "exit 1", "id": "echo 1000", "sudo": "exit 1"})
     assert done.returncode == 1 and done.stdout == ""
     said, line = done.stderr.splitlines()
     assert "root" in said
     words = shlex.split(line)
     assert words[:2] == ["apt-get", "update"] and "install" in words
     assert {"libuv1-dev", "liblmdb-dev", "node-llhttp", "python3-pytest"} <= set(words)
+
+
+@pytest.mark.parametrize("system, parser", [
+    ("debian 12", "node-llhttp"), ("debian 13", "libllhttp-dev")])
+def test_each_target_installs_only_what_it_needs(tmp_path, system, parser):
+    """No test tool for a build; no mail server, browser or further compiler for `make test`."""
+    build, test, integration = (
+        set(set_up(tmp_path, system, "--list", target).stdout.split())
+        for target in ("build", "test", "test-integration"))
+    heavy = {"postfix", "chromium", "golang-go", "rustc", "php-cli", "prometheus"}
+    assert parser in build and build < test and "python3-pytest" in test - build
+    assert heavy <= integration and not heavy & test
+
+
+def test_setup_on_another_linux(tmp_path):
+    """It names the libraries, continues if they are there, and never calls apt."""
+    done = set_up(tmp_path, "fedora 42")
+    assert done.returncode == 0 and done.stderr == "", done
+    assert "found    header uv.h" in done.stdout and "MISSING" not in done.stdout
+    done = set_up(tmp_path, "fedora 42", programs={"clang": "! grep -q lmdb.h"})
+    assert done.returncode == 1 and "1 missing" in done.stderr, done
+    assert "MISSING  header lmdb.h" in done.stdout
+
+
+def test_third_party_programs_need_the_integration_marker():
+    """Tests/integration.py refuses them here, whether or not they are installed."""
+    with pytest.raises(AssertionError, match="may run /usr/sbin/nginx"):
+        subprocess.run(["/usr/sbin/nginx", "-v"], check=False)
+
+
+def sleeps(node):
+    """The lines of calls to time.sleep below a syntax node that are in no loop."""
+    if isinstance(node, ast.Call) and ast.unparse(node.func) == "time.sleep":
+        yield node.lineno
+    if not isinstance(node, (ast.For, ast.While)):
+        for child in ast.iter_child_nodes(node):
+            yield from sleeps(child)
+
+
+def test_no_test_sleeps_outside_a_loop():
+    """A test waits for a state with `eventually`, or lets a timer run out with `outlast`."""
+    assert list(sleeps(ast.parse("def f():\n  time.sleep(1)\nwhile 1: time.sleep(1)"))) == [2]
+    assert not [f"{file}:{line}" for file in (ROOT / "Tests").rglob("*.py")
+                if "Benchmarks" not in file.parts for line in sleeps(ast.parse(file.read_text()))]
 
 
 def test_make_run_is_dev():
@@ -134,7 +187,8 @@ def repository(tmp_path):
         (tmp_path / name.replace("late", "old")).write_text(text + "# as it was\n" * 20)
     git(tmp_path, "add", "old.swift", "old.py", "old.sh")
     git(tmp_path, "commit", "-qm", "Release")
-    (tmp_path / "ruff.toml").write_text((ROOT / "ruff.toml").read_text())
+    for name in ("ruff.toml", ".eslintrc.json"):
+        (tmp_path / name).write_text((ROOT / name).read_text())
     text = LINT.read_text().replace("7c32178", git(tmp_path, "rev-parse", "HEAD"))
     (tmp_path / "Scripts" / "lint.py").write_text(text)
     return tmp_path
@@ -155,6 +209,20 @@ def test_lint_finds(repository, name):
     git(repository, "add", name)
     code, output, last = lint(repository)
     assert (code, last) == (1, "0 passed, 1 failed, 0 skipped") and name in output, output
+
+
+@pytest.mark.parametrize("name, text, tool", [
+    ("Clients/Python/quell_client/late.py", "def untyped(a):\n    return a\n", "no-untyped-def"),
+    ("Runtime/CConsole/late.js", "document.title.toFixed();\n", "TS2551"),
+    ("Runtime/CConsole/late.js", "debugger;\n", "no-debugger")], ids=["mypy", "tsc", "eslint"])
+def test_type_checkers_and_eslint_find(repository, name, text, tool):
+    """Two tools read each of these files, and one of them finds the fault."""
+    (repository / name).parent.mkdir(parents=True)
+    (repository / name).write_text(text)
+    git(repository, "add", name)
+    code, output, last = lint(repository)
+    assert (code, last) == (1, "1 passed, 1 failed, 0 skipped"), output
+    assert name in output and tool in output, output
 
 
 def test_lint_without_history(repository):

@@ -13,7 +13,7 @@ import time
 import pytest
 
 from api import Api
-from cluster import BINARY, ROOT, address, eventually
+from cluster import BINARY, ROOT, address, eventually, outlast
 from ports import free_block
 from test_balancers import filled, started
 from watched import Watched
@@ -72,6 +72,7 @@ def small_disk(tmp_path):
         subprocess.run(["umount", "--lazy", folder], check=True, timeout=60)
 
 
+@pytest.mark.integration
 def test_what_wakes_whom(fresh, small_disk, certificate, tmp_path, full, figure):
     """Each fault reaches the receivers of its severity, and those before it have passed."""
     if not full:
@@ -124,7 +125,7 @@ def test_what_wakes_whom(fresh, small_disk, certificate, tmp_path, full, figure)
         """One node hears of things a second and a half late, again and again."""
         slow = far.nodes[2]
         slow.signal(signal.SIGSTOP)
-        time.sleep(1.5)
+        outlast(1.5)
         slow.signal(signal.SIGCONT)
 
     beside = [Beside(probe, 30), Beside(write, 0.5), Beside(lag, 0.5)]

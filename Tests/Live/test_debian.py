@@ -11,6 +11,8 @@ import pytest
 from cluster import ROOT, eventually
 from debian import Debians, missing, packed
 
+pytestmark = pytest.mark.integration
+
 CLICK = """
 quell check ada@example.com --stream marketing
 curl -fs -d List-Unsubscribe=One-Click "{link}"
@@ -24,7 +26,7 @@ def machines(tmp_path_factory, full):
     if not full:
         pytest.skip("downloads a Debian; in the full form: QUELL_LIVE=full")
     if program := missing():
-        pytest.skip(f"{program} is not installed; run Scripts/setup.sh")
+        pytest.skip(f"{program} is not installed; run `make test-integration`")
     tarball = packed()
     made = Debians(tmp_path_factory.mktemp("debian"), 4)
     try:

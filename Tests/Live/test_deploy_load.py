@@ -56,7 +56,7 @@ class Wrk:
 def load(tmp_path):
     """Starts both kinds at every node."""
     if not shutil.which("wrk"):
-        pytest.skip("wrk is not installed; run Scripts/setup.sh")
+        pytest.skip("wrk is not installed; run `make test`")
     made = []
 
     def start(cluster):

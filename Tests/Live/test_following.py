@@ -227,6 +227,7 @@ def quantile(numbers, part):
     return 1_000 * sorted(numbers)[int(len(numbers) * part)]
 
 
+@pytest.mark.integration
 def test_followers_miss_nothing(tmp_path):
     """Each opt-out reaches each follower, by whatever way."""
     start = multiprocessing.get_context("fork")

@@ -14,6 +14,7 @@ TOOLS = ROOT / ".build" / "tools"
 
 
 @pytest.mark.parametrize("name", sorted(path.name for path in FOLDER.glob("*.yaml")))
+@pytest.mark.integration
 def test_the_schemas_accept_it(name):
     """No unknown field, no wrong type."""
     done = subprocess.run(
