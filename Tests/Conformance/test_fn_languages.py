@@ -1,4 +1,4 @@
-"""Functions in ordinary Swift, and in other languages as Docs/reference/abi.md builds them."""
+"""Functions in ordinary Swift, and in C and Rust as Docs/functions/other-languages.md has them."""
 
 import re
 import shlex
@@ -10,7 +10,7 @@ import pytest
 from cluster import ROOT, Cluster, eventually
 from fn import deploy, edit, fn, greet, greets
 
-PAGE = ROOT / "Docs" / "reference" / "abi.md"
+PAGE = ROOT / "Docs" / "functions" / "other-languages.md"
 WASM = Path("/usr/lib/rustlib/wasm32-unknown-unknown")
 
 
