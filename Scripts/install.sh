@@ -8,6 +8,8 @@
 #     PREFIX/lib/quell/wasmtime/              the engine, when Scripts/setup.sh has fetched it
 #     PREFIX/share/quell/kit/                 FunctionKit, for `quell fn build` from any folder, and
 #                                             the shipped functions, for `quell fn new --like`
+#     PREFIX/share/man/man1/quell*.1.gz       a man page for each command
+#     PREFIX/share/{bash-completion,zsh,fish} shell completions
 set -eu
 cd "$(dirname "$0")/.."
 prefix=${1:-/usr/local}
@@ -38,4 +40,47 @@ for manifest in Functions/*/function.yaml; do
     mkdir "$target"
     cp -R "$manifest" "$folder/Sources" "$folder/fixtures" "$target/"
 done
+
+completion() {
+    mkdir -p "$prefix/share/$(dirname "$2")"
+    .build/release/quell --generate-completion-script "$1" >"$prefix/share/$2"
+}
+completion bash bash-completion/completions/quell
+completion zsh zsh/site-functions/_quell
+completion fish fish/vendor_completions.d/quell.fish
+
+# The man page generator of swift-argument-parser. Linking it against the objects of the release
+# build takes seconds; `swift package generate-manual` would build all of Quell a second time.
+generator=.build/generate-manual
+sources=.build/checkouts/swift-argument-parser/Tools/generate-manual
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+if [ ! -x $generator ] || [ -n "$(find Package.resolved -newer $generator)" ]; then
+    if command -v swiftc >/dev/null; then
+        if ! find $sources -name '*.swift' -print0 | xargs -0 swiftc -Onone -wmo -static-stdlib \
+            -parse-as-library -module-name GenerateManual -I .build/release/Modules \
+            -o "$work/generator" .build/release/ArgumentParser.build/*.o \
+            .build/release/ArgumentParserToolInfo.build/*.o >"$work/log" 2>&1; then
+            cat "$work/log" >&2
+            echo 'install: the man page generator does not build, see above' >&2
+            exit 1
+        fi
+        cp "$work/generator" $generator.$$
+        mv $generator.$$ $generator
+    fi
+fi
+if [ -x $generator ]; then
+    mkdir -p "$work/man" "$prefix/share/man/man1"
+    $generator .build/release/quell --multi-page --output-directory "$work/man"
+    # Hidden commands get no page.
+    rm "$work"/man/quell.*-child.1
+    sed -i '/^\.Xr quell\.[a-z]*-child /d' "$work/man/quell.1"
+    # mdoc warns about empty lines, and its stock sentence calls every exit code but 0 an error.
+    sed -i -e 's/^$/.Pp/' -e '/^\.Sh "EXIT STATUS"$/d' -e '/^\.Ex /d' "$work"/man/*.1
+    gzip -9n "$work"/man/*.1
+    rm -f "$prefix"/share/man/man1/quell.*1.gz
+    cp "$work"/man/*.1.gz "$prefix/share/man/man1/"
+else
+    echo 'install: no swiftc in PATH; the man pages are not installed' >&2
+fi
 echo "install: $prefix/bin/quell"

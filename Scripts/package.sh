@@ -44,6 +44,9 @@ papers() {
 # --- Debian ------------------------------------------------------------------------------------
 root=$work/deb
 Scripts/install.sh "$root/usr" >/dev/null
+[[ -f $root/usr/share/man/man1/quell.1.gz ]] || fail 'the man pages were not generated, see above'
+# Below /usr, Debian's zsh looks in vendor-completions only.
+mv "$root/usr/share/zsh/site-functions" "$root/usr/share/zsh/vendor-completions"
 # The engine stays as it came: a node loads only the file whose SHA-256 is pinned.
 strip --strip-unneeded "$root/usr/bin/quell"
 papers "$root/usr/share/doc/quell"
@@ -86,6 +89,7 @@ mkdir "$folder"
 cp -R "$root/usr/bin" "$root/usr/lib" "$root/usr/share" "$folder/"
 mv "$folder/share/doc/quell" "$folder/doc"
 rmdir "$folder/share/doc"
+mv "$folder/share/zsh/vendor-completions" "$folder/share/zsh/site-functions"
 # Whatever is not in every Debian, with its licence.
 ldd "$program" | awk '$2 == "=>" { print $1, $3 }' | while read -r soname path; do
     case $soname in libc.* | libm.* | libpthread.* | libdl.* | librt.* | libgcc_s.* | libstdc++.*)

@@ -1,5 +1,6 @@
 """`make install`: what a copy of the binary needs is found, and missed with clear words."""
 
+import gzip
 import hashlib
 import json
 import os
@@ -63,6 +64,30 @@ def test_functions_and_engine_ship_with_it(prefix, tmp_path):
     for name, one in served.items():
         digest = hashlib.sha256((modules / f"{name}.wasm").read_bytes()).hexdigest()
         assert (one["source"], one["digest"]) == ("deployed", digest)
+
+
+def test_man_pages_are_installed(prefix):
+    """Each visible command has a page with its options; hidden commands have none."""
+    pages = {page.name.removesuffix(".1.gz"): gzip.decompress(page.read_bytes()).decode()
+             for page in (prefix / "share/man/man1").iterdir()}
+    assert len(pages) > 100 and ".Xr quell.check 1" in pages["quell"]
+    assert ".It Fl -stream" in pages["quell.check"]
+    assert ".It Fl -canary" in pages["quell.fn.deploy"]
+    assert not [name for name, text in pages.items() if "-child" in name + text]
+
+
+def test_completions_are_installed(prefix):
+    """Bash completes a command; the scripts for zsh and fish know the options too."""
+    script = prefix / "share/bash-completion/completions/quell"
+    done = subprocess.run(
+        ["bash", "-c", 'source "$0"; COMP_WORDS=(quell repa) COMP_CWORD=1 COMP_LINE="quell repa";'
+         ' _quell quell repa quell; echo "${COMPREPLY[@]}"', script],
+        capture_output=True, text=True, timeout=60, check=False)
+    assert done.stdout.split() == ["repair"], done
+    zsh = (prefix / "share/zsh/site-functions/_quell").read_text()
+    assert zsh.startswith("#compdef quell") and "--staleness-bound" in zsh
+    fish = (prefix / "share/fish/vendor_completions.d/quell.fish").read_text()
+    assert "complete -c 'quell'" in fish and "staleness-bound" in fish
 
 
 def test_a_missing_kit_is_named(prefix, tmp_path):

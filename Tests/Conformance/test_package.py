@@ -76,6 +76,22 @@ def test_the_units_are_sound(packages, tmp_path):
     assert (done.returncode, done.stderr) == (0, ""), done
 
 
+def test_both_packages_carry_the_documentation(packages):
+    """Man pages, completions, and every file of the manual, including subfolders and images."""
+    text = subprocess.run(
+        ["dpkg-deb", "-c", packages[0]], capture_output=True, text=True, check=True).stdout
+    readable = {line.split()[5][1:] for line in text.splitlines() if line[7] == "r"}
+    for path in ("man/man1/quell.1.gz", "man/man1/quell.fn.deploy.1.gz",
+                 "bash-completion/completions/quell", "fish/vendor_completions.d/quell.fish"):
+        assert f"/usr/share/{path}" in readable and (packages[1] / "share" / path).stat().st_size
+    assert "/usr/share/zsh/vendor-completions/_quell" in readable
+    assert (packages[1] / "share/zsh/site-functions/_quell").stat().st_size
+    manual = [path.relative_to(ROOT) for path in (ROOT / "Docs").rglob("*") if path.is_file()]
+    assert {"images", "reference"} <= {path.parent.name for path in manual}
+    for path in manual:
+        assert f"/usr/share/doc/quell/{path}" in readable and (packages[1] / "doc" / path).exists()
+
+
 def test_two_commands_from_the_tarball(packages, tmp_path):
     """`quell init`, and the line that it prints, start a node; no variable is set."""
     program, home = packages[1] / "bin" / "quell", {"HOME": str(tmp_path)}
