@@ -137,4 +137,4 @@ def test_it_goes_on_at_other_nodes(three, tmp_path):
     eventually(lambda: not three.nodes[0].is_ready(), "the lease ends", seconds=90)
     done, (send, stop, again) = split(three, file, tmp_path / "three")
     assert done.returncode == 2 and not send and stop == [f"{stopped}\tunsubscribe"], done
-    assert len(again) == 1_999 and "some are not known" in done.stderr
+    assert len(again) == 1_999 and "some results are unknown" in done.stderr

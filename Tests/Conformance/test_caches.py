@@ -270,7 +270,7 @@ def test_what_it_cannot_do_is_said(three):
     for method, path, body in (
             ("GET", "/v1/export", None), ("GET", "/v1/suppressions?address=a@example.org", None),
             ("POST", "/v1/consents", {})):
-        assert "ask one that holds all" in problem(api.send(method, path, body), 503)["detail"]
+        assert "Use a node that holds all" in problem(api.send(method, path, body), 503)["detail"]
     both = {"QUELL_URL": f"{node.http},{three.node.http}", "QUELL_API_KEY": three.api_key}
     assert quell("show", address(), env=both).returncode == 0, "the next node is asked"
     headers = {"Authorization": f"Bearer {three.admin_key}", "Content-Type": "application/json"}
@@ -538,7 +538,8 @@ def test_bad_starts(tmp_path):
     assert quell("init", "keys", cwd=str(tmp_path)).returncode == 0
     for flags, said in (
             (("--holds", "cache"), "--join"),
-            (("--holds", "cache", "--join", "127.0.0.1:1", "--bootstrap"), "no cluster"),
+            (("--holds", "cache", "--join", "127.0.0.1:1", "--bootstrap"),
+             "cannot create a cluster"),
             (("--cache-memory", "1MiB"), "16MiB to 64GiB")):
         done = quell(
             "serve", "--data", tmp_path / "data", "--cluster-key", key / "cluster.key", *flags)

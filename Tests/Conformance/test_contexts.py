@@ -42,7 +42,7 @@ def test_a_context_is_found_by_every_verb(cluster, node, home):
     assert refused.returncode == 69, refused
     # One half of another cluster is no reason to change this one.
     mixed = home("stream", "add", "oops", QUELL_URL=node.http, QUELL_API_KEY=cluster.api_key)
-    assert mixed.returncode == 78 and "QUELL_URL names a cluster" in mixed.stderr, mixed
+    assert mixed.returncode == 78 and "QUELL_URL is set but" in mixed.stderr, mixed
     # A key alone is for the nodes of the context.
     wrong = home(*checked, QUELL_API_KEY="qk_" + "0" * 43)
     assert wrong.returncode == 77, wrong
@@ -50,7 +50,7 @@ def test_a_context_is_found_by_every_verb(cluster, node, home):
 
 
 @pytest.mark.parametrize("words, said", [
-    (["add", "a"], "--url"), (["add", "a", "--url", "n1:8100"], "belong together"),
+    (["add", "a"], "--url"), (["add", "a", "--url", "n1:8100"], "used together"),
     (["use", "a"], "no context"), (["rm", "a"], "no context"),
     (["add", "a", "--url", "n1:8100", "--key", "qk_secret"], "no readable key")])
 def test_what_is_no_context(home, words, said):

@@ -247,7 +247,7 @@ def test_foreground_whose_node_fails(tmp_path):
         node = json.loads((tmp_path / "dev" / "cluster.json").read_text())["nodes"][0]["pid"]
         os.kill(node, signal.SIGKILL)
         assert process.wait(timeout=20) == 70, log.read_text()
-    assert "no node is left" in log.read_text()
+    assert "all nodes have exited" in log.read_text()
 
 
 def test_two_nodes_never_share_a_directory(fresh):

@@ -72,5 +72,5 @@ def test_nobody_is_left(filled, tmp_path):
     """69, and the words that the output is not whole."""
     with broken_off(filled.node, 9_999) as only:
         done = quell("export", "--cluster", with_nodes(filled, tmp_path / "c.json", only))
-    assert done.returncode == 69 and "not whole" in done.stderr and "again" in done.stderr
+    assert done.returncode == 69 and "incomplete" in done.stderr and "again" in done.stderr
     assert 0 < len(done.stdout) < 9_999 and done.stdout.endswith("\n")

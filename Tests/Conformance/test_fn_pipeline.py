@@ -135,7 +135,7 @@ def test_a_signed_file_needs_no_deployer_key(cluster, key, tmp_path):
     variables = {"QUELL_ADMIN_URL": cluster.node.admin, "QUELL_ADMIN_KEY": key}
     own = {**variables, "QUELL_DEPLOYER_KEY": "5" * 64}
     done = quell("fn", "publish", file, env=own)
-    assert done.returncode == 77 and "nobody whom this cluster trusts" in done.stderr, done
+    assert done.returncode == 77 and "not signed by a key that this cluster" in done.stderr, done
     done = quell("fn", "publish", file, env=variables)
     assert done.returncode == 78 and "deployer" in done.stderr, done
     file.write_bytes(b"QFN1 but no more")
@@ -225,7 +225,7 @@ def test_the_key_sees_its_own_functions(cluster, key, tmp_path):
     env = {"QUELL_ADMIN_URL": cluster.node.admin, "QUELL_ADMIN_KEY": key}
     for verb in ("logs", "status", "versions"):
         done = quell("fn", verb, "other", env=env)
-        assert done.returncode == 77 and "none of the functions that this key" in done.stderr, done
+        assert done.returncode == 77 and "not one of the functions that this" in done.stderr, done
         assert quell("fn", verb, "greet", env=env).returncode == 0
     whole = admin(cluster, cluster.node).json()
     assert all("log" in row for row in whole["functions"] if row["name"] in ("greet", "other"))
@@ -258,9 +258,9 @@ def test_keys_are_made_whole(cluster):
     """`deploy` stands alone and names functions."""
     for body, words in (
             ({"scopes": ["deploy"]}, "must name"),
-            ({"scopes": ["deploy", "check"]}, "stands alone"),
+            ({"scopes": ["deploy", "check"]}, "cannot be combined"),
             ({"scopes": ["deploy"], "functions": ["No!"]}, "must name"),
-            ({"scopes": ["check"], "functions": ["greet"]}, "belongs to the scope deploy")):
+            ({"scopes": ["check"], "functions": ["greet"]}, "only with the scope deploy")):
         answer = admin(cluster, cluster.node, "POST", "/v1/keys",
                        {"tenant": "demo", "name": "bad", **body})
         assert words in problem(answer, 400)["detail"]

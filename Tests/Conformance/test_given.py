@@ -101,7 +101,7 @@ def test_key_file_that_is_none(word, tmp_path):
     for verb in (("status",), ("deployer", "add", word)):
         env = {"QUELL_ADMIN_URL": "http://127.0.0.1:9", "QUELL_ADMIN_KEY": word}
         done = quell(*verb, env=env, cwd=tmp_path)
-        assert done.returncode == 78 and "holds no readable key" in done.stderr, done
+        assert done.returncode == 78 and "contains no readable key" in done.stderr, done
 
 
 def test_deployer_key_from_elsewhere(verb, tmp_path):

@@ -34,7 +34,7 @@ def test_nobody_found_is_no_success(api, tmp_path):
     for text in ("address\n", f"email,status\n{address()},subscribed\n"):
         file.write_text(text)
         done = quell("import", file, *flags)
-        assert done.returncode == 65 and "nobody" in done.stderr, (text, done)
+        assert done.returncode == 65 and "no recipient" in done.stderr, (text, done)
     file.write_text(f"address\n{address()}\n")
     done = quell("import", file, "--cluster", api.node.cluster.file)
     assert done.returncode == 64 and "--stream" in done.stderr
@@ -75,7 +75,7 @@ def test_import_goes_on(fresh, tmp_path):
     journal = kill_import(cluster, list_file, f"long{rows - 1}@people.example", *NEWS)
     again = quell("import", str(list_file), "--cluster", str(cluster.file),
                   "--stream", "marketing", "--topic", "news", "--json")
-    assert again.returncode == 0 and "going on behind row" in again.stderr, again
+    assert again.returncode == 0 and "resuming after row" in again.stderr, again
     answer = json.loads(again.stdout)
     assert answer["rows"] == rows and answer["accepted"] + answer["already"] == rows
     assert not journal.exists()

@@ -58,7 +58,7 @@ def test_a_chain_is_restored_and_its_hole_is_named(fresh, tmp_path):
                      tmp_path / f"{into}-keys", "--recovery-key", one.dir / RECOVERY)
     assert f"opt-outs from {last_moment} on" in restore(folder, into="whole").stdout
     alone = restore(middle, last, into="alone")
-    assert alone.returncode == 65 and "name a full one" in alone.stderr, alone
+    assert alone.returncode == 65 and "name a full backup" in alone.stderr, alone
     aside = middle.rename(tmp_path / middle.name)
     made = re.search(r"\d\d-\d\d\.\d+Z", middle.name)[0].replace("-", ":")
     for checked in (folder, last):
@@ -90,7 +90,7 @@ def test_a_revocation_starts_an_increment(fresh, tmp_path):
     assert quell("key", "rm", "leaked", "--cluster", one.file).returncode == 0
     added = eventually(lambda: list(folder.glob("*-increment.qbk")), "an increment")
     assert set(folder.glob("*.qbk")) == {full, *added}
-    eventually(lambda: "has proved itself" in one.node.log.read_text().rpartition("started")[2],
+    eventually(lambda: "made and verified" in one.node.log.read_text().rpartition("started")[2],
                "it is over")
     newer = backed_up(one, "--to", folder, "--keep", "1")[0]
     assert list(folder.iterdir()) == [newer]
@@ -111,15 +111,16 @@ def test_changed_keys_start_a_backup(fresh, tmp_path):
     node.run(env={"QUELL_BACKUP": str(folder)})
 
     def made(count):
-        eventually(lambda: node.log.read_text().count("schedule was made") >= count, "a backup")
+        eventually(lambda: node.log.read_text().count("scheduled backup was made") >= count,
+                   "a backup")
     one.admin_key = grace
     verb(node, "admin-key", "rm", first, *ROOT_KEY)
     made(1)
-    assert list(folder.glob("*-increment.qbk")) and "passed over" in node.log.read_text()
+    assert list(folder.glob("*-increment.qbk")) and "skipping a file" in node.log.read_text()
     done = quell("restore", folder, "--data", tmp_path / "data", "--keys", tmp_path / "new",
                  *ROOT_KEY, "--zone", "z1", cwd=one.dir)
     assert done.returncode == 0 and "dated in the future" in done.stderr, done
-    count = node.log.read_text().count("schedule was made")
+    count = node.log.read_text().count("scheduled backup was made")
     verb(node, "recovery-key", "add", tmp_path / "next", *ROOT_KEY)
     made(count + 1)
 
@@ -147,7 +148,8 @@ def test_a_backup_that_is_not_whole_removes_none(fresh, tmp_path):
     whole = backed_up(three, "--to", folder)[0]
     for node in three.nodes[1:]:
         node.kill()
-    assert "none was removed" in verb(three.node, "backup", "--to", folder, "--keep", "1", code=2)
+    assert "no old backup was removed" in verb(
+        three.node, "backup", "--to", folder, "--keep", "1", code=2)
     assert whole.exists() and len(list(folder.iterdir())) == 2
 
 

@@ -100,4 +100,5 @@ def test_a_wrong_network_is_refused(fresh):
     command = replaced(fresh().node.command, "--trusted-proxies", "10.0.0.0/33")
     done = subprocess.run(
         command, env={}, cwd="/", capture_output=True, text=True, timeout=30, check=False)
-    assert done.returncode == 78 and "--trusted-proxies: `10.0.0.0/33` is no network" in done.stderr
+    assert done.returncode == 78, done
+    assert "--trusted-proxies: `10.0.0.0/33` is not a network" in done.stderr

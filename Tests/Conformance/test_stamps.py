@@ -115,7 +115,7 @@ def test_both_releases_know_each_others_requests(fresh):
     cluster = fresh(nodes=3, release=2)
     for node in cluster.nodes[1:]:
         node.stop()
-        at = node.command.index("--mail-listen")  # with --lmtp-listen; that release has neither
+        at = node.command.index("--postfix-listen")  # with --lmtp-listen; that release has neither
         node.run(command=[str(RELEASED), *node.command[1:at], *node.command[at + 4:]])
     for count, (first, second) in enumerate(((0, 1), (1, 0), (1, 2)), 1):
         reader, name = address(), uuid.uuid4().hex

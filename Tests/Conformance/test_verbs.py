@@ -223,3 +223,33 @@ def test_secret_never_on_the_command_line(verb):
     reader = address()
     done = verb("suppress", reader, "--stream", "nothing")
     assert done.returncode != 0 and reader not in done.stderr
+
+
+@pytest.mark.parametrize("name, alias", [
+    ("max-offline", "dark-after"), ("max-offline-action", "after-dark"), ("write-policy", "policy"),
+    ("storage-mode", "holds"), ("worker-threads", "loops"), ("postfix-listen", "mail-listen")])
+def test_renamed_flags(name, alias, tmp_path):
+    """Each flag reaches the configuration under the name that was typed; both are an error."""
+    for flag in (name, alias):
+        done = quell("serve", f"--{flag}", "nonsense", cwd=tmp_path)
+        assert done.returncode == 78 and f"--{flag}: `nonsense`" in done.stderr, done
+    done = quell("serve", f"--{name}", "nonsense", f"--{alias}", "nonsense", cwd=tmp_path)
+    assert done.returncode == 78 and f"`--{name}` and `--{alias}`" in done.stderr, done
+    variables = {"QUELL_" + flag.upper().replace("-", "_"): "1" for flag in (name, alias)}
+    done = quell("doctor", env={**variables, "QUELL_NONSENSE": "1"}, cwd=tmp_path)
+    unread = [line.split()[1] for line in done.stdout.splitlines() if "read by nothing" in line]
+    assert unread == ["QUELL_NONSENSE"], done
+
+
+def test_init_and_dev_write_the_new_names(fresh, tmp_path):
+    """In the configuration file, and in the commands of cluster.json."""
+    cluster = fresh("--write-policy", "strict", caches=1)
+    flags = set(cluster.caches[0].command)
+    assert {"--postfix-listen", "--storage-mode", "--write-policy"} <= flags
+    assert not {"--mail-listen", "--holds", "--policy"} & flags
+    done = quell("init", "--config", cluster.dir / "c9.yaml", "--name", "c9", "--cache",
+                 "--join", cluster.node.entry["peer"])
+    assert done.returncode == 0, done
+    assert "storage_mode: cache" in (cluster.dir / "c9.yaml").read_text().splitlines()
+    done = quell("dev", "--dir", tmp_path / "both", "--loops", "1", "--worker-threads", "1")
+    assert done.returncode == 78 and "`--worker-threads` and `--loops`" in done.stderr, done

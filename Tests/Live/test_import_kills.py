@@ -48,7 +48,7 @@ def test_import_killed_into_two_clusters(fresh, full, figure, tmp_path):
         child.kill()
         said = child.communicate()[1]
         cut += child.returncode != 0
-        resumed += "going on behind row" in said
+        resumed += "resuming after row" in said
         anew += "another cluster" in said
 
     for cluster in clusters:
