@@ -1,7 +1,7 @@
 """The admin port keeps to its machine, and says so where it does not.
 
 An admin key opens everything and travels in clear, so `admin_listen` has an address of its own. The
-proxy of Docs/production.md, which lets others in over TLS, is started here as it is printed there.
+proxy of Docs/operating/tls.md, which lets others in over TLS, is started here as printed there.
 """
 
 import contextlib
@@ -15,8 +15,8 @@ import pytest
 
 from cluster import BINARY, ROOT, call, eventually, free_block, quell
 
-WARNING = "the admin port is open beyond this machine"
-PAGE = ROOT / "Docs" / "production.md"
+WARNING = "the admin port is open to other hosts"
+PAGE = ROOT / "Docs" / "operating" / "tls.md"
 
 
 @pytest.fixture
@@ -103,7 +103,7 @@ def test_example_follows_its_base_port(tmp_path, keys):
 
 @pytest.fixture
 def proxy(tmp_path, cluster):
-    """The nginx of Docs/production.md before the shared node; its port and certificate."""
+    """The nginx of Docs/operating/tls.md before the shared node; its port and certificate."""
     port = free_block()
     block = re.search(r"```nginx\n(.*?)```", PAGE.read_text(), re.S)[1]
     for printed, ours in (

@@ -93,7 +93,7 @@ def test_the_cluster_key(three):
     assert [node.log.read_text().count("unlinked") for node in three.nodes] == before
 
 
-@pytest.mark.parametrize("title", ["The link secret", "One key of links"])
+@pytest.mark.parametrize("title", ["The link secret", "A link key"])
 def test_keys_of_links(three, title):
     """A link that was sent stops mail; what the old key has sealed lifts nothing."""
     api, reader, other = Api(three.node), address(), address()

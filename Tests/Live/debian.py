@@ -111,12 +111,12 @@ class Debians:
         return self.machines[name]
 
     def follow(self, section, number=None):
-        """Types what a section of Docs/production.md prints, all of it or one of its blocks.
+        """Types what a section of Docs/operating/deploy.md prints, all of it or one block.
 
         `n2$ ` names the machine, `$ ` is the first one.
         """
         said = []
-        page = (ROOT / "Docs" / "production.md").read_text()
+        page = (ROOT / "Docs" / "operating" / "deploy.md").read_text()
         part = page.split(f"\n## {section}\n")[1].split("\n## ")[0]
         blocks = re.findall(r"```console\n(.*?)```", part, re.S)
         assert blocks, section

@@ -1,4 +1,4 @@
-"""Docs/production.md as it is printed, on Debian 12 machines without Swift.
+"""Docs/operating/deploy.md as it is printed, on Debian 12 machines without Swift.
 
 Some minutes, most of them downloads; with QUELL_LIVE=full only.
 """
@@ -80,8 +80,8 @@ def test_install(machines, figure):
     first = machines["n1"]
     assert first.run("command -v swift || ls -d /opt/swift").returncode != 0
     begun = time.monotonic()
-    machines.follow("Install", 0)
-    link = machines.follow("Install", 1)[-1].splitlines()[0]
+    machines.follow("Install a single node", 0)
+    link = machines.follow("Install a single node", 1)[-1].splitlines()[0]
     ready(first)
     assert clicked(first, link)
     figure(f"installed and clicked in {time.monotonic() - begun:.1f} s")
@@ -95,21 +95,21 @@ def test_three_nodes_and_one_more(machines, figure):
     begun = time.monotonic()
     for name in ("n1", "n2", "n3", "n4"):
         machines[name].ok("apt-get install -y ./quell_*.deb")
-    machines.follow("Three nodes")
+    machines.follow("Deploy three nodes")
     first = machines["n1"]
     eventually(lambda: first.run("sudo quell tenant list").returncode == 0, "founded", 60, 0.2)
-    link = machines.follow("Install", 1)[-1].splitlines()[0]
+    link = machines.follow("Install a single node", 1)[-1].splitlines()[0]
     for name in ("n1", "n2", "n3"):
         ready(machines[name])
     assert clicked(first, link, "n3.example.com")
     figure(f"three nodes installed and clicked in {time.monotonic() - begun:.1f} s")
 
-    machines.follow("One node more")
+    machines.follow("Add a node")
     ready(machines["n4"])
     assert "n4\talive" in first.ok("sudo quell members")
 
     machines["n2"].ok("systemctl stop quell; rm -r /var/lib/quell/*")
-    machines.follow("Lost disks, new releases")
+    machines.follow("Replace a failed disk")
     ready(machines["n2"])
     eventually(lambda: first.ok("sudo quell voters list").count("seated") == 3, "seated", 60)
     assert first.run("sudo quell status").returncode == 0
