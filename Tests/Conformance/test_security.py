@@ -1,4 +1,4 @@
-"""Docs/security.md: who may do what is what the node does, and nobody else gets in.
+"""The permissions table in Docs/concepts/security-model.md matches what the node enforces.
 
 The page's table is made from the running node: routes from what both listeners say of themselves,
 RESP commands by asking each with every kind of key. `QUELL_REWRITE=1` writes it anew; review the
@@ -17,7 +17,7 @@ from api import Api, problem
 from cluster import ROOT, Cluster, address, call, quell
 from statements import said
 
-PAGE = ROOT / "Docs" / "security.md"
+PAGE = ROOT / "Docs" / "concepts" / "security-model.md"
 MARKS = (
     "<!-- table: QUELL_REWRITE=1 pytest Tests/Conformance/test_security.py -->\n", "<!-- end -->")
 SCOPES = ["check", "suppress", "consent", "import", "export", "link", "changes", "view"]
@@ -31,6 +31,15 @@ COMMANDS = {
     "INFO": "", "SELECT": "0", "MULTI": "", "EXEC": "", "DISCARD": "", "UNWATCH": ""}
 # From the widest door to the closed one.
 ORDER = ["anybody who", "anybody", "whoever", "any API key", "an API key", "an admin key", "nobody"]
+# How the page words the values of `x-access` that would be unclear in its table.
+WORDING = {
+    "anybody who reaches the port": "none",
+    "anybody; where the function may stage suppressions, an API key of scope `suppress`":
+        "none, or an API key of scope `suppress` if the function can suppress addresses",
+    "whoever has the link": "the unsubscribe link",
+    "an admin key or that one, with what a trusted deployer has signed":
+        "an admin key or a `deploy` key, and an artifact signed by a trusted deployer key",
+    "nobody": "always refused"}
 REFUSED = ("-NOAUTH", "-NOPERM", "-WRONGPASS")
 
 
@@ -105,7 +114,7 @@ def table(tenants):
             cells[column].append((place, method))
     for command in COMMANDS:
         rows.setdefault(who_may(tenants, command), [[], [], []])[2].append((command, ""))
-    lines = ["| who | public port | admin port | RESP |", "|---|---|---|---|"]
+    lines = ["| Required credential | Public port | Admin port | RESP |", "|---|---|---|---|"]
     for who in sorted(rows, key=lambda who: next(
             place for place, words in enumerate(ORDER) if who.startswith(words))):
         texts = []
@@ -116,7 +125,7 @@ def table(tenants):
             texts.append(", ".join(
                 f"`{', '.join(all_of)} {place}`".replace("` ", "`")
                 for place, all_of in methods.items()))
-        lines.append(f"| {who} | {' | '.join(texts)} |")
+        lines.append(f"| {WORDING.get(who, who)} | {' | '.join(texts)} |")
     return "\n".join(lines) + "\n"
 
 
