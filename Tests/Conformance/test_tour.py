@@ -1,8 +1,10 @@
-"""README.md and Docs/tour.md say what happens: each command is typed, each output compared.
+"""The commands in README.md and Docs/getting-started run as printed, with the output shown there.
 
 All `console` blocks of a page are typed in order into one shell, in a folder that looks like the
 repository. What differs from one run to the next (times, links, ids, pids, what a repair measured)
 is compared by its form, everything else word by word; ports are mapped to those of the page.
+Commands that would install a system service are not run here. They must be the same lines that
+Tests/Live/debian.py runs from the deployment guide.
 """
 
 import os
@@ -10,12 +12,14 @@ import re
 import shlex
 import signal
 import subprocess
+import textwrap
 import threading
 import time
 
 import pytest
 
 from cluster import BINARY, ROOT, eventually, quell
+from fn import CACHE, kit
 from planted import marks_in
 from ports import free_block
 
@@ -27,11 +31,17 @@ VARIES = [
     (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z", "TIME"), (TOKEN, "TOKEN"),
     (r"\b[0-9a-f]{16}\b", "ID"), (r"\(pid \d+\)", "(pid N)"), (r"\d+ ms old", "N ms old"),
     (r"\d+ behind", "N behind"),
+    (r"\b[0-9a-f]{12}\b", "VERSION"), (r"in \d+ ms", "in N ms"), (r"[\d.]+ us\t", "N us\t"),
+    (r"\d+ bytes of wasm", "N bytes of wasm"), (r"built in [\d.]+ s", "built in N s"),
+    (r"[\d.]+( of 64)? KiB", r"N\1 KiB"),
     (r"[\d.]+ s \(\d+ rows/s\)", "N s (N rows/s)"),
     (r"\d+ bytes\tratio [\d.-]+\t\d+ round trips\t[\d.]+ s", "MEASURED")]
 # A person types slower than a shell: these only ask, and are asked again until all has settled.
 QUESTIONS = ("quell check", "quell status", "quell repair --dry-run")
 SECONDS = 30
+PAGES = ["README.md", *sorted(
+    str(page.relative_to(ROOT)) for page in (ROOT / "Docs" / "getting-started").glob("*.md"))]
+DEPLOYMENT_GUIDE = "Docs/operating/deploy.md"
 
 
 def commands(page):
@@ -71,7 +81,7 @@ class Reader:
     def __init__(self, folder):
         self.folder, self.base, self.tokens, self.background = folder, free_block(3), {}, []
         # Not ours: below `make test`, make would say that it is called by another one.
-        self.environment = {"PATH": os.environ["PATH"], "HOME": str(folder)}
+        self.environment = {"PATH": os.environ["PATH"], "HOME": str(folder), **CACHE}
         for name in ("Makefile", "Scripts", "Tests"):
             (folder / name).symlink_to(ROOT / name)
         (folder / ".build" / "release").mkdir(parents=True)
@@ -101,6 +111,7 @@ class Reader:
         """What the shell prints for a command; the shell is ended when that takes too long."""
         for shown, real in self.tokens.items():
             command = command.replace(shown, real)
+        command = command.replace(f"127.0.0.1:{PAGE_PORT}", f"127.0.0.1:{self.base}")
         script, output = self.folder / ".typed", self.folder / ".printed"
         script.write_text(command + "\n")
         self.shell.stdin.write("source ./.typed </dev/null >.printed 2>&1; echo typed\n")
@@ -125,15 +136,24 @@ class Reader:
         """Types one command of a page and compares what it prints."""
         if command.startswith(("make", "sudo make")):
             return self.make(shlex.split(command, comments=True), expected)
+        if command.startswith("sudo "):
+            assert f"\n$ {command}\n" in (ROOT / DEPLOYMENT_GUIDE).read_text(), (
+                f"no test runs `{command}`: it is not in {DEPLOYMENT_GUIDE}")
+            return None
+        if command.startswith("quell fn new"):
+            kit()
         if command.startswith("kill -9"):
             self.rest()
+        # A repair that finds nothing on the page only asks, too.
+        may_repeat = command.startswith(QUESTIONS) or command == "quell repair" and all(
+            "\t0 differences" in line for line in expected[:-1])
         end = time.monotonic() + SECONDS
         while True:
             printed = self.type(command)
             if matches(expected, printed):
                 break
             shown = "\n".join(expected)
-            assert command.startswith(QUESTIONS) and time.monotonic() < end, (
+            assert may_repeat and time.monotonic() < end, (
                 f"$ {command}\n{printed}\n--- but the page says ---\n{shown}")
             time.sleep(0.2)
         shown, real = (re.findall(TOKEN, text) for text in ("\n".join(expected), printed))
@@ -174,7 +194,7 @@ class Reader:
         self.shell.stdout.close()
 
 
-@pytest.mark.parametrize("page", ["README.md", "Docs/tour.md"])
+@pytest.mark.parametrize("page", PAGES)
 def test_page(page, tmp_path):
     """Every command of the page does what the page shows."""
     reader = Reader(tmp_path)
@@ -183,6 +203,16 @@ def test_page(page, tmp_path):
             reader.follow(command, expected)
     finally:
         reader.leave()
+
+
+def test_tutorial_shows_the_generated_handler(tmp_path):
+    """The Swift code in the tutorial is the handler that `quell fn new` writes."""
+    page = (ROOT / "Docs" / "getting-started" / "first-function.md").read_text()
+    shown, = re.findall(r"^```swift\n(.*?)^```", page, re.M | re.S)
+    done = quell("fn", "new", "greet", cwd=tmp_path)
+    assert done.returncode == 0, done
+    written = (tmp_path / "greet" / "Sources" / "Greet.swift").read_text()
+    assert textwrap.indent(shown, "    ") in written
 
 
 @pytest.mark.parametrize("line, is_right", [
