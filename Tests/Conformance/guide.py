@@ -41,7 +41,7 @@ def selected(request):
 
 def programs(language):
     """The page's programs in this language."""
-    page = (ROOT / "Docs" / "workers.md").read_text()
+    page = (ROOT / "Docs" / "sending" / "clients.md").read_text()
     return re.findall(rf"^```{language}\n(.*?)^```", page, re.M | re.S)
 
 

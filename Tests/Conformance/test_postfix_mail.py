@@ -10,7 +10,7 @@ from cluster import ROOT, address, eventually
 from mails import bounce
 from postfix import Postfix
 
-PAGE = (ROOT / "Docs" / "mail.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "Docs" / "sending" / "inbound-mail.md").read_text(encoding="utf-8")
 DOMAIN = "m.example.com"
 
 

@@ -12,7 +12,7 @@ def test_a_program_of_its_own(cluster, node, api, tmp_path, full, figure):
     """Built against the commit that is checked out, and run."""
     if not full:
         pytest.skip("builds the client again, for some minutes; in the full form: QUELL_LIVE=full")
-    page = (ROOT / "Docs" / "workers.md").read_text()
+    page = (ROOT / "Docs" / "sending" / "clients.md").read_text()
     parts, program = re.findall(r"(?ms)^```swift\n(.*?)^```", page)
     repository = tmp_path / "quell"
     subprocess.run(["git", "clone", "--quiet", ROOT, repository], check=True, timeout=120)
