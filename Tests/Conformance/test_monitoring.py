@@ -1,6 +1,6 @@
 """Deploy/monitoring: rules that hold, and no metric without its alert or its reason.
 
-promtool checks and unit-tests the rules; the table of the README is compared with the rules and
+promtool checks and unit-tests the rules; Docs/reference/metrics.md is compared with the rules and
 with what a live node really exports, so that no metric is forgotten or misspelt unseen.
 """
 
@@ -15,6 +15,7 @@ import yaml
 from cluster import BINARY, ROOT, address, call
 
 FOLDER = ROOT / "Deploy" / "monitoring"
+PAGE = ROOT / "Docs" / "reference" / "metrics.md"
 PARTS = re.compile(r"_(bucket|sum|count)$")
 
 
@@ -46,9 +47,9 @@ def alerts():
 
 @pytest.fixture(scope="module")
 def table():
-    """The README's rows: metric -> what its last column says."""
+    """The reference page's rows: metric -> what its last column says."""
     found = {}
-    for line in (FOLDER / "README.md").read_text().splitlines():
+    for line in PAGE.read_text().splitlines():
         if line.startswith("| `quell_"):
             cells = [cell.strip() for cell in line.strip("|").split(" | ")]
             name = cells[0].strip("`")
@@ -130,11 +131,21 @@ def test_the_probe_tells_what_somebody_outside_meets(cluster, node, tmp_path):
 
 @pytest.mark.integration
 def test_node_page_is_prometheus_text(node):
-    """promtool reads a live page; words of taste (HELP texts, names of units) it may say."""
+    """promtool reads a live page; words of taste (names of units) it may say."""
     page = call(node.admin, "GET", "/metrics").body
     done = subprocess.run(
         ["promtool", "check", "metrics"], input=page, capture_output=True, timeout=60, check=False)
     assert done.returncode in (0, 3) and b"parsing" not in done.stderr, done.stderr
+
+
+def test_every_metric_has_a_help_line(node, exported):
+    """Each metric has exactly one HELP line, and the reference page shows the same text."""
+    lines = re.findall(r"^# HELP (\S+) (.*)$", call(node.admin, "GET", "/metrics").text, re.M)
+    assert sorted(name for name, _ in lines) == sorted(exported)
+    documented = dict(re.findall(r"^\| `(quell_\w+)` \| (.+?) \| ", PAGE.read_text(), re.M))
+    for name, text in lines:
+        assert re.fullmatch(r"[A-Z][^\\]{10,}\.", text), f"{name}: no usable help text"
+        assert text == documented[name].replace("`", ""), name
 
 
 def test_every_metric_has_an_alert_or_a_reason(exported, table, alerts):
@@ -153,12 +164,12 @@ def test_every_metric_has_an_alert_or_a_reason(exported, table, alerts):
 
 
 def test_every_alert_reads_what_exists_and_is_listed(exported, alerts):
-    """No alert on a metric that no node exports; each alert stands in the README."""
-    readme = (FOLDER / "README.md").read_text()
+    """No alert on a metric that no node exports; each alert is on the reference page."""
+    page = PAGE.read_text()
     for name, rule in alerts.items():
         read = {PARTS.sub("", metric) for metric in re.findall(r"quell_\w+", rule["expr"])}
         assert read <= exported and (read or "up{" in rule["expr"]), f"{name} reads {read}"
-        assert f"`{name}`" in readme, f"{name} is not in the README"
+        assert f"`{name}`" in page, f"{name} is not in {PAGE.name}"
 
 
 def test_every_alert_tells_what_to_do(alerts):

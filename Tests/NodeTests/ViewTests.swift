@@ -363,6 +363,8 @@ final class Ground {
         for name in MetricName.allCases {
             let types = text.components(separatedBy: "# TYPE \(name.rawValue) ").count - 1
             #expect(types == 1, "\(name.rawValue)")
+            #expect(name.help.first?.isUppercase == true, "\(name.rawValue) has no help text")
+            #expect(text.contains("# HELP \(name.rawValue) \(name.help)\n"))
         }
         #expect(text.contains("quell_check_answer_seconds_bucket{le=\"1e-06\"} 2\n"))
         #expect(text.contains("quell_check_answer_seconds_bucket{le=\"4e-06\"} 7\n"))

@@ -29,7 +29,7 @@ extension Rule {
             }
     }
 
-    /// Every metric has its alert, or its reason to have none, in Deploy/monitoring.
+    /// Every metric has its alert, or its reason to have none, in Docs/reference/metrics.md.
     static func metrics(declaredIn homes: [SourceFile], documents: [SourceFile]) -> [Finding] {
         let pattern = compiled(#""(quell_[a-z0-9_]+)""#)
         let text = documents.map(\.text).joined(separator: "\n")
@@ -39,7 +39,7 @@ extension Rule {
                 Finding(
                     path: $0.path,
                     line: $0.line,
-                    problem: "metric `\($0.name)` is not in Deploy/monitoring"
+                    problem: "metric `\($0.name)` is not in Docs/reference/metrics.md"
                 )
             }
     }

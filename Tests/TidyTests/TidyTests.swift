@@ -93,14 +93,14 @@ struct TidyTests {
         )
     }
 
-    @Test("every metric is explained in Deploy/monitoring")
+    @Test("every metric is explained in Docs/reference/metrics.md")
     func metrics() {
         let homes = tree.matching(/Runtime\/Node\/(?:\w+\/)*Metrics\w*\.swift/)
         #expect(!homes.isEmpty)
         expectNone(
             Rule.metrics(
                 declaredIn: homes,
-                documents: tree.files.filter { $0.isUnder("Deploy/monitoring") }
+                documents: tree.files.filter { $0.path == "Docs/reference/metrics.md" }
             )
         )
     }

@@ -1,109 +1,12 @@
-// Every metric of a node, declared here and nowhere else: quell_<module>_<noun>_<unit>.
+// The values of a node's metrics, and the page that exports them. MetricsNames.swift declares them.
 //
-// Labels come from closed enums, never from a recipient, an address or a token. What each number is
-// for, and when it wakes somebody, stands in Deploy/monitoring; a house rule checks that each is
-// there.
+// Labels come from closed enums, never from a recipient, an address or a token.
 
 import Cluster
 import FunctionHost
 import Glibc
 import Suppression
 import Synchronization
-
-/// The names, as Prometheus sees them.
-enum MetricName: String, CaseIterable {
-    case acknowledge = "quell_write_acknowledge_seconds"
-    case writeRefusals = "quell_write_refusals_total"
-    case acknowledgments = "quell_write_acknowledged_total"
-    case clicks = "quell_link_clicks_total"
-    case owed = "quell_write_owed_changes"
-    case visible = "quell_write_visible_seconds"
-    case unseen = "quell_write_unseen_seconds"
-    case checkAnswer = "quell_check_answer_seconds"
-    case decisions = "quell_check_decisions_total"
-    case leaseStaleness = "quell_lease_staleness_seconds"
-    case logCommit = "quell_log_commit_seconds"
-    case logRecords = "quell_log_records_total"
-    case checkpoint = "quell_state_checkpoint_seconds"
-    case checkpointLag = "quell_state_checkpoint_lag_changes"
-    case marks = "quell_state_marks_count"
-    case filter = "quell_state_filter_bytes"
-    case damaged = "quell_state_damaged_total"
-    case failed = "quell_store_failed_state"
-    case diskFree = "quell_store_free_bytes"
-    case diskSize = "quell_store_disk_bytes"
-    case loopLag = "quell_loop_lag_seconds"
-    case overlay = "quell_loop_overlay_changes"
-    case missed = "quell_loop_mailbox_full_total"
-    case requests = "quell_http_requests_total"
-    case connections = "quell_http_open_connections"
-    case refused = "quell_http_refused_total"
-    case crowded = "quell_loop_crowded_total"
-    case turnedAway = "quell_loop_turned_away_total"
-    case busy = "quell_loop_busy_seconds_total"
-    case cacheHits = "quell_cache_hits_total"
-    case cacheMisses = "quell_cache_misses_total"
-    case cacheWaiting = "quell_cache_waiting_checks"
-    case cachePeople = "quell_cache_people_count"
-    case cacheGuests = "quell_cache_linked_nodes"
-    case badTokens = "quell_token_invalid_total"
-    case mails = "quell_mail_recipients_total"
-    case probations = "quell_bounce_probation_domains"
-    case peersLinked = "quell_peer_linked_nodes"
-    case peersMissing = "quell_peer_missing_nodes"
-    case peersDropped = "quell_peer_dropped_total"
-    case peerFirsts = "quell_peer_first_changes_total"
-    case peerRepeats = "quell_peer_repeated_changes_total"
-    case peersMalformed = "quell_peer_malformed_total"
-    case peerStrangers = "quell_peer_strangers_total"
-    case cloned = "quell_peer_cloned_state"
-    case refusedRegisters = "quell_register_refused_total"
-    case memberProbes = "quell_member_probes_total"
-    case memberProbesFailed = "quell_member_failed_probes_total"
-    case memberSuspicions = "quell_member_suspicions_total"
-    case memberRefutations = "quell_member_refutations_total"
-    case memberDeaths = "quell_member_deaths_total"
-    case memberRefused = "quell_member_refused_total"
-    case memberSuspects = "quell_member_suspect_nodes"
-    case memberUnreachable = "quell_member_unreachable_nodes"
-    case memberUnstable = "quell_member_unstable_nodes"
-    case memberDoubt = "quell_member_doubt_state"
-    case repairDifferences = "quell_repair_differences_total"
-    case repairBytes = "quell_repair_bytes_total"
-    case repairUnequal = "quell_repair_unequal_peers"
-    case repairDamaged = "quell_repair_damaged_state"
-    case joiningLeft = "quell_join_lacking_changes"
-    case behind = "quell_peer_behind_changes"
-    case lacking = "quell_peer_lacking_changes"
-    case receipts = "quell_peer_receipts_total"
-    case functionCalls = "quell_function_calls_total"
-    case functionFailures = "quell_function_failures_total"
-    case functionEvents = "quell_function_events_total"
-    case functionTime = "quell_function_busy_seconds_total"
-    case functionOverruled = "quell_function_overruled_total"
-    case functionMissing = "quell_function_missing_state"
-    case functionGeneration = "quell_function_generation_state"
-    case functionCompared = "quell_function_compared_total"
-    case functionDiffering = "quell_function_differing_total"
-    case functionLoosened = "quell_function_loosened_total"
-    case functionReverted = "quell_function_reverted_state"
-    case keptBytes = "quell_function_kept_bytes"
-    case keptLimit = "quell_function_kept_limit_bytes"
-    case keptRecords = "quell_function_kept_records"
-    case keptUnwritten = "quell_function_kept_unwritten_records"
-    case keptSent = "quell_function_kept_sent_bytes_total"
-    case keptMalformed = "quell_function_kept_malformed_total"
-    case keptAhead = "quell_function_kept_ahead_nodes"
-    case counted = "quell_function_counted_total"
-    case ready = "quell_node_ready_state"
-    case writable = "quell_node_writable_state"
-    case adminOpen = "quell_node_admin_open_state"
-    case closed = "quell_recovery_closed_state"
-    case off = "quell_node_off_seconds"
-    case start = "quell_node_start_seconds"
-    case backupAge = "quell_backup_age_seconds"
-    case build = "quell_node_build_labels"
-}
 
 /// The numbers of one serving loop; written there, read anywhere.
 public final class LoopMetrics: Sendable {
@@ -201,6 +104,7 @@ struct MetricsPage {
     private(set) var text: [UInt8] = []
 
     mutating func head(_ name: MetricName, _ type: String) {
+        append("# HELP \(name.rawValue) \(name.help)\n")
         append("# TYPE \(name.rawValue) \(type)\n")
     }
 

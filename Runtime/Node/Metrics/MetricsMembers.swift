@@ -1,4 +1,4 @@
-// The numbers of membership, as Metrics.swift declares their names.
+// The numbers of membership, as MetricsNames.swift declares their names.
 
 /// What the member door counts; written by the node loop, read anywhere.
 final class MemberMetrics: Sendable {

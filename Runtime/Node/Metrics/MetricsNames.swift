@@ -1,0 +1,264 @@
+// Every metric of a node, declared here and nowhere else: quell_<module>_<noun>_<unit>.
+//
+// Docs/reference/metrics.md lists each metric with its help text and its alert. Tests compare that
+// page with these declarations and with a running node.
+
+/// The names, as Prometheus sees them.
+enum MetricName: String, CaseIterable {
+    case acknowledge = "quell_write_acknowledge_seconds"
+    case writeRefusals = "quell_write_refusals_total"
+    case acknowledgments = "quell_write_acknowledged_total"
+    case clicks = "quell_link_clicks_total"
+    case owed = "quell_write_owed_changes"
+    case visible = "quell_write_visible_seconds"
+    case unseen = "quell_write_unseen_seconds"
+    case checkAnswer = "quell_check_answer_seconds"
+    case decisions = "quell_check_decisions_total"
+    case leaseStaleness = "quell_lease_staleness_seconds"
+    case logCommit = "quell_log_commit_seconds"
+    case logRecords = "quell_log_records_total"
+    case checkpoint = "quell_state_checkpoint_seconds"
+    case checkpointLag = "quell_state_checkpoint_lag_changes"
+    case marks = "quell_state_marks_count"
+    case filter = "quell_state_filter_bytes"
+    case damaged = "quell_state_damaged_total"
+    case failed = "quell_store_failed_state"
+    case diskFree = "quell_store_free_bytes"
+    case diskSize = "quell_store_disk_bytes"
+    case loopLag = "quell_loop_lag_seconds"
+    case overlay = "quell_loop_overlay_changes"
+    case missed = "quell_loop_mailbox_full_total"
+    case requests = "quell_http_requests_total"
+    case connections = "quell_http_open_connections"
+    case refused = "quell_http_refused_total"
+    case crowded = "quell_loop_crowded_total"
+    case turnedAway = "quell_loop_turned_away_total"
+    case busy = "quell_loop_busy_seconds_total"
+    case cacheHits = "quell_cache_hits_total"
+    case cacheMisses = "quell_cache_misses_total"
+    case cacheWaiting = "quell_cache_waiting_checks"
+    case cachePeople = "quell_cache_people_count"
+    case cacheGuests = "quell_cache_linked_nodes"
+    case badTokens = "quell_token_invalid_total"
+    case mails = "quell_mail_recipients_total"
+    case probations = "quell_bounce_probation_domains"
+    case peersLinked = "quell_peer_linked_nodes"
+    case peersMissing = "quell_peer_missing_nodes"
+    case peersDropped = "quell_peer_dropped_total"
+    case peerFirsts = "quell_peer_first_changes_total"
+    case peerRepeats = "quell_peer_repeated_changes_total"
+    case peersMalformed = "quell_peer_malformed_total"
+    case peerStrangers = "quell_peer_strangers_total"
+    case cloned = "quell_peer_cloned_state"
+    case refusedRegisters = "quell_register_refused_total"
+    case memberProbes = "quell_member_probes_total"
+    case memberProbesFailed = "quell_member_failed_probes_total"
+    case memberSuspicions = "quell_member_suspicions_total"
+    case memberRefutations = "quell_member_refutations_total"
+    case memberDeaths = "quell_member_deaths_total"
+    case memberRefused = "quell_member_refused_total"
+    case memberSuspects = "quell_member_suspect_nodes"
+    case memberUnreachable = "quell_member_unreachable_nodes"
+    case memberUnstable = "quell_member_unstable_nodes"
+    case memberDoubt = "quell_member_doubt_state"
+    case repairDifferences = "quell_repair_differences_total"
+    case repairBytes = "quell_repair_bytes_total"
+    case repairUnequal = "quell_repair_unequal_peers"
+    case repairDamaged = "quell_repair_damaged_state"
+    case joiningLeft = "quell_join_lacking_changes"
+    case behind = "quell_peer_behind_changes"
+    case lacking = "quell_peer_lacking_changes"
+    case receipts = "quell_peer_receipts_total"
+    case functionCalls = "quell_function_calls_total"
+    case functionFailures = "quell_function_failures_total"
+    case functionEvents = "quell_function_events_total"
+    case functionTime = "quell_function_busy_seconds_total"
+    case functionOverruled = "quell_function_overruled_total"
+    case functionMissing = "quell_function_missing_state"
+    case functionGeneration = "quell_function_generation_state"
+    case functionCompared = "quell_function_compared_total"
+    case functionDiffering = "quell_function_differing_total"
+    case functionLoosened = "quell_function_loosened_total"
+    case functionReverted = "quell_function_reverted_state"
+    case keptBytes = "quell_function_kept_bytes"
+    case keptLimit = "quell_function_kept_limit_bytes"
+    case keptRecords = "quell_function_kept_records"
+    case keptUnwritten = "quell_function_kept_unwritten_records"
+    case keptSent = "quell_function_kept_sent_bytes_total"
+    case keptMalformed = "quell_function_kept_malformed_total"
+    case keptAhead = "quell_function_kept_ahead_nodes"
+    case counted = "quell_function_counted_total"
+    case ready = "quell_node_ready_state"
+    case writable = "quell_node_writable_state"
+    case adminOpen = "quell_node_admin_open_state"
+    case closed = "quell_recovery_closed_state"
+    case off = "quell_node_off_seconds"
+    case start = "quell_node_start_seconds"
+    case backupAge = "quell_backup_age_seconds"
+    case build = "quell_node_build_labels"
+
+    /// The text of the `# HELP` line.
+    ///
+    /// It is not escaped, so use no backslash and no line break.
+    /// Begin with a word, so that a search for `NAME 1` finds only the sample.
+    var help: String {
+        switch self {
+        case .acknowledge: "Time from parsing a write to sending its response."
+        case .writeRefusals: "Writes that the node refused, by cause."
+        case .acknowledgments: "Writes that the node acknowledged, by durability (quorum or local)."
+        case .clicks:
+            "Acknowledged opt-outs made through unsubscribe links, including undos of them."
+        case .owed:
+            "Writes of this node not yet known to be on a majority of voters: those "
+                + "acknowledged as local, and those from before a restart until the voters confirm "
+                + "them."
+        case .visible:
+            "Time from accepting a write until this node and every connected full node have "
+                + "committed it. Sampled when more than 16 writes are in flight."
+        case .unseen:
+            "Age of the oldest write of this node that a connected node has not confirmed."
+        case .checkAnswer: "Time that the node takes to answer one check."
+        case .decisions: "Checks answered, by decision (allow, deny or unknown)."
+        case .leaseStaleness:
+            "Age of the lease, which confirms that this node's data is up to date. NaN "
+                + "without a lease."
+        case .logCommit: "Duration of one commit to the write log, including fsync."
+        case .logRecords: "Changes committed to the write log."
+        case .checkpoint:
+            "Duration of one checkpoint, which merges the write log into the database."
+        case .checkpointLag:
+            "Changes that are in the write log and in memory but not yet checkpointed."
+        case .marks: "Suppression records on disk."
+        case .filter: "Memory used by the lookup tables that answer checks."
+        case .damaged: "Checks that read a stored value with a wrong checksum."
+        case .failed: "Whether a disk operation has failed and the node is about to exit (1 or 0)."
+        case .diskFree: "Free space on the file system of the data directory."
+        case .diskSize: "Size of the file system of the data directory."
+        case .loopLag: "Delay with which timers run on the worker threads and the main loop."
+        case .overlay:
+            "Changes that a worker thread keeps in memory until its database snapshot "
+                + "includes them."
+        case .missed:
+            "Changes that did not fit into a worker thread's queue. The thread has no lease "
+                + "until it catches up."
+        case .requests: "Requests received on the public port."
+        case .connections: "Open connections on the public port."
+        case .refused: "Requests refused because they were malformed or exceeded a limit."
+        case .crowded:
+            "Requests over 4 KiB refused because the listener was already receiving 64 MiB "
+                + "of other requests."
+        case .turnedAway:
+            "Connections closed without a response because of a connection limit, too many "
+                + "errors from one client, or a missing PROXY header."
+        case .busy: "CPU time used by each worker thread. Its rate is the thread's utilization."
+        case .cacheHits: "Checks that this cache node answered from memory."
+        case .cacheMisses: "Recipients that this cache node looked up on an upstream node."
+        case .cacheWaiting: "Recipients whose records this cache node is waiting for."
+        case .cachePeople: "Recipients that this cache node holds in memory."
+        case .cacheGuests: "Cache nodes that use this node as their upstream node."
+        case .badTokens: "Link tokens that could not be decrypted or verified."
+        case .mails:
+            "Recipients of mail received over LMTP, by outcome: opt_out, complaint, bounce, "
+                + "nothing or unproven (the sender was told to use the link)."
+        case .probations:
+            "Domains whose hard bounces are on probation (treated as temporary) after a mass "
+                + "bounce."
+        case .peersLinked: "Other nodes that this node is connected to."
+        case .peersMissing: "Voters that this node is not connected to."
+        case .peersDropped:
+            "Messages dropped because a peer was disconnected or not reading. The peer "
+                + "fetches missed writes later."
+        case .peerFirsts: "Writes received from peers for the first time."
+        case .peerRepeats: "Duplicate writes received from peers."
+        case .peersMalformed: "Invalid messages from peers that have the cluster key."
+        case .peerStrangers:
+            "Connections and packets on the peer port that lacked the cluster key or arrived "
+                + "while too many connections were open."
+        case .cloned: "Whether this node sees two nodes using the same node ID (1 or 0)."
+        case .refusedRegisters:
+            "Replicated settings refused because no admin key of this cluster signed them."
+        case .memberProbes: "Liveness probes that this node sent, normally one per second."
+        case .memberProbesFailed:
+            "Liveness probes that got no response, directly or through other nodes."
+        case .memberSuspicions: "Times that this node suspected another member of having failed."
+        case .memberRefutations: "Times that this node refuted a suspicion that it had failed."
+        case .memberDeaths: "Times that this node saw a member become unreachable."
+        case .memberRefused: "Membership packets and records refused as invalid."
+        case .memberSuspects: "Members currently suspected of having failed."
+        case .memberUnreachable: "Members currently considered unreachable."
+        case .memberUnstable: "Members that recently became unreachable and returned twice."
+        case .memberDoubt: "Local health score, from 0 (this node's probes succeed) to 8 (worst)."
+        case .repairDifferences:
+            "Records that differed from a peer's in the comparisons that this node started."
+        case .repairBytes:
+            "Payload bytes sent and received in the comparisons that this node started."
+        case .repairUnequal:
+            "Peers that still differed or were unreachable at the end of the last comparison."
+        case .repairDamaged:
+            "Whether the stored records differ from what this node wrote (1 or 0). A damaged "
+                + "node has no lease and is not a source for other nodes."
+        case .joiningLeft: "Writes that this node must still fetch to finish joining the cluster."
+        case .behind:
+            "Writes committed on this node that a peer has not confirmed, by peer. Counts "
+                + "all writes for a peer that has never connected."
+        case .lacking:
+            "Writes that a connected node has and this node has not committed, by the peer "
+                + "that accepted them."
+        case .receipts:
+            "Commit acknowledgments exchanged with peers, by direction (sent or received)."
+        case .functionCalls: "Calls of WebAssembly functions, by function and version."
+        case .functionFailures:
+            "Failed function calls, by function, version and cause. A fallback handled the "
+                + "request, or the check was denied."
+        case .functionEvents:
+            "Events reported to functions at /f/NAME/, by outcome: staged (suppresses a "
+                + "recipient), ignored (needs no action) or unread (not understood, or names no "
+                + "recipient)."
+        case .functionTime: "Time spent in function calls that returned a response."
+        case .functionOverruled:
+            "Times that a check function returned allow and the node returned deny or "
+                + "unknown instead."
+        case .functionMissing:
+            "Whether the built-in version runs although WebAssembly is configured, or this "
+                + "node lacks the cluster's active version (1 or 0)."
+        case .functionGeneration:
+            "Sequence number of each function's current activation. 0 is the version that "
+                + "the node was installed with."
+        case .functionCompared:
+            "Responses of a shadow version that were compared with those of the active version."
+        case .functionDiffering:
+            "Responses of a shadow version that differed from those of the active version."
+        case .functionLoosened:
+            "Checks that a shadow version allowed and the active version denied."
+        case .functionReverted:
+            "Whether the function was rolled back automatically and not activated again "
+                + "since (1 or 0)."
+        case .keptBytes: "Memory used by function state, such as the counts for frequency caps."
+        case .keptLimit: "Memory limit for function state (state_memory)."
+        case .keptRecords: "Records of function state. Each counted message is one record."
+        case .keptUnwritten:
+            "Records of function state not yet written to disk, normally those of the last second."
+        case .keptSent: "Bytes of function state sent to other nodes."
+        case .keptMalformed: "Invalid function state messages received from peers."
+        case .keptAhead:
+            "Nodes whose counts are dated over a minute ahead of this node's clock. While "
+                + "there is one, checks that count messages are denied."
+        case .counted:
+            "Checks that count messages, by outcome. Allowed: taken, known. Denied: spent "
+                + "(cap reached), full (no capacity), early (the node just started, or a clock is "
+                + "ahead)."
+        case .ready: "Whether /readyz returns 200 (1 or 0)."
+        case .writable: "Whether /readyz?for=unsubscribe returns 200 (1 or 0)."
+        case .adminOpen:
+            "Whether the admin port listens on an address other than loopback (1 or 0)."
+        case .closed: "Whether a restored or held cluster waits for quell recover accept (1 or 0)."
+        case .off:
+            "Time that the node was offline before this start, if over 10 minutes. Reported "
+                + "for one day; +Inf for a new node."
+        case .start: "Start time of the node, in seconds since the Unix epoch."
+        case .backupAge:
+            "Age of the newest verified backup that this node knows of. +Inf if there is none."
+        case .build: "Always 1. The labels give the node's name and version."
+        }
+    }
+}
