@@ -1,8 +1,8 @@
 # Alerts for Prometheus: what should wake or bother somebody, and the first thing to type then.
 #
 # severity `page` needs somebody now: opt-outs or sending are at stake. `ticket` can wait for the
-# morning. README.md lists every metric with its alert, or the reason why it has none. Names end in
-# what is true when they fire. Rates look back 5 minutes or more, so a scrape every 15 s is enough.
+# morning. Docs/reference/metrics.md lists every metric with its alert, or the reason why it has none.
+# Rates look back 5 minutes or more, so a scrape every 15 s is enough.
 groups:
   - name: quell-promises
     rules:
@@ -13,11 +13,11 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} answers unknown to {{ $value | humanizePercentage }} of checks'
+          summary: '{{ $labels.instance }} returns unknown for {{ $value | humanizePercentage }} of checks'
           description: >-
-            The node cannot prove that its list is fresh, so it allows nothing that it does not know;
-            senders hold their mail back. No opt-out is lost. Find out whether the lease is invalid
-            or the loops miss marks, and take the node out of the balancer if others are well.
+            The node cannot confirm that its data is up to date, so it fails closed and senders hold
+            back mail. No opt-out is lost. Check whether the lease is invalid or a worker thread is
+            missing changes. If other nodes are healthy, remove this one from the load balancer.
             First: `quell status`.
 
       - alert: QuellLeaseStale
@@ -25,55 +25,55 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} stands on a proof {{ $value | humanizeDuration }} old'
+          summary: 'the lease of {{ $labels.instance }} is {{ $value | humanizeDuration }} old'
           description: >-
-            Checks still answer, but the lease was not renewed in time. At the staleness bound (60 s
-            unless configured) they turn to unknown. The node loop is late, or the disk is.
-            First: `quell status`; then look at loop lag and log commits.
+            Checks still work, but the lease was not renewed in time. At the staleness bound
+            (default 60 s) they return unknown. The node's main loop or its disk is slow.
+            First: `quell status`; then look at loop lag and log commit times.
 
       - alert: QuellLeaseNearBound
         expr: quell_lease_staleness_seconds > 30
         for: 30s
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} is half-way to answering unknown'
+          summary: 'the lease of {{ $labels.instance }} is over 30 s old; checks will soon return unknown'
           description: >-
-            The proof is older than 30 s, half of the default staleness bound; past the bound every
-            check without a mark is unknown and sending stops.
-            First: `quell status`; then restart the node if its loop hangs.
+            The lease has reached half of the default staleness bound. Past the bound, checks return
+            unknown for every recipient who is not suppressed, and sending stops. First: `quell
+            status`; then restart the node if it hangs.
 
       - alert: QuellOptOutsLocal
         expr: increase(quell_write_acknowledged_total{durability="local"}[10m]) > 0
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} acknowledged {{ $value | humanize }} opt-outs on its own disk only'
+          summary: '{{ $labels.instance }} acknowledged {{ $value | humanize }} opt-outs without a majority of voters'
           description: >-
-            The policy `available` took these opt-outs without a majority; they are lost if this one
-            disk is. Bring the missing voters back and do not replace this machine before they are.
-            First: `quell status`.
+            The write policy `available` accepted these opt-outs without a majority. They can be
+            lost if this node's disk fails. Bring the missing voters back, and do not replace this
+            machine until then. First: `quell status`.
 
       - alert: QuellOptOutsOwed
         expr: quell_write_owed_changes > 0
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} owes the voters {{ $value | humanize }} writes'
+          summary: '{{ $value | humanize }} writes of {{ $labels.instance }} are not yet on a majority of voters'
           description: >-
-            They were answered without a majority, or before a restart, and no majority of voters is
-            known to hold them yet. They are sent again as soon as voters are linked: bring those
-            back, and do not replace this machine before the number is 0.
-            First: `quell status`.
+            The node acknowledged these writes without a majority or before a restart, and no
+            majority has confirmed them since. It resends them when the voters reconnect. Bring the
+            voters back, and do not replace this machine until the number is 0. First: `quell
+            status`.
 
       - alert: QuellTakesNoOptOuts
         expr: quell_node_writable_state == 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} takes no opt-outs'
+          summary: '{{ $labels.instance }} does not accept opt-outs'
           description: >-
-            The disk is full or has failed, the checkpointer is far behind, a copy of the node runs,
-            or it has no tenant and keys yet. The balancer must send people who unsubscribe elsewhere.
-            First: `curl -s "ADMIN/readyz?for=unsubscribe"`, which says which.
+            The disk is full or has failed, checkpoints are far behind, a copy of the node is
+            running, or the node has no tenant and keys yet. The load balancer must send opt-outs to
+            other nodes. First: `curl -s "ADMIN/readyz?for=unsubscribe"`, which names the cause.
 
       - alert: QuellWritesNotDurable
         expr: increase(quell_write_refusals_total{cause="not_durable"}[5m]) > 0
@@ -82,29 +82,29 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} could not make writes durable in time'
           description: >-
-            Writes were answered 503 because they were not on enough disks within 2 s. Callers try
-            again; mailbox providers may not. The disk stalls, or voters are away.
+            The node returned 503 for writes that did not reach enough disks within 2 s. API clients
+            retry, but mailbox providers may not. The disk is stalling, or voters are unreachable.
             First: `iostat -x 1 5` on the node, and `quell status`.
 
       - alert: QuellMarksMissed
         expr: increase(quell_loop_mailbox_full_total[10m]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }}: a serving loop missed {{ $value | humanize }} posts of marks'
+          summary: '{{ $labels.instance }}: a worker thread missed {{ $value | humanize }} changes'
           description: >-
-            A loop's mailbox was full, so the loop had no lease until it caught up: its checks were
-            unknown meanwhile, never wrong. The loop stalled or writes come too fast for it.
-            First: `curl -s ADMIN/metrics | grep quell_loop_`.
+            A worker thread's queue was full, so the thread had no lease until it caught up.
+            Meanwhile its checks returned unknown, never a wrong result. The thread stalled, or
+            writes arrive too fast for it. First: `curl -s ADMIN/metrics | grep quell_loop_`.
 
       - alert: QuellStateDamaged
         expr: increase(quell_state_damaged_total[1h]) > 0
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} read values whose checksum is wrong'
+          summary: '{{ $labels.instance }} read values with a wrong checksum'
           description: >-
-            The disk or memory of this machine lies. Checks that met such a value answered deny.
-            Stop the node, keep its data directory, and restore the state on sound hardware.
-            First: `journalctl -k | grep -iE "error|mce|nvme|ata"`.
+            The disk or memory of this machine is corrupting data. Checks that read such a value
+            returned deny. Stop the node, keep its data directory, and restore the data on working
+            hardware. First: `journalctl -k | grep -iE "error|mce|nvme|ata"`.
 
   - name: quell-store
     rules:
@@ -114,9 +114,9 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: the store failed'
           description: >-
-            A write or fsync failed. The node acknowledges nothing more and exits 70; after the
-            restart it replays its log and stands by all that it acknowledged. A disk that fails
-            again needs replacing. First: `journalctl -u quell -n 50`.
+            A write or fsync failed. The node stops acknowledging writes and exits with status 70.
+            After a restart it replays its log, which recovers every acknowledged write. Replace the
+            disk if it fails again. First: `journalctl -u quell -n 50`.
 
       - alert: QuellDiskFull
         expr: quell_store_free_bytes < 0.01 * quell_store_disk_bytes
@@ -125,9 +125,9 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: the disk is full, {{ $value | humanize1024 }}B are left'
           description: >-
-            Opt-outs still go into the room that the log has kept; once that is used, they are refused
-            here. Make room: the node goes on by itself.
-            First: `df -h /var/lib/quell`.
+            The node stores opt-outs in the space reserved for its log, and refuses them once that
+            space is used. Free some disk space; the node then resumes automatically. First: `df -h
+            /var/lib/quell`.
 
       - alert: QuellDiskFills
         expr: quell_store_free_bytes < 0.1 * quell_store_disk_bytes
@@ -136,18 +136,18 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: {{ $value | humanize1024 }}B are left on the disk'
           description: >-
-            Less than a tenth. Make room, or give the node a larger disk.
+            Less than 10% of the disk is free. Free some space, or give the node a larger disk.
             First: `du -xh / | sort -h | tail`.
 
       - alert: QuellDiskRefuses
         expr: increase(quell_write_refusals_total{cause=~"full|failed"}[5m]) > 0
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }}: the disk takes no writes ({{ $labels.cause }})'
+          summary: '{{ $labels.instance }}: the disk refuses writes ({{ $labels.cause }})'
           description: >-
-            Opt-outs sent here are answered 503. With cause full, free space on the disk of the data
-            directory: the node goes on by itself. With cause failed, the node is about to exit.
-            First: `df -h /var/lib/quell`.
+            The node returns 503 for opt-outs. If the cause is full, free space on the disk of the
+            data directory; the node then resumes automatically. If the cause is failed, the node is
+            about to exit. First: `df -h /var/lib/quell`.
 
       - alert: QuellCommitsSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(quell_log_commit_seconds_bucket[5m]))) > 0.05
@@ -156,39 +156,40 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: p99 of a log commit is {{ $value | humanizeDuration }}'
           description: >-
-            The disk is slow to fsync; every opt-out waits for it. Look for a neighbour on the same
-            disk, a backup, or a worn device. First: `iostat -x 1 5`.
+            The disk is slow to fsync, and every opt-out waits for it. Look for another workload on
+            the same disk, a running backup, or a worn device. First: `iostat -x 1 5`.
 
       - alert: QuellCheckpointLags
         expr: quell_state_checkpoint_lag_changes > 32768
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }}: {{ $value | humanize }} changes wait for the checkpointer'
+          summary: '{{ $labels.instance }}: {{ $value | humanize }} changes are waiting for a checkpoint'
           description: >-
-            Only the log and memory hold these changes; nothing is lost, a start takes longer. At
-            65,536 imports and API writes are shed, at 131,072 opt-outs. An import is the usual
-            cause; else the disk is slow or full. First: `df -h /var/lib/quell; iostat -x 1 5`.
+            These changes are only in the log and in memory. Nothing is lost, but a restart takes
+            longer. The node refuses imports and API writes at 65,536 changes, and opt-outs at
+            131,072. The usual cause is an import; otherwise the disk is slow or full. First: `df -h
+            /var/lib/quell; iostat -x 1 5`.
 
       - alert: QuellWritesShed
         expr: quell_state_checkpoint_lag_changes >= 65536
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} sheds API writes: {{ $value | humanize }} changes wait'
+          summary: '{{ $labels.instance }} refuses API writes: {{ $value | humanize }} changes are waiting for a checkpoint'
           description: >-
-            The overlay is half full: imports and API writes are refused, one-click opt-outs still
-            work. Pause imports. If there are none, the checkpointer is stuck on its disk.
+            The node refuses imports and API writes until checkpoints catch up. One-click opt-outs
+            still work. Pause any imports. If none is running, checkpoints are blocked by the disk.
             First: `journalctl -u quell -n 50 | grep checkpoint`.
 
       - alert: QuellOverlayFull
         expr: max by (instance) (quell_loop_overlay_changes) >= 131072
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} sheds opt-outs: an overlay holds {{ $value | humanize }} changes'
+          summary: '{{ $labels.instance }} refuses opt-outs: {{ $value | humanize }} changes are waiting for a checkpoint'
           description: >-
-            People who unsubscribe now get 503. Send opt-outs to another node and free the disk that
-            the checkpointer waits for; the node recovers by itself.
+            Recipients who unsubscribe at this node get 503. Send opt-outs to another node, and fix
+            the full or slow disk that blocks checkpoints. The node then recovers automatically.
             First: `df -h /var/lib/quell`.
 
   - name: quell-node
@@ -198,10 +199,10 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} is not scraped'
+          summary: 'Prometheus cannot scrape {{ $labels.instance }}'
           description: >-
-            The node is dead or its admin port is not reached. A node that exits 70 met a failing
-            disk; 78 is its configuration. First: `systemctl status quell`.
+            The node is down or its admin port is unreachable. Exit status 70 indicates a failing
+            disk, and 78 a configuration error. First: `systemctl status quell`.
 
       - alert: QuellNotReady
         expr: quell_node_ready_state == 0
@@ -210,18 +211,18 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has not been ready for a minute'
           description: >-
-            Replay, a listener, a key or the lease is missing; the balancer sends nothing here.
-            First: `curl -s ADMIN/readyz`, which says what is missing.
+            The node is still replaying its log, or lacks a listener, a key or its lease. The load
+            balancer sends it no requests. First: `curl -s ADMIN/readyz`, which names the cause.
 
       - alert: QuellWritesBusy
         expr: rate(quell_write_refusals_total{cause="busy"}[5m]) > 1
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} refuses {{ $value | humanize }} writes a second as too many'
+          summary: '{{ $labels.instance }} is overloaded and refuses {{ $value | humanize }} writes per second'
           description: >-
-            More writes wait than the node admits, or it sheds them while the checkpointer is behind.
-            Slow the callers down, or add nodes. First: `curl -s ADMIN/metrics | grep -E "lag|overlay"`.
+            The node's write queue is full, or checkpoints are behind. Slow the clients down, or add
+            nodes. First: `curl -s ADMIN/metrics | grep -E "lag|overlay"`.
 
       - alert: QuellCallerMistaken
         expr: increase(quell_write_refusals_total{cause=~"other_body|unobserved"}[1h]) > 10
@@ -229,9 +230,9 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: {{ $value | humanize }} writes in an hour refused as {{ $labels.cause }}'
           description: >-
-            other_body: a caller uses one Idempotency-Key for different requests. unobserved: a
-            consent names ids that nobody here handed out. Either is a bug in the caller.
-            First: `journalctl -u quell -n 50`.
+            With other_body, a client uses one Idempotency-Key for different requests. With
+            unobserved, a consent names write IDs that this node does not have. Both indicate a bug
+            in the client. First: `journalctl -u quell -n 50`.
 
       - alert: QuellAcknowledgeSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(quell_write_acknowledge_seconds_bucket[5m]))) > 0.05
@@ -240,8 +241,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: p99 of a write is {{ $value | humanizeDuration }}'
           description: >-
-            Opt-outs take long to answer. With QuellCommitsSlow it is the disk; alone it is a loop
-            or a voter that is far away. First: `quell status`.
+            Opt-outs are slow to be acknowledged. If QuellCommitsSlow also fires, the cause is the
+            disk. Otherwise it is a busy thread or a distant voter. First: `quell status`.
 
       - alert: QuellChecksSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(quell_check_answer_seconds_bucket[5m]))) > 0.001
@@ -250,8 +251,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: p99 of a check inside the node is {{ $value | humanizeDuration }}'
           description: >-
-            The state is not in the page cache, or the machine has no core to spare.
-            First: `vmstat 1 5`.
+            The database is not in the page cache, or the machine is short of CPU. First: `vmstat 1
+            5`.
 
       - alert: QuellLoopsLate
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(quell_loop_lag_seconds_bucket[5m]))) > 0.01
@@ -260,8 +261,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: p99 of loop lag is {{ $value | humanizeDuration }}'
           description: >-
-            Loops do too much in a turn or get no core; leases and answers come late.
-            First: `top -H -p $(pidof quell)`.
+            The node's threads are overloaded or short of CPU, which delays lease renewals and
+            responses. First: `top -H -p $(pidof quell)`.
 
       - alert: QuellConnectionsNearLimit
         expr: |
@@ -270,10 +271,10 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} holds {{ $value | humanize }} public connections'
+          summary: '{{ $labels.instance }} has {{ $value | humanize }} open connections on its public port'
           description: >-
-            A loop takes 10,000 connections and refuses the next. Add nodes, or find who keeps
-            connections open. First: `ss -tn state established | sort -k4 | head`.
+            Each worker thread accepts up to 10,000 connections. Add nodes, or find the client that
+            keeps connections open. First: `ss -tn state established | sort -k4 | head`.
 
       - alert: QuellRequestsRefused
         expr: |
@@ -282,21 +283,22 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} refuses {{ $value | humanize }} requests a second by framing or limits'
+          summary: '{{ $labels.instance }} refuses {{ $value | humanize }} malformed or oversized requests per second'
           description: >-
-            Somebody probes the public port, or a proxy in front sends what HTTP forbids; then real
-            opt-outs may be among them. First: `grep -cE " (400|408|413|431) " ACCESS_LOG` of the proxy.
+            A scanner is probing the public port, or a proxy is sending invalid HTTP. In the second
+            case, real opt-outs may be among the refused requests. First: `grep -cE "
+            (400|408|413|431) " ACCESS_LOG` of the proxy.
 
       - alert: QuellConnectionsTurnedAway
         expr: increase(quell_loop_turned_away_total[10m]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} turned {{ $value | humanize }} connections away'
+          summary: '{{ $labels.instance }} closed {{ $value | humanize }} connections without a response'
           description: >-
-            They were closed without an answer. Either one client opens too many or sends garbage, or a
-            balancer is taken for one client: name it in trusted_proxies, and in proxy_protocol if it
-            sends PROXY headers.
-            First: `ss -Htn state established | awk '{print $4}' | sort | uniq -c | sort -n | tail`.
+            One client opens too many connections or sends invalid requests, or the node mistakes a
+            load balancer for one client. List a load balancer in trusted_proxies, and in
+            proxy_protocol if it sends PROXY headers. First: `ss -Htn state established | awk
+            '{print $4}' | sort | uniq -c | sort -n | tail`.
 
       - alert: QuellRequestsCrowded
         expr: increase(quell_loop_crowded_total[10m]) > 0
@@ -304,20 +306,20 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} refused {{ $value | humanize }} large requests'
           description: >-
-            More than 64 MiB of large checks and other batches were on their way to one serving loop;
-            the last ones were told to try again. Single checks and opt-outs went on. Send smaller
-            batches or fewer at once, or spread them over the nodes.
-            First: `ss -tn state established | sort -k1 -n | tail`.
+            One worker thread was receiving more than 64 MiB of batch requests, and told further
+            clients to retry. Single checks and opt-outs were not affected. Send smaller or fewer
+            batches, or spread them over the nodes. First: `ss -tn state established | sort -k1 -n |
+            tail`.
 
       - alert: QuellTokensInvalid
         expr: rate(quell_token_invalid_total[10m]) > 1
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }}: {{ $value | humanize }} link tokens a second do not open'
+          summary: '{{ $labels.instance }} receives {{ $value | humanize }} invalid link tokens per second'
           description: >-
-            Somebody guesses, or a token key that sent mail still uses is missing here; then people
-            cannot unsubscribe. Open a link from a recent message by hand.
+            A client is guessing tokens, or this node lacks a link key used in mail that was sent.
+            In the second case, recipients cannot unsubscribe. Test a link from a recent message.
             First: `quell status`, then compare `quell check` on two nodes.
 
       - alert: QuellVersionsDiffer
@@ -325,20 +327,21 @@ groups:
         for: 1d
         labels: {severity: ticket}
         annotations:
-          summary: 'nodes have run {{ $value }} versions for a day'
+          summary: 'nodes have run {{ $value }} different versions for a day'
           description: >-
-            A rollout is stuck half-way. First: `quell status`, then finish it or roll it back.
+            A rolling upgrade has not finished. First: `quell status`, then finish it or roll it
+            back.
 
       - alert: QuellAdminPortOpen
         expr: quell_node_admin_open_state == 1
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: 'the admin port of {{ $labels.instance }} is open beyond its machine'
+          summary: 'the admin port of {{ $labels.instance }} is open to other hosts'
           description: >-
-            Admin keys travel to it in clear, and whoever reads one may change everything. Set
-            `admin_listen: 127.0.0.1` and restart the node; Docs/production.md shows how others reach
-            the port over SSH or TLS. First: `ss -ltnp | grep quell` on the node.
+            Admin keys are sent to this port unencrypted, and an intercepted key gives full control.
+            Set `admin_listen: 127.0.0.1` and restart the node. Docs/operating/tls.md shows how to
+            reach the port from other hosts. First: `ss -ltnp | grep quell` on the node.
 
       - alert: QuellAllWereOff
         # Each was off from its start less that time on; a new node, +Inf, was never off.
@@ -346,11 +349,12 @@ groups:
           0 < min(quell_node_start_seconds) - max(quell_node_start_seconds - quell_node_off_seconds) < Inf
         labels: {severity: ticket}
         annotations:
-          summary: 'every node was off at the same time, for {{ $value | humanizeDuration }}'
+          summary: 'all nodes were offline at the same time, for {{ $value | humanizeDuration }}'
           description: >-
-            They serve again. If their disks were put back from snapshots, they allow people who have
-            opted out since: hold them at once, and read Docs/backup.md. `quell status` says from when
-            until when nobody watched. First: `quell recover hold`.
+            The nodes are serving again. If their disks were restored from snapshots, checks allow
+            recipients who opted out after the snapshot. In that case, put the cluster on hold at
+            once and read Docs/operating/backup.md. `quell status` shows the offline period.
+            First: `quell recover hold`.
 
       - alert: QuellBackupOld
         expr: min(quell_backup_age_seconds) > 129600
@@ -359,19 +363,19 @@ groups:
         annotations:
           summary: 'the last backup of the cluster is {{ $value | humanizeDuration }} old'
           description: >-
-            Opt-outs that came after it are gone if all disks are lost. Look in the log why
-            the scheduled one fails, or set one up: Docs/backup.md.
-            First: `quell backup --to DIR`.
+            If all disks are lost, opt-outs since that backup are lost too. Check the log for why
+            the scheduled backup fails, or schedule one (Docs/operating/backup.md). First: `quell
+            backup --to DIR`.
 
       - alert: QuellRestoreWaits
         expr: quell_recovery_closed_state == 1
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} was restored from a backup and allows nobody'
+          summary: '{{ $labels.instance }} was restored from a backup and fails closed'
           description: >-
-            Opt-outs that came after the backup may be missing, so everybody without a mark is
-            unknown, and opt-outs are taken. Import what still knows more, then accept what is lost.
-            First: `quell recover`.
+            Opt-outs since the backup may be missing, so checks return unknown for every recipient
+            who is not suppressed. The node still accepts opt-outs. Import newer opt-outs from any
+            source that has them, then accept the recovery. First: `quell recover`.
 
   - name: quell-peers
     rules:
@@ -380,77 +384,77 @@ groups:
         for: 2m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} is not linked to {{ $value }} voters'
+          summary: '{{ $labels.instance }} is not connected to {{ $value }} voters'
           description: >-
-            The others still make a majority as long as no second voter goes. A node is down, cut off,
-            or does not hold the cluster's key. First: `quell status`, then the log of the missing
-            node.
+            The cluster works as long as a majority of voters is connected. The missing voter is
+            down, cut off from the network, or lacks the cluster key. First: `quell status`, then
+            the log of the missing node.
 
       - alert: QuellPeerMalformed
         expr: increase(quell_peer_malformed_total[10m]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} gets frames that no version of ours sends'
+          summary: '{{ $labels.instance }} receives invalid messages from a peer'
           description: >-
-            They are sealed under the cluster's key, so a member sends them: another version, or a
-            damaged build. The link is ended each time and nothing of it is believed.
-            First: `quell --version` on every node.
+            The messages are authenticated with the cluster key, so they come from a member that
+            runs another version or a damaged build. The node discards each one and closes the
+            connection. First: `quell --version` on every node.
 
       - alert: QuellPeerStrangers
         expr: rate(quell_peer_strangers_total[5m]) > 1
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} gets {{ $value | humanize }} strangers a second on its peer port'
+          summary: '{{ $labels.instance }} gets {{ $value | humanize }} unauthenticated connections or packets per second on its peer port'
           description: >-
-            Somebody without the cluster's key connects or sends packets: a scan, or a node with a
-            wrong key file. None is believed, but so many can keep a peer waiting that wants to link
-            again. Let only the nodes reach this port. The log names the latest address once a minute.
-            First: `journalctl -u quell | grep strangers | tail -n 3`.
+            The source is a port scan or a node with the wrong cluster key. The node refuses this
+            traffic, but the volume can delay peers that reconnect. Restrict the port to cluster
+            nodes. The log names the latest source address once a minute. First: `journalctl -u
+            quell | grep strangers | tail -n 3`.
 
       - alert: QuellNodeCloned
         expr: quell_peer_cloned_state > 0
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} met two nodes under one id'
+          summary: '{{ $labels.instance }} sees two nodes with the same node ID'
           description: >-
-            A data directory was copied and both copies run. Those two take no writes, and the others
-            do not hear them; 15 s after one of them has stopped the other one serves again. Stop
-            the copy; a node that shall be another one starts with an empty directory.
-            First: `quell status`; the log of {{ $labels.instance }} names both addresses.
+            A data directory was copied, and both copies are running. Neither accepts writes, and
+            other nodes ignore both. Stop the copy; the other node resumes 15 s later. Always start
+            a new node with an empty directory. First: `quell status`; the log of
+            {{ $labels.instance }} names both addresses.
 
       - alert: QuellSettingsForged
         expr: increase(quell_register_refused_total[10m]) > 0
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} was sent settings that no admin has signed'
+          summary: '{{ $labels.instance }} received settings that no admin has signed'
           description: >-
-            A member of the cluster has sent an admin, deployer, API key or other setting without the
-            signature of an admin. It was not believed. Whoever sent it has the cluster key: the log
-            line names the node. Take that node off the network, then change the cluster key.
-            First: `quell members`; it names the id in the log line of {{ $labels.instance }}.
+            A cluster member sent a key or another setting without an admin's signature, and the
+            node refused it. The sender has the cluster key. Take the node that the log names off
+            the network, then rotate the cluster key. First: `quell members`, and look up the ID
+            from the log of {{ $labels.instance }}.
 
       - alert: QuellVisibleLate
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(quell_write_visible_seconds_bucket[5m]))) > 1
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }}: p99 until every node has a write is {{ $value | humanizeDuration }}'
+          summary: '{{ $labels.instance }}: p99 of replication to all nodes is {{ $value | humanizeDuration }}'
           description: >-
-            Linked nodes commit the writes of this one late, by a slow disk, a slow link or a loop
-            without a core. Checks there are fresh all the same, or unknown.
-            First: `quell status`, which says who is behind.
+            Other nodes are slow to commit this node's writes because of a slow disk, a slow network
+            or a shortage of CPU. Their checks still respect the staleness bound or return unknown.
+            First: `quell status`, which shows the nodes that are behind.
 
       - alert: QuellSpreadStuck
         expr: quell_write_unseen_seconds > 5
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }}: a linked node lacks a write for {{ $value | humanizeDuration }}'
+          summary: '{{ $labels.instance }}: a connected node has not confirmed a write for {{ $value | humanizeDuration }}'
           description: >-
-            The link is up and the node does not confirm what it was told: its disk is full, it has
-            stopped, or it pulls a long way behind.
-            First: `quell status`, which says who is behind.
+            The connection is up, but the peer does not confirm writes. Its disk is full, it has
+            stalled, or it is far behind. First: `quell status`, which shows the nodes that are
+            behind.
 
       - alert: QuellPeerBehind
         expr: quell_peer_behind_changes > 10000
@@ -459,9 +463,9 @@ groups:
         annotations:
           summary: '{{ $labels.peer }} lacks {{ $value | humanize }} writes that {{ $labels.instance }} has'
           description: >-
-            It is away, or catches up too slowly. While it is away the others are a disk short, and
-            when it returns it pulls all of these.
-            First: `quell status`, then the log of {{ $labels.peer }}.
+            The peer is offline or catching up too slowly. Until it has fetched these writes, the
+            cluster has one copy fewer of them. First: `quell status`, then the log of
+            {{ $labels.peer }}.
 
       - alert: QuellHeldSetLags
         expr: quell_peer_lacking_changes > 4096
@@ -470,43 +474,42 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} lacks {{ $value | humanize }} writes of {{ $labels.peer }}'
           description: >-
-            Other nodes hold them, so this one should have pulled them: its disk is full or slow, or
-            nobody can give a page. Its lease does not renew meanwhile, and checks turn unknown.
-            First: `df -h /var/lib/quell; quell status`.
+            Other nodes have these writes, but this node has not fetched them. Its disk is full or
+            slow, or no peer can send them. Meanwhile its lease is not renewed, and checks will
+            return unknown. First: `df -h /var/lib/quell; quell status`.
 
       - alert: QuellMarksDamaged
         expr: quell_repair_damaged_state > 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} has marks that it did not write, or lacks some'
+          summary: 'the suppression records of {{ $labels.instance }} differ from what it wrote'
           description: >-
-            Somebody or the disk changed state.mdb while the node was stopped. It takes opt-outs and
-            denies what it knows, allows nobody, and vouches for nobody, until it was found equal
-            to enough other voters.
-            First: `quell repair`.
+            state.mdb was modified or damaged while the node was stopped. The node accepts opt-outs
+            and denies suppressed recipients. It returns unknown for all others, and confirms no
+            leases, until its records match those of enough other voters. First: `quell repair`.
 
       - alert: QuellJoinStands
         expr: quell_join_lacking_changes > 0 and changes(quell_join_lacking_changes[15m]) == 0
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} joins and gets nothing more'
+          summary: '{{ $labels.instance }} is joining the cluster but makes no progress'
           description: >-
-            Nobody gives it pages: its links are down, its disk is full, or the pull rate is tiny.
-            It denies whom it knows and allows nobody until it is through.
-            First: `quell status`.
+            The node receives no data: its peer connections are down, its disk is full, or the pull
+            rate is too low. Until it has joined, it denies recipients it knows to be suppressed and
+            returns unknown for all others. First: `quell status`.
 
       - alert: QuellPeersUnequal
         expr: quell_repair_unequal_peers > 0
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} is not equal to {{ $value }} of its peers'
+          summary: '{{ $labels.instance }} differs from {{ $value }} of its peers'
           description: >-
-            The background repair mends what it finds; what stays unequal is a peer that is not
-            reached, or one whose marks are damaged. From about 1,000 opt-outs a second,
-            marks that are on their way also count as differences.
-            First: `quell repair`, once such writes have ended.
+            Background repair fixes the differences that it finds, so the peer is probably
+            unreachable or has damaged records. Above about 1,000 opt-outs per second, writes still
+            in flight also count as differences. First: `quell repair`, once the write load has
+            dropped.
 
       - alert: QuellRepairFindsDifferences
         expr: increase(quell_repair_differences_total[1h]) > 0
@@ -515,9 +518,9 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} keeps finding differences between nodes'
           description: >-
-            Under writes a comparison may meet marks that are on their way; hour after hour, without
-            writes, it means that something changes marks behind a node's back.
-            First: `quell repair --dry-run`.
+            Under write load, a comparison can report writes that are still in flight. Differences
+            that recur for hours without writes mean that something outside Quell is changing the
+            data. First: `quell repair --dry-run`.
 
   - name: quell-members
     rules:
@@ -526,44 +529,43 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} believes {{ $value }} nodes unreachable'
+          summary: '{{ $labels.instance }} considers {{ $value }} nodes unreachable'
           description: >-
-            They did not answer, neither it nor others, and took nothing back. Nothing of them is
-            forgotten; what they missed waits for them. Start or repair them.
-            First: `quell members`, then the log of the node that it names.
+            These nodes respond neither to this node nor to others. Start or repair them; they fetch
+            the writes that they missed when they return. First: `quell members`, then the log of
+            the unreachable node.
 
       - alert: QuellNodeFlaps
         expr: quell_member_unstable_nodes > 0
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} sees {{ $value }} nodes come and go'
+          summary: '{{ $labels.instance }} sees {{ $value }} nodes repeatedly fail and return'
           description: >-
-            Each was believed dead and came back twice within a minute or two: a network that
-            loses packets one way, a machine out of memory, a process that a supervisor restarts in
-            a row. First: `quell members`, then the uptime and the log of the node whose state
-            changes.
+            Each became unreachable and returned twice within a minute or two. Common causes are
+            one-way packet loss, a machine out of memory, and a process in a restart loop.
+            First: `quell members`, then the uptime and the log of the node whose state changes.
 
       - alert: QuellNodeAccused
         expr: increase(quell_member_refutations_total[10m]) > 3
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} has to prove again and again that it lives'
+          summary: 'other nodes repeatedly suspect that {{ $labels.instance }} has failed'
           description: >-
-            Others get no answer from it in time, and it takes that back: it is overloaded, paused
-            by its host, or its packets get lost. UDP and TCP of the peer port must both be open.
-            First: `quell members` on another node; its rtt_ms shows how slow it is.
+            The node responds to probes too late. It is overloaded, paused by its host, or losing
+            packets. The peer port must be open for both UDP and TCP. First: `quell members` on
+            another node; rtt_ms shows the round-trip time.
 
       - alert: QuellNodeDoubtsItself
         expr: quell_member_doubt_state >= 4
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} hears so little that it doubts itself'
+          summary: 'most liveness probes sent by {{ $labels.instance }} fail'
           description: >-
-            Most of its probes fail, and those that it asks for help do not answer either: rather
-            its own network or load than all others. First: `quell status`; if the others see it
-            well, look at the UDP peer port of {{ $labels.instance }}.
+            Direct and indirect probes both fail, so the cause is probably this node's own network
+            or load. First: `quell status`; if other nodes see it as alive, check the UDP peer port
+            of {{ $labels.instance }}.
 
       - alert: QuellTooManyCopies
         expr: >-
@@ -573,22 +575,22 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} is sent the same writes again and again'
+          summary: '{{ $labels.instance }} receives many duplicate writes'
           description: >-
-            Each write should come once. Links that lose packets make nodes ask for what is on its
-            way; nodes that disagree about who is a member link differently. Nothing is wrong with
-            the writes. First: `quell members` on two nodes, and compare.
+            Each write should arrive once. Duplicates come from packet loss, or from nodes that
+            disagree about the cluster's members. The data is not affected. First: `quell members`
+            on two nodes, and compare.
 
       - alert: QuellMemberGarbage
         # Some come when a voter has lost its disk and returns as another node.
         expr: increase(quell_member_refused_total[10m]) > 10
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} gets membership that it does not believe'
+          summary: '{{ $labels.instance }} receives invalid membership packets'
           description: >-
-            Packets sealed under the cluster's key with fields out of their range, an incarnation
-            that jumps, more than 1,024 nodes, or a flood. Nothing of it is believed.
-            First: `quell --version` on every node, then `quell members`.
+            The packets are authenticated with the cluster key, but have fields out of range, an
+            incarnation number that jumps or more than 1,024 nodes, or arrive too fast. The node
+            discards them. First: `quell --version` on every node, then `quell members`.
 
   - name: quell-functions
     rules:
@@ -598,21 +600,20 @@ groups:
         annotations:
           summary: '{{ $labels.function }} fails on {{ $labels.instance }}: {{ $labels.cause }}'
           description: >-
-            No opt-out is lost: the version before it, or the built-in, answered in the same request.
-            A failing `check` denies, so mail may be held back. First: `quell fn status`, then
-            `quell fn rollback NAME`.
+            No opt-out is lost: the previous or the built-in version handled each failed request. A
+            failing `check` function denies, so mail may be held back. First: `quell fn status`,
+            then `quell fn rollback NAME`.
 
       - alert: QuellEventsUnread
         expr: increase(quell_function_events_total{outcome="unread"}[10m]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.function }} does not understand what it is sent'
+          summary: '{{ $labels.function }} receives events that it does not understand'
           description: >-
-            An e-mail service reports events whose names or addresses this function does not find;
-            there may be opt-outs among them. A request of which nothing was understood got 422: the
-            service shows it as failed, and most send it again for some hours. First:
-            `quell fn status`; then look at the service's own log of the webhook, add its words to
-            the function, and deploy it.
+            An e-mail provider sends events whose type or address this function does not recognize,
+            and some may be opt-outs. A request with no recognized event gets 422, and most
+            providers retry it for some hours. First: `quell fn status`; then find the events in the
+            provider's webhook log, add support for them to the function, and deploy it.
 
       - alert: QuellFunctionMissing
         expr: quell_function_missing_state > 0
@@ -621,71 +622,72 @@ groups:
         annotations:
           summary: '{{ $labels.function }} runs as built-in on {{ $labels.instance }}'
           description: >-
-            The configuration or the cluster asks for wasm, but the engine or the module cannot be
-            used here; where it is an active `check`, this node allows nothing. First: `quell fn
-            status`, which names the cause.
+            WebAssembly is configured or deployed for this function, but this node cannot use the
+            engine or the module. If the function is an active `check`, the node fails closed.
+            First: `quell fn status`, which names the cause.
 
       - alert: QuellFunctionStateFills
         expr: quell_function_kept_bytes > 0.8 * quell_function_kept_limit_bytes
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: 'what functions keep fills the memory for it on {{ $labels.instance }}'
+          summary: 'function state is near its memory limit on {{ $labels.instance }}'
           description: >-
-            Past the limit nothing more is counted, and mail that a function would have to count is
-            withheld. First: `quell fn status`, which names the function; then raise `state_memory`
-            on every node, one after the other, or shorten the lifetime in its manifest.
+            At the limit, the node cannot count more messages and denies checks that need counting.
+            First: `quell fn status`, which names the function; then raise `state_memory` on one
+            node at a time, or shorten the state lifetime in function.yaml.
 
       - alert: QuellFunctionStateRefuses
         expr: increase(quell_function_counted_total{outcome="full"}[5m]) > 0
         labels: {severity: page}
         annotations:
-          summary: 'mail is withheld on {{ $labels.instance }}: no room to count it'
+          summary: '{{ $labels.instance }} denies checks because it cannot count more messages'
           description: >-
-            A function counts messages, and this node has no memory left for that, or more than
-            10,000 a second to write. First: `quell fn status`; then compare
-            `quell_function_kept_bytes` with its limit and raise `state_memory`, or, with room
-            left, spread checks over more nodes.
+            A function counts messages, and this node has run out of memory for the counts or must
+            write more than 10,000 per second. First: `quell fn status`; then compare
+            `quell_function_kept_bytes` with its limit. Raise `state_memory` if it is reached;
+            otherwise spread checks over more nodes.
 
       - alert: QuellFunctionClockAhead
         expr: quell_function_kept_ahead_nodes > 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: 'mail is withheld on {{ $labels.instance }}: clocks differ by more than a minute'
+          summary: '{{ $labels.instance }} denies checks because clocks differ by more than a minute'
           description: >-
-            A function counts messages, and another node, `peer.id` in the log of this one, has counted
-            some in what is the future here. First: `chronyc tracking` on both, and set the wrong clock
-            right. If it was ahead, also stop its node, remove `handlers.mdb` from its data directory
-            and start it again.
+            A function counts messages, and another node (`peer.id` in this node's log) has sent
+            counts dated in the future. First: `chronyc tracking` on both nodes, and correct the
+            wrong clock. If that clock was ahead, also stop its node, remove `handlers.mdb` from its
+            data directory and start it again.
 
       - alert: QuellMassBounces
         expr: max(quell_bounce_probation_domains) > 0
         labels: {severity: page}
         annotations:
-          summary: 'a provider calls very many people unknown; their bounces are on probation'
+          summary: 'a provider reports very many unknown recipients; their bounces are on probation'
           description: >-
-            Its people get no marketing for 14 days. First: `journalctl -u quell -g probation` names
-            the domain, on the nodes that take bounces. Pause mail to it. If the provider was at
-            fault, `quell undo` takes the bounces back once it is well again.
+            The bounced recipients get no marketing mail for 14 days. First: `journalctl -u quell -g
+            probation` on the nodes that receive bounces, which names the domain. Pause mail to that
+            domain. If the provider was at fault, remove the bounces with `quell undo` once it has
+            recovered.
 
       - alert: QuellFunctionReverted
         expr: max by (function) (quell_function_reverted_state) > 0
         labels: {severity: ticket}
         annotations:
-          summary: 'voters took back a version of {{ $labels.function }}'
+          summary: 'a version of {{ $labels.function }} was rolled back automatically'
           description: >-
-            Its breakers opened on a majority of voters; the version before, or the one beside the
-            canary, serves. No request failed for it. First: `quell fn status`, which names who voted
-            and why, then `quell fn logs NAME`.
+            The version's circuit breaker opened on a majority of voters, so the previous version
+            now handles all requests. No request failed because of it. First: `quell fn status`,
+            which shows the voters and their reasons, then `quell fn logs NAME`.
 
       - alert: QuellShadowLoosens
         expr: increase(quell_function_loosened_total[10m]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: 'a shadow of {{ $labels.function }} would allow what is denied'
+          summary: 'a shadow of {{ $labels.function }} allows checks that the active version denies'
           description: >-
-            Nothing was allowed for it: a shadow's answers are thrown away, and it cannot be
+            No mail was affected, because a shadow's results are discarded. This version cannot be
             promoted. First: `quell fn status`, then `quell fn shadow NAME --percent 0`.
 
       - alert: QuellFunctionBehind
@@ -697,5 +699,6 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} runs an older version of {{ $labels.function }}'
           description: >-
-            Other nodes have activated a later version. This one is cut off, or cannot prepare it; it
-            goes on with what it has. First: `quell fn status`, which names the cause for each node.
+            Other nodes have activated a later version. This node is cut off or cannot prepare that
+            version, and keeps running the older one. First: `quell fn status`, which names the
+            cause for each node.

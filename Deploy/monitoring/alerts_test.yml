@@ -26,12 +26,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, instance: n1}
             exp_annotations:
-              summary: n1 answers unknown to 1% of checks
+              summary: n1 returns unknown for 1% of checks
               description: >-
-                The node cannot prove that its list is fresh, so it allows nothing that it does not know;
-                senders hold their mail back. No opt-out is lost. Find out whether the lease is invalid
-                or the loops miss marks, and take the node out of the balancer if others are well.
-                First: `quell status`.
+                The node cannot confirm that its data is up to date, so it fails closed and senders
+                hold back mail. No opt-out is lost. Check whether the lease is invalid or a worker
+                thread is missing changes. If other nodes are healthy, remove this one from the load
+                balancer. First: `quell status`.
 
   - name: the proof grows old
     interval: 15s

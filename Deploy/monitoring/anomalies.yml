@@ -24,11 +24,11 @@ groups:
         for: 10m
         labels: {severity: page}
         annotations:
-          summary: 'hardly anybody unsubscribes: {{ $value | humanize }} clicks a second'
+          summary: 'unusually few recipients unsubscribe: {{ $value | humanize }} clicks per second'
           description: >-
-            Less than a fifth of the clicks that came a week ago. Either no mail goes out, or links lead
-            nowhere: DNS, the certificate, the balancer, a template without its link.
-            First: `curl -sv https://PUBLIC_URL/livez`; then click the link of a mail that went out today.
+            The rate is under a fifth of that of a week ago. Either no mail is being sent or the
+            links are broken: check DNS, the certificate, the load balancer and the mail template.
+            First: `curl -sv https://PUBLIC_URL/livez`; then test the link in a message sent today.
 
       - alert: QuellClicksMany
         expr: |
@@ -37,12 +37,11 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $value | humanize }} people a second unsubscribe, over five times as many as a week ago'
+          summary: '{{ $value | humanize }} recipients per second unsubscribe, over five times as many as a week ago'
           description: >-
-            Usually a mail to people who did not ask for it, or a scanner that clicks every link. Find the
-            message before the next one goes out.
-            First: `curl -sH "Authorization: Bearer KEY" 'n1:8100/v1/changes?after=$&wait=10s'`, which names
-            the topics that they leave.
+            The usual causes are unsolicited mail and a scanner that clicks every link. Identify the
+            message before the next one is sent. First: `curl -sH "Authorization: Bearer KEY"
+            'n1:8100/v1/changes?after=$&wait=10s'`, which shows the affected topics.
 
       - alert: QuellAnswersSlower
         expr: |
@@ -53,8 +52,9 @@ groups:
         annotations:
           summary: 'writes take {{ $value | humanizeDuration }}, over three times as long as a week ago'
           description: >-
-            A disk that wears out, a neighbour on the machine, a longer way between voters.
-            First: `quell status`; then compare the log commits of the nodes on the dashboard.
+            Common causes are a worn disk, another workload on the machine, and higher latency
+            between voters. First: `quell status`; then compare the log commits of the nodes on the
+            dashboard.
 
       - alert: QuellSpreadSlower
         expr: |
@@ -63,7 +63,7 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: 'opt-outs reach the last node after {{ $value | humanizeDuration }}, over three times as late as a week ago'
+          summary: 'opt-outs take {{ $value | humanizeDuration }} to reach all nodes, over three times as long as a week ago'
           description: >-
-            One node, or the way to it, is slower than it was. Nobody is written to by mistake for it.
-            First: `quell status`, which names who is behind.
+            One node, or the network path to it, has become slower. Checks still respect the
+            staleness bound. First: `quell status`, which shows the nodes that are behind.

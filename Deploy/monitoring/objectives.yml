@@ -112,10 +112,10 @@ groups:
             and on (objective) quell:errors:ratio_rate5m > on (objective) 14.4 * quell:errors:budget
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.objective }}: {{ $value | humanizePercentage }} was bad in the last 1h'
+          summary: '{{ $labels.objective }}: {{ $value | humanizePercentage }} missed the objective in the last hour'
           description: >-
-            Going on like this spends what a month allows in 2 days. Other alerts usually name the cause.
-            First: `quell doctor`.
+            At this rate, the monthly error budget is used up in 2 days. Other alerts usually name
+            the cause. First: `quell doctor`.
 
       - alert: QuellBudgetBurns
         expr: |
@@ -123,10 +123,10 @@ groups:
             and on (objective) quell:errors:ratio_rate30m > on (objective) 6 * quell:errors:budget
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.objective }}: {{ $value | humanizePercentage }} was bad in the last 6h'
+          summary: '{{ $labels.objective }}: {{ $value | humanizePercentage }} missed the objective in the last 6 hours'
           description: >-
-            Going on like this spends what a month allows in 5 days. Other alerts usually name the cause.
-            First: `quell doctor`.
+            At this rate, the monthly error budget is used up in 5 days. Other alerts usually name
+            the cause. First: `quell doctor`.
 
       - alert: QuellBudgetShrinks
         expr: |
@@ -134,7 +134,7 @@ groups:
             and on (objective) quell:errors:ratio_rate6h > on (objective) 1 * quell:errors:budget
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.objective }}: {{ $value | humanizePercentage }} was bad in the last 3d'
+          summary: '{{ $labels.objective }}: {{ $value | humanizePercentage }} missed the objective in the last 3 days'
           description: >-
-            Going on like this spends what a month allows in a month. Other alerts usually name the cause.
-            First: `quell doctor`.
+            At this rate, the monthly error budget is used up within the month. Other alerts usually
+            name the cause. First: `quell doctor`.

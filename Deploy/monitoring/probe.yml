@@ -9,27 +9,28 @@ groups:
         annotations:
           summary: 'a test click from {{ $labels.instance }} does not stop mail'
           description: >-
-            The link was not answered, a node did not deny afterwards, or the probe itself stands still.
-            If no other alert fires, look at what is before the nodes: DNS, certificate, balancer.
-            First: `curl -sv https://PUBLIC_URL/livez`.
+            The test opt-out failed, a node did not deny the recipient afterwards, or the probe has
+            stopped running. If no other alert fires, check DNS, the certificate and the load
+            balancer. First: `curl -sv https://PUBLIC_URL/livez`.
 
       - alert: QuellLinksUnreachable
         expr: probe_success{job="quell-links"} == 0
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: 'nobody outside can unsubscribe: {{ $labels.instance }} does not answer'
+          summary: 'recipients cannot unsubscribe: {{ $labels.instance }} does not respond'
           description: >-
-            DNS, the certificate, the balancer, or all nodes. People who click see an error, and mailbox
-            providers try again only for a while.
-            First: `curl -sv https://PUBLIC_URL/livez`.
+            DNS, the certificate, the load balancer or all nodes have failed. Recipients who click a
+            link see an error, and mailbox providers retry only for a limited time. First: `curl -sv
+            https://PUBLIC_URL/livez`.
 
       - alert: QuellCertificateEnds
         expr: probe_ssl_earliest_cert_expiry{job="quell-links"} - time() < 14 * 86400
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: 'the certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'
+          summary: 'the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
           description: >-
-            It should have been renewed by itself weeks ago. Once it has ended, no link works any more.
-            First: `certbot renew --dry-run`, or what else renews it.
+            Automatic renewal should have replaced it weeks ago. When it expires, all unsubscribe
+            links stop working. First: `certbot renew --dry-run`, or the equivalent for your renewal
+            tool.
