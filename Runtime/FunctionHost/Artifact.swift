@@ -118,7 +118,7 @@ public struct Artifact: Sendable {
     /// Says something of this version to people, which makes it another one: nobody may have signed
     /// it before.
     public mutating func say(_ message: String) throws(LoadError) {
-        guard signatures.isEmpty else { throw .artifact("it is signed as it is") }
+        guard signatures.isEmpty else { throw .artifact("it is already signed") }
         manifest.message = message
         try manifest.check()
     }
@@ -135,7 +135,7 @@ public struct Artifact: Sendable {
         for one in signatures where keys.contains(one.signer) && one.isValid(over: message) {
             return
         }
-        throw .untrusted("it is signed by nobody whom this cluster trusts")
+        throw .untrusted("it is not signed by a key that this cluster trusts")
     }
 
     /// The whole file.
@@ -151,18 +151,20 @@ public struct Artifact: Sendable {
         guard bytes.count <= Limits.artifactBytes else {
             throw .oversized(bytes: bytes.count, limit: Limits.artifactBytes)
         }
-        guard bytes.starts(with: Artifact.magic) else { throw .artifact("no artifact of Quell") }
+        guard bytes.starts(with: Artifact.magic) else {
+            throw .artifact("the file is not a Quell artifact")
+        }
         let parts: Parts
         do throws(DecodeError) {
             parts = try Parts(bytes.span)
-        } catch { throw .artifact("the file is cut or damaged") }
+        } catch { throw .artifact("the file is truncated or damaged") }
         self.init(
             manifest: try Manifest(canonical: parts.manifest),
             wasm: parts.wasm,
             smoke: parts.smoke
         )
         signatures = parts.signatures
-        guard self.bytes == bytes else { throw .artifact("the file is not in its one spelling") }
+        guard self.bytes == bytes else { throw .artifact("the file is not in canonical form") }
     }
 
     /// The members as they lie in the file.

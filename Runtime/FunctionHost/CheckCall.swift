@@ -16,7 +16,7 @@ public struct CheckCall: Sendable {
 
     /// What its author is told of a function that counts and has nothing to count in.
     public static let withoutState =
-        "`.atMost` counts nothing and denies all without `state: {lifetime: 24h}` in function.yaml"
+        "`.atMost` denies every check unless function.yaml has `state: {lifetime: 24h}`"
 
     /// No questions yet.
     public init() {}

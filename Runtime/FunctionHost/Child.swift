@@ -45,8 +45,10 @@ struct Child {
             String(line.hasPrefix("quell: ") ? line.dropFirst(7) : line)
         }
         let signal = status & 0x7f
-        if signal != 0 { return "a child process ended by signal \(signal): \(line ?? "no word")" }
-        return line ?? "a child process ended with \(status >> 8)"
+        if signal != 0 {
+            return "a child process ended by signal \(signal): \(line ?? "no output")"
+        }
+        return line ?? "a child process exited with status \(status >> 8)"
     }
 
     private func start(_ command: [String], _ words: String) throws(LoadError) -> pid_t {
@@ -64,7 +66,7 @@ struct Child {
         var pid: pid_t = 0
         let code = unsafe posix_spawn(&pid, program, &actions, nil, &arguments, &environment)
         for index in unsafe arguments.indices { unsafe free(arguments[index]) }
-        guard code == 0 else { throw .engine("\(program): cannot be started again") }
+        guard code == 0 else { throw .engine("\(program): cannot be started as a child process") }
         return pid
     }
 
@@ -90,11 +92,11 @@ public enum ChildWork {
     public static func run(_ words: [String]) throws(LoadError) -> String? {
         guard words.count >= 3, let profile = Profile(rawValue: words[2]),
             let library = EngineLibrary.find(executable: "/", override: words[1])
-        else { throw .engine("called with the wrong words") }
+        else { throw .engine("called with invalid arguments") }
         switch (words[0], words.count) {
         case ("probe", 5):
             guard let slots = Int(words[3]), let bytes = Int(words[4]) else {
-                throw .engine("no number of slots or bytes")
+                throw .engine("invalid number of slots or bytes")
             }
             try reserve(bytes)
             try library.load()
@@ -105,7 +107,7 @@ public enum ChildWork {
             try compile(from: words[3], to: words[4], profile)
         case ("cost", 7):
             guard let isolation = Isolation(rawValue: words[5]), let millis = Int(words[6])
-            else { throw .engine("no such isolation, or no time") }
+            else { throw .engine("invalid isolation mode or time limit") }
             try library.load()
             let nanos = try CallCost.measure(
                 module: words[3],
@@ -114,7 +116,7 @@ public enum ChildWork {
                 millis: millis
             )
             return "\(nanos)"
-        default: throw .engine("called with the wrong words")
+        default: throw .engine("called with invalid arguments")
         }
         return nil
     }
@@ -123,7 +125,7 @@ public enum ChildWork {
     private static func reserve(_ bytes: Int) throws(LoadError) {
         let flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE
         guard unsafe mmap(nil, bytes, PROT_NONE, flags, -1, 0) != MAP_FAILED else {
-            throw .engine("\(bytes >> 30) GiB of address space are not to be had")
+            throw .engine("cannot reserve \(bytes >> 30) GiB of address space")
         }
     }
 

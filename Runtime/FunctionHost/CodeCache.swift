@@ -43,7 +43,7 @@ struct CodeCache {
                 withIntermediateDirectories: true,
                 attributes: [.posixPermissions: 0o700]
             )
-        } catch { throw .engine("\(folder): cannot be made") }
+        } catch { throw .engine("\(folder): cannot be created") }
     }
 
     private func path(_ digest: String) -> String { "\(folder)/\(digest)-\(engine).code" }

@@ -41,7 +41,7 @@ enum EngineProbe {
             try guest.call([first], isolation, tenant: 1, into: &response)
         } catch { found = error }
         guard found == failure, failure != nil || response == answer else {
-            throw .engine("self-test \(first) under \(isolation.rawValue) went wrong")
+            throw .engine("self-test \(first) under \(isolation.rawValue) failed")
         }
     }
 

@@ -27,8 +27,8 @@ public enum LoadError: Error, Equatable, CustomStringConvertible {
         case .engine(let why): why
         case .oversized(let bytes, let limit): "\(bytes) bytes of wasm, at most \(limit)"
         case .malformed(let why): "not a wasm module: \(why)"
-        case .undeclaredImport(let name): "imports \(name), which no capability gives"
-        case .wrongABI(let why): "not of ABI 1: \(why)"
+        case .undeclaredImport(let name): "imports \(name), which no declared capability provides"
+        case .wrongABI(let why): "does not conform to ABI 1: \(why)"
         case .forbidden(let why): "not permitted: \(why)"
         case .artifact(let why): "not an artifact: \(why)"
         case .untrusted(let why): why

@@ -12,7 +12,7 @@ struct Window: Sendable {
     /// Reads the 32 bytes that `quell_io` points to, and believes none of them.
     init(_ memory: Span<UInt8>, at address: Int) throws(LoadError) {
         guard address >= 0, address <= memory.count - 32 else {
-            throw .wrongABI("`quell_io` points out of the memory")
+            throw .wrongABI("`quell_io` points outside the memory")
         }
         func word(_ index: Int) -> Int {
             (0..<4).reduce(0) { $0 | Int(memory[address + 4 * index + $1]) << (8 * $1) }
@@ -79,7 +79,7 @@ public final class FunctionVersion: Sendable {
         let linkage = try Linkage(module, spec, LogRing())
         let (abi, memory, address) = try FunctionVersion.ask(linkage, spec)
         guard abi == Abi.version else {
-            throw .wrongABI("`quell_abi` answers \(abi), not \(Abi.version)")
+            throw .wrongABI("`quell_abi` returns \(abi), not \(Abi.version)")
         }
         window = try Window(memory.span, at: Int(address))
     }
@@ -95,7 +95,7 @@ public final class FunctionVersion: Sendable {
             let address = try trial.number("quell_io", limits)
             return (abi, trial.image(), address)
         } catch {
-            throw .wrongABI("it fails when it is asked for its ABI: \(error.word)")
+            throw .wrongABI("the call for its ABI version failed: \(error.word)")
         }
     }
 }

@@ -72,29 +72,32 @@ public struct Grants: Equatable, Sendable {
     public func fault(_ kind: FunctionKind, mayStage: Bool) -> (line: String, fix: String)? {
         let most = Limits.grantedNamesCount
         let names = variables.map(\.name) + secrets
-        let rule = "names have 1 to 64 of A-Z 0-9 _, a letter first, and stand here once"
+        let rule = "names must be unique and have 1 to 64 of A-Z 0-9 _, a letter first"
         let isWhole = names.allSatisfy(CallerProof.isSecret) && Set(names).count == names.count
         if !callers.isEmpty {
             if !mayStage || kind != .http {
-                return ("callers", "only a function of kind http that stages has it")
+                return (
+                    "callers",
+                    "only a function of kind http that stages suppressions can have callers"
+                )
             }
             if callers.count > Limits.callersCount {
                 return ("callers", "write \(Limits.callersCount) at most")
             }
         }
         if !headers.isEmpty {
-            if kind != .http { return ("headers", "only a function of kind http sees them") }
+            if kind != .http { return ("headers", "only a function of kind http can read them") }
             if headers.count > most { return ("headers", "write \(most) at most") }
             if !headers.allSatisfy(CallerProof.isHeader) || Set(headers).count != headers.count {
                 return ("headers", "write names of headers, each once")
             }
             let keys = ["authorization"] + callers.compactMap(\.keyHeader)
             if keys.contains(where: headers.contains) {
-                return ("headers", "no function sees the key of who calls; leave it out")
+                return ("headers", "a function cannot read the caller's key; leave it out")
             }
         }
         if !variables.isEmpty {
-            if kind == .check { return ("variables", "a check sees none") }
+            if kind == .check { return ("variables", "a check function cannot read them") }
             if !isWhole { return ("variables", rule) }
             let bytes = variables.reduce(0) { $0 + $1.value.utf8.count }
             if variables.count > most || bytes > Limits.variablesBytes {
@@ -102,17 +105,17 @@ public struct Grants: Equatable, Sendable {
             }
         }
         if !secrets.isEmpty {
-            if kind != .http { return ("secrets", "only a function of kind http sees them") }
+            if kind != .http { return ("secrets", "only a function of kind http can read them") }
             if secrets.count > most { return ("secrets", "write \(most) at most") }
             if !isWhole { return ("secrets", rule) }
         }
         if !routes.isEmpty {
-            if kind == .check { return ("routes", "a check has no paths") }
+            if kind == .check { return ("routes", "a check function has no routes") }
             if kind != .http, !routes.allSatisfy(\.isOpen) {
                 return ("routes", "write `/pages/*` where a link's token follows")
             }
             if routes.count > Limits.routesCount {
-                return ("routes", "write \(Limits.routesCount) at most beside /f/")
+                return ("routes", "write \(Limits.routesCount) at most in addition to /f/")
             }
             if Set(routes).count != routes.count { return ("routes", "write each path once") }
         }

@@ -150,7 +150,7 @@ public struct Manifest: Equatable, Sendable {
         }
         func number(_ at: Int) throws(LoadError) -> Int {
             guard let number = Int(values[at]), number >= 0 else {
-                throw .artifact("`\(Manifest.members[at])` of its manifest is no number")
+                throw .artifact("`\(Manifest.members[at])` of its manifest is not a number")
             }
             return number
         }
@@ -185,13 +185,13 @@ public struct Manifest: Equatable, Sendable {
             grants: try Grants(others)
         )
         self.message = message ?? ""
-        guard canonical == bytes else { throw .artifact("its manifest is not in its one spelling") }
+        guard canonical == bytes else { throw .artifact("its manifest is not in canonical form") }
         try check()
     }
 
     /// What no manifest may say, whoever signed it.
     func check() throws(LoadError) {
-        guard Manifest.isName(spec.name) else { throw .artifact("no name of a function") }
+        guard Manifest.isName(spec.name) else { throw .artifact("invalid function name") }
         let fixed = FunctionKind.allCases.compactMap(\.fixedName)
         guard kind.fixedName.map({ $0 == spec.name }) ?? !fixed.contains(spec.name) else {
             throw .artifact("a function of kind \(kind.rawValue) cannot be named \(spec.name)")
@@ -206,14 +206,15 @@ public struct Manifest: Equatable, Sendable {
             throw .artifact("failure policy \(failure.rawValue) for kind \(kind.rawValue)")
         }
         guard methods.isEmpty == (kind != .http) else {
-            throw .artifact("methods belong to functions of kind http, and to each of them")
+            throw .artifact("`methods` is required for kind http, and not allowed for other kinds")
         }
         if kind == .http, spec.stagedEffects > 0, methods != [.post] {
-            throw .artifact("a function of kind http that stages takes POST alone")
+            throw .artifact("a function of kind http that stages suppressions can accept only POST")
         }
-        guard spec.stateMinutes == 0
-            || kind == .check && Limits.stateMinutes.contains(spec.stateMinutes)
-        else { throw .artifact("state belongs to functions of kind check, for up to 35 days") }
+        guard
+            spec.stateMinutes == 0
+                || kind == .check && Limits.stateMinutes.contains(spec.stateMinutes)
+        else { throw .artifact("only functions of kind check can keep state, for up to 35 days") }
         if let fault = grants.fault(kind, mayStage: spec.stagedEffects > 0) {
             throw .artifact("`\(fault.line)` of its manifest: \(fault.fix)")
         }
@@ -222,6 +223,6 @@ public struct Manifest: Equatable, Sendable {
         }
         guard version.utf8.count <= Limits.versionBytes,
             version.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
-        else { throw .artifact("a version that is no short word") }
+        else { throw .artifact("the version is not a short word") }
     }
 }

@@ -17,7 +17,7 @@ struct ModuleReader {
     var isAtEnd: Bool { at == end }
 
     mutating func byte() throws(LoadError) -> UInt8 {
-        guard at < end else { throw .malformed("cut at byte \(at)") }
+        guard at < end else { throw .malformed("truncated at byte \(at)") }
         defer { at += 1 }
         return bytes[at]
     }
@@ -45,7 +45,7 @@ struct ModuleReader {
     }
 
     mutating func skip(_ count: Int) throws(LoadError) {
-        guard count <= end - at else { throw .malformed("cut at byte \(at)") }
+        guard count <= end - at else { throw .malformed("truncated at byte \(at)") }
         at += count
     }
 

@@ -66,7 +66,9 @@ struct ModuleScan {
 
     private mutating func readTypes(_ section: inout ModuleReader) throws(LoadError) {
         for _ in 0..<(try section.count()) {
-            guard try section.byte() == 0x60 else { throw .malformed("a type of no function") }
+            guard try section.byte() == 0x60 else {
+                throw .malformed("a type that is not a function type")
+            }
             var values: [[UInt8]] = []
             for _ in 0..<2 {
                 let range = try section.sized()
@@ -94,7 +96,9 @@ struct ModuleScan {
 
     private func readTables(_ section: inout ModuleReader) throws(LoadError) {
         for _ in 0..<(try section.count()) {
-            guard try section.byte() == 0x70 else { throw .forbidden("a table of no functions") }
+            guard try section.byte() == 0x70 else {
+                throw .forbidden("a table that does not hold functions")
+            }
             let limits = try section.limits()
             guard max(limits.least, limits.most ?? 0) <= Limits.tableElementsCount else {
                 throw .forbidden("a table of \(limits.least) elements")
@@ -131,7 +135,7 @@ struct ModuleScan {
             }
             guard export.index < functions.count, functions[export.index] < types.count,
                 types[functions[export.index]] == type
-            else { throw .wrongABI("`\(name)` has another type") }
+            else { throw .wrongABI("`\(name)` has the wrong type") }
         }
         guard let memory = exports["memory"], memory.kind == 2, memory.index == 0 else {
             throw .wrongABI("no memory `memory` is exported")

@@ -102,7 +102,7 @@ extension Guest {
             let request: Request
             do throws(AbiError) {
                 request = try Abi.decodeRequest(smoke.request.span)
-            } catch { return "is no request to a link" }
+            } catch { return "is not a request to a link" }
             _ = try LinkAnswer.judged(response, request, version.spec)
         }
         if version.spec.kind == .check, version.spec.stateMinutes == 0,
@@ -168,7 +168,7 @@ extension Guest {
             }
             guard mine.body != theirs.body else { return nil }
             return "body \"\(text(mine.body))\", expected \"\(text(theirs.body))\""
-        } catch { return "the expected answer is no answer" }
+        } catch { return "the expected response is malformed" }
     }
 
     private func text(_ bytes: [UInt8]) -> String {

@@ -32,7 +32,8 @@ enum Keys {
         if !opened.registers.isEmpty { return try unlocked(config, opened, keys) }
         guard opened.restored == nil || !config.join.isEmpty else {
             throw .configuration(
-                "\(config.dataDirectory): restored and without registers; use an empty directory"
+                "\(config.dataDirectory): was restored and has no replicated settings; use an "
+                    + "empty directory"
             )
         }
         guard config.bootstrap || !config.join.isEmpty else {
@@ -127,7 +128,7 @@ enum Keys {
         // One that was stopped while it joined may lack the secret under a later key as yet.
         guard keys.secret != nil || !keys.isSealed || opened.isJoining else {
             throw .configuration(
-                "\(config.clusterKeyFile): does not open \(config.dataDirectory); it belongs to "
+                "\(config.clusterKeyFile): does not decrypt \(config.dataDirectory); it belongs to "
                     + "another cluster, or lacks the key that this node had when it stopped"
             )
         }

@@ -209,8 +209,8 @@ public enum Node {
             try BackupRun.remove(BackupRun.proofPath(config.dataDirectory))
             if config.isCache, !opened.isJoining || opened.marksCount > 0 {
                 throw NodeFailure.configuration(
-                    "\(config.dataDirectory): has the marks of a node that holds all; give a cache "
-                        + "node a directory of its own"
+                    "\(config.dataDirectory): contains the data of a full node; give a cache node "
+                        + "a directory of its own"
                 )
             }
             let keeper = MarkKeeper(filter: try opened.takeFilter())
@@ -286,31 +286,31 @@ public enum Node {
         )
         if parts.config.isAdminOpen {
             log.warning(
-                "the admin port is open beyond this machine: set admin_listen to 127.0.0.1",
+                "the admin port is open to other hosts: set admin_listen to 127.0.0.1",
                 ["admin.address": "\(parts.config.adminHost):\(parts.config.adminPort)"]
             )
         }
         if let why = opened.restored {
-            log.warning("restored directory: no lease, checks answer unknown", ["cause": why])
+            log.warning("restored directory: no lease, checks return unknown", ["cause": why])
         }
-        if opened.isProving { log.notice("the marks are read while this node serves", [:]) }
+        if opened.isProving { log.notice("verifying suppression records in the background", [:]) }
         if opened.damage.isUnequal {
-            log.warning("the marks are not those that this node wrote: run `quell repair`", [:])
+            log.warning("stored records differ from what this node wrote: run `quell repair`", [:])
         }
         if !opened.damage.isEmpty {
             log.warning(
-                "damaged values: no lease, checks answer unknown",
+                "damaged values: no lease, checks return unknown",
                 ["marks.damaged": "\(opened.damage.marks)"]
             )
         }
         for (register, fault) in parts.refused {
             log.warning(
-                "a setting on the disk is not believed",
+                "a stored setting is not trusted",
                 ["register.name": register.printableName, "cause": fault.words]
             )
         }
         for name in parts.catalog.unusable {
-            log.warning("a register cannot be used", ["register.name": name])
+            log.warning("a replicated setting cannot be used", ["register.name": name])
         }
     }
 

@@ -48,7 +48,7 @@ enum PortOwner {
         }
         let port = address.split(separator: ":").last.flatMap { UInt16($0) }
         guard let port, listeningInode(port) != nil else { return "" }
-        return " by a process that only root can see into, such as another node"
+        return " by a process that only root can inspect, such as another node"
     }
 
     private static func find(_ address: String) -> String {

@@ -114,7 +114,7 @@ final class AnswerParser {
     func finish() -> Progress {
         let code = unsafe llhttp_finish(&cell.pointee.parser)
         guard code == HPE_OK || code == HPE_PAUSED, unsafe cell.pointee.isWhole else {
-            return .broken("the answer was cut")
+            return .broken("the answer was truncated")
         }
         unsafe cell.pointee.answer.keepsAlive = false
         return whole(trailing: 0)
@@ -130,8 +130,8 @@ final class AnswerParser {
         if code == HPE_USER {
             return "the answer is longer than \(limits.answerBytes) bytes"
         }
-        guard let name = unsafe llhttp_errno_name(code) else { return "what came is not HTTP" }
-        return unsafe "what came is not HTTP (\(String(cString: name)))"
+        guard let name = unsafe llhttp_errno_name(code) else { return "the response is not HTTP" }
+        return unsafe "the response is not HTTP (\(String(cString: name)))"
     }
 
     private static func install(_ settings: inout llhttp_settings_t) {

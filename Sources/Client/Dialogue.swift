@@ -30,7 +30,7 @@ final class Dialogue {
         while true {
             while end < bytes.count, bytes[end] != 0x0A { end += 1 }
             if end < bytes.count { break }
-            guard end - at < 65_536 else { throw .malformedAnswer("\(name): a line without end") }
+            guard end - at < 65_536 else { throw .malformedAnswer("\(name): a line is too long") }
             end -= at
             try read()
         }

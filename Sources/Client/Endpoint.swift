@@ -26,7 +26,7 @@ struct Endpoint: Equatable, Sendable {
         guard isURL || scheme == nil, let number, !host.isEmpty,
             host.utf8.allSatisfy(Endpoint.isHostByte)
         else {
-            throw .invalidAddress("\(address) is no address of a node; write host:port")
+            throw .invalidAddress("\(address) is not a node address; write host:port")
         }
         self.host = String(host)
         self.port = String(number)

@@ -158,7 +158,7 @@ public struct ListReader: ~Copyable {
         for at in batch.rows.indices {
             let row = batch.rows[at]
             if scratch != nil, row.person == nil, !row.isAlternative, !isAddress(at, batch) {
-                let why = "no e-mail address; correct it"
+                let why = "not an e-mail address; correct it"
                 piece.rejected.append(RejectedRow(line: row.line, why: why))
             } else if isAudience {
                 piece.invite(row, batch.text.span)

@@ -112,11 +112,12 @@ extension QuellClient {
                 )
             }
             guard remaining < before else {
-                let why = "Settings are written faster than they are signed again, and nothing is "
+                let why = "Settings are changing faster than they can be re-signed, so nothing is "
                 throw .refused(
                     status: 409,
                     title: "Conflict",
-                    detail: why + "retired yet; close the admin ports to others, and ask again."
+                    detail: why
+                        + "retired yet; close the admin ports to other clients, and try again."
                 )
             }
             before = remaining

@@ -161,7 +161,7 @@ extension ListPiece {
     /// Adds somebody of an audience.
     mutating func invite(_ row: ListRow, _ text: Span<UInt8>) {
         guard row.person == nil else {
-            let why = "a digest in place of an address; name the address itself"
+            let why = "a recipient hash in place of an address; name the address itself"
             return rejected.append(RejectedRow(line: row.line, why: why))
         }
         let bytes = text.extracting(row.address)

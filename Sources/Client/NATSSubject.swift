@@ -89,7 +89,7 @@ public final class NATSSubject {
                 throw line.contains("uthoriz") ? .notPermitted(why) : .unreachable(why)
             case "MSG", "HMSG", "INFO", "PONG": return words
             case "+OK": continue
-            default: throw .malformedAnswer("\(endpoint.authority): is no NATS server")
+            default: throw .malformedAnswer("\(endpoint.authority): is not a NATS server")
             }
         }
     }
@@ -101,7 +101,7 @@ public final class NATSSubject {
         }
         let open = try Dialogue(to: endpoint, limits: limits)
         guard try next(open).first == "INFO" else {
-            throw .malformedAnswer("\(endpoint.authority): is no NATS server")
+            throw .malformedAnswer("\(endpoint.authority): is not a NATS server")
         }
         inbox = "_INBOX.\(String(UInt64.random(in: .min ... .max), radix: 36))"
         var hello: [UInt8] = []

@@ -36,7 +36,7 @@ public final class QuellClient {
     ) throws(ClientError) {
         let endpoint = try Endpoint(address)
         guard key.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
-            throw .invalidAddress("the key holds characters that no key has; copy it again")
+            throw .invalidAddress("the key contains invalid characters; copy it again")
         }
         self.endpoint = endpoint
         self.key = key

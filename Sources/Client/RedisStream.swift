@@ -126,7 +126,7 @@ public final class RedisStream {
         case UInt8(ascii: "$"):
             guard let count = Int(rest), count >= 0 else { return .null }
             return .text(try open.take(count))
-        default: throw .malformedAnswer("\(endpoint.authority): is no Redis server")
+        default: throw .malformedAnswer("\(endpoint.authority): is not a Redis server")
         }
     }
 }

@@ -40,11 +40,11 @@ public enum RegisterFault: Equatable, Sendable {
     /// For the log.
     public var words: String {
         switch self {
-        case .malformed: "the value does not fit the name"
+        case .malformed: "the value does not match the setting's name"
         case .unsigned: "no valid signature"
-        case .stranger: "signed by nobody who is an admin"
+        case .stranger: "not signed by an admin key"
         case .retired: "signed by a key that was retired"
-        case .second: "it is written once, and has another value"
+        case .second: "it is immutable and already has another value"
         }
     }
 }

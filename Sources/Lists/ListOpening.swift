@@ -21,10 +21,10 @@ public enum ForeignFile: Sendable, Equatable {
     /// Names it, and the way out.
     var advice: String {
         switch self {
-        case .workbook(let name): "\(name), no text; save it as CSV (UTF-8)"
+        case .workbook(let name): "\(name), not text; save it as CSV (UTF-8)"
         case .archive(let name): "\(name); unpack it and import the lists in it"
         case .compressed(let name): "compressed with \(name); unpack it, or compress it with gzip"
-        case .document(let name): "\(name), no list; export the addresses as CSV (UTF-8)"
+        case .document(let name): "\(name), not a list; export the addresses as CSV (UTF-8)"
         }
     }
 }

@@ -51,19 +51,19 @@ public enum RowFault: Error, Equatable, Sendable, CustomStringConvertible {
             "no column holds e-mail addresses\(Self.listed(names)); name it by `column`"
         case .noSuchColumn(let names): "no such column\(Self.listed(names))"
         case .hashes:
-            "hashes in place of addresses, which nobody can turn back; export the addresses"
+            "hashes in place of addresses cannot be imported; export the addresses"
         case .damagedGzip: "the gzip data is damaged or cut off; compress or download it again"
-        case .cutOff: "the JSON ends before its end; export or download it again"
+        case .cutOff: "the JSON is truncated; export or download it again"
         case .noAddress: "no address; every row needs one"
-        case .notAddress: "`address` is no e-mail address"
+        case .notAddress: "`address` is not an e-mail address"
         case .textBehindQuote:
-            "text behind a closing quote; double the quotes inside a quoted field"
+            "text after a closing quote; double the quotes inside a quoted field"
         case .openQuote: "a quoted field is not closed; add the quote that is missing"
         case .lineTooLong: "longer than \(ListLimits.rowBytes) bytes; leave out other columns"
         case .notUTF8: "an address that is not UTF-8, as others are; save the list as UTF-8"
         case .nul: "a NUL byte in the address; save the list as UTF-8 text"
-        case .json(let error): "no JSON: \(error)"
-        case .notObject: "no JSON object; write {\"address\":\"...\"}"
+        case .json(let error): "not JSON: \(error)"
+        case .notObject: "not a JSON object; write {\"address\":\"...\"}"
         }
     }
 

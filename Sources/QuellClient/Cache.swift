@@ -64,7 +64,7 @@ final class KeptAllows: Sendable {
 
     init(_ cache: Cache, key: String, freshFor: Duration) throws(QuellError) {
         guard !cache.nodes.isEmpty, cache.size > 0 else {
-            throw QuellError(["a cache has nodes, and a size above 0"])
+            throw QuellError(["a cache needs at least one node and a size above 0"])
         }
         nodes = try cache.nodes.map { node throws(QuellError) in
             let url = URL(string: node.contains("//") ? node : "redis://" + node)

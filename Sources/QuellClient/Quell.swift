@@ -129,7 +129,7 @@ public final class Quell: Sendable {
             answers[index] = Answer(addresses[index], .send, freshFor: left)
         }
         var nodes = order.next()
-        var cause = "no node can vouch for what it knows now"
+        var cause = "no node can confirm that its data is up to date"
         while !nodes.isEmpty {
             let open = addresses.indices.filter { answers[$0] == nil }
             if open.isEmpty { break }

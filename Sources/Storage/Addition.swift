@@ -103,7 +103,7 @@ extension ReadTransaction {
         switch try read(key, in: tables[keyPath: table.path], into: &buffer) {
         case .intact: return true
         case .absent: return false
-        case .damaged: throw .corrupt("a value of the table `\(table)` does not fit its checksum")
+        case .damaged: throw .corrupt("a value of the table `\(table)` does not match its checksum")
         }
     }
 

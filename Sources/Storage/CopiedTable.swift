@@ -61,7 +61,7 @@ extension ReadTransaction {
             return !isDamaged && body(key, value.extracting(0..<count))
         }
         guard !isDamaged else {
-            throw .corrupt("a value of the table `\(table)` does not fit its checksum")
+            throw .corrupt("a value of the table `\(table)` does not match its checksum")
         }
         return isEnd
     }

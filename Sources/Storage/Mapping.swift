@@ -48,7 +48,7 @@ final class Mapping: Sendable {
             switch code {
             case EACCES, EROFS, EPERM: throw StorageError.readOnly(path: path)
             case MDB_INVALID, MDB_CORRUPTED:
-                throw StorageError.corrupt("\(path) is no LMDB file, or a damaged one")
+                throw StorageError.corrupt("\(path) is not an LMDB file, or is damaged")
             case MDB_VERSION_MISMATCH:
                 throw StorageError.unsupported(
                     "\(path) was written by another version of LMDB: use the one that wrote it"

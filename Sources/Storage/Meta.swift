@@ -101,7 +101,7 @@ public enum Format {
 
     /// Refuses what a newer version wrote, and what is too old.
     static func admit(_ found: UInt64, newest: UInt64) throws(StorageError) {
-        guard found > 0 else { throw .corrupt("the data names disk format 0, which never was") }
+        guard found > 0 else { throw .corrupt("the data has the invalid disk format 0") }
         let number = UInt32(truncatingIfNeeded: found)
         let ours = UInt32(truncatingIfNeeded: newest)
         guard found <= newest else { throw .newerFormat(found: number, supported: ours) }

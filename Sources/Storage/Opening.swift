@@ -85,7 +85,7 @@ extension Opening {
             try setAside(directory, log, as: aside)
             log = try openLog(directory, options, owner)
             logIdentity = nil
-            doubt = "log.mdb belongs to another store; it now lies in \(aside)"
+            doubt = "log.mdb belongs to another store; it was moved to \(aside)"
         }
         let created = stateIdentity == nil && (logIdentity == nil || logIdentity?.epoch == 0)
         if stateIdentity == nil && !created { doubt = doubt ?? "state.mdb was missing" }
@@ -167,7 +167,9 @@ extension Opening {
         let nodeID = try randomBits() | 1  // never 0, which names no node
         let counter = Epoch(raw: max(state?.epoch ?? 0, log?.epoch ?? 0)).counter
         guard counter < .max else {
-            throw .unsupported("\(directory) was started 2^32 times: let the node join as empty")
+            throw .unsupported(
+                "\(directory) was started 2^32 times: rejoin with an empty directory"
+            )
         }
         let random = UInt32(truncatingIfNeeded: try randomBits())
         return Identity(
@@ -217,8 +219,7 @@ extension Opening {
         try Format.admit(format, newest: options.format)
         guard try transaction.number(.filling, in: meta) == nil else {
             throw .unsupported(
-                "the data directory was being restored, and that did not end: remove it, and "
-                    + "restore again"
+                "the restore of this data directory did not finish: remove it, and restore again"
             )
         }
         guard let storeID = try transaction.number(.storeID, in: meta),

@@ -69,7 +69,7 @@ final class OwnerLock: Sendable {
             throw systemError("stat", path: directory)
         }
         guard about.st_mode & S_IFMT == S_IFDIR else {
-            throw .unsupported("\(directory) is no directory: name another one")
+            throw .unsupported("\(directory) is not a directory: name another one")
         }
         // Root may write everywhere; a directory whose owner took the bit away is meant not to
         // change.
@@ -82,8 +82,8 @@ final class OwnerLock: Sendable {
         }
         if let name = remoteFileSystem(UInt32(truncatingIfNeeded: system.f_type)) {
             throw .unsupported(
-                "\(directory) lies on \(name), where locks and memory maps cannot be trusted: "
-                    + "use a directory on a local disk"
+                "\(directory) is on \(name), where locks and memory maps cannot be trusted: use a "
+                    + "directory on a local disk"
             )
         }
     }

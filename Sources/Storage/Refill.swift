@@ -144,7 +144,7 @@ public struct Refill {
         }
         guard scan.digest == expected ?? scan.digest, scan.damagedCount == 0, scan.strangeCount == 0
         else {
-            throw .corrupt("the marks that were written are not those of the backup")
+            throw .corrupt("the restored records differ from those in the backup")
         }
         let meta = opening.state.tables.meta
         let transaction = try WriteTransaction(opening.state.environment)
@@ -170,7 +170,7 @@ extension CopiedTable {
         case .held:
             guard let (origin, ours) = decodedIntervals(stored),
                 let (_, theirs) = decodedIntervals(try sibling(stored, value))
-            else { throw .corrupt("a held set cannot be read") }
+            else { throw .corrupt("the set of stored write IDs cannot be read") }
             var held = HeldSet()
             for interval in ours + theirs { held.insert(interval, of: origin) }
             for interval in held.entries.first?.intervals ?? [] {
@@ -180,13 +180,13 @@ extension CopiedTable {
         case .marks:
             guard var mark = decodedMark(stored),
                 let other = decodedMark(try sibling(stored, value))
-            else { throw .corrupt("a mark cannot be read") }
+            else { throw .corrupt("a suppression record cannot be read") }
             mark.merge(other)
             mark.encode(into: &out)
         case .registers:
             guard let ours = decodedRegister(stored),
                 let theirs = decodedRegister(try sibling(stored, value))
-            else { throw .corrupt("a register cannot be read") }
+            else { throw .corrupt("a replicated setting cannot be read") }
             (theirs.wins(over: ours) ? theirs : ours).encode(into: &out)
         case .index:
             // A list leads to all its marks, and who was led to one of them alone would take the

@@ -61,10 +61,11 @@ extension StorageError: CustomStringConvertible {
         case .full:
             return "no space left for the data: free some on its disk; writes resume by themselves"
         case .io(let call, let code):
-            return "\(call) failed, \(reason(of: code)): the disk can no longer be trusted; "
-                + "replace it and let this node join as empty"
+            return
+                "\(call) failed, \(reason(of: code)): the disk can no longer be trusted; replace "
+                + "it and rejoin with an empty directory"
         case .corrupt(let what):
-            return "\(what): set the data directory aside and let this node join as empty"
+            return "\(what): set the data directory aside and rejoin with an empty one"
         case .other(let call, let code):
             return "\(call) failed, \(reason(of: code)): restart the node; "
                 + "if it happens again, report it with this line"
@@ -97,7 +98,7 @@ func systemError(_ call: StaticString, path: String) -> StorageError {
     case ENOSPC, EDQUOT: return .full
     case EIO: return .io(call: call, code: code)
     case ENOENT, ENOTDIR:
-        return .unsupported("\(path) is no directory: create it, or name another one")
+        return .unsupported("\(path) is not a directory: create it, or name another one")
     default: return .other(call: call, code: code)
     }
 }

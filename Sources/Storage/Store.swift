@@ -249,12 +249,12 @@ public final class Store: Sendable {
             restored = restored ?? "\(damage.logRecords) records of the log could not be read back"
         }
         if damagedOrigins > 0 {
-            restored = restored ?? "the held sets of \(damagedOrigins) origins are damaged"
+            restored = restored ?? "the stored write IDs of \(damagedOrigins) origins are damaged"
         }
         // What the log said of a doubt before this start does not take this start's back.
         if let restored { try opening.state.write(doubt: restored) }
         let (notes, areWhole) = try opening.state.notes()
-        if !areWhole { restored = restored ?? "what this node promised as a voter is damaged" }
+        if !areWhole { restored = restored ?? "this node's stored votes are damaged" }
         let segments = try opening.beginSegments(
             segmentsFound,
             after: checkpoint.watermark,

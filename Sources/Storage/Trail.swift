@@ -89,7 +89,7 @@ extension ReadTransaction {
             if acts.count >= limit { next = Array(bytes.dropFirst(Act.prefix.count)) }
             return next == nil && !isDamaged
         }
-        guard !isDamaged else { throw .corrupt("an entry of the trail is damaged") }
+        guard !isDamaged else { throw .corrupt("an entry of the audit log is damaged") }
         return (acts, next)
     }
 }

@@ -51,7 +51,7 @@ public enum MessageLint {
             return finding("has no URL in <>; write it as `quell link` prints it")
         }
         if urls.contains(where: { $0[0].contains { $0.isWhitespace } }) {
-            return finding("is folded inside <>; a link must stand on one line")
+            return finding("is folded inside <>; a link must be on one line")
         }
         let web = urls.filter { $0[0].lowercased().hasPrefix("https://") }
         guard web.isEmpty else { return [] }
@@ -63,8 +63,8 @@ public enum MessageLint {
         let hasPlain = urls.contains { $0[0].lowercased().hasPrefix("http://") }
         return finding(
             hasPlain
-                ? "has an http link; providers take https alone: set public_url"
-                : "has no https link; a mailto alone makes no one-click button"
+                ? "has an http link; providers accept only https: set public_url"
+                : "has no https link; a mailto link does not enable one-click unsubscribe"
         )
     }
 

@@ -54,7 +54,7 @@ public enum RESPRefusal: UInt8, CaseIterable, Sendable {
         case .inlineSize: "REFUSED Protocol error: too big inline request"
         case .inlineByte: "REFUSED Protocol error: send quotes and control bytes as bulk strings"
         case .stranger: "REFUSED Protocol error: unauthenticated multibulk length"
-        case .commandTime: "REFUSED Protocol error: the command took too long to come"
+        case .commandTime: "REFUSED Protocol error: the command took too long to arrive"
         case .unfinished: "REFUSED too many large commands are arriving at once; send smaller ones"
         case .crossProtocol, .authTime: nil
         }

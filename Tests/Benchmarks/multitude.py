@@ -17,7 +17,7 @@ STEPS = (0.01, 0.1, 0.5, 1.0)
 """Parts of the list at which the rate so far is noted."""
 
 GOAL_ROWS = 150_000
-PROVED = "every mark was read"
+PROVED = "all suppression records were verified"
 
 
 def checks(node: cluster.Node, marks: int) -> str:
@@ -76,7 +76,7 @@ def start_rows(node: cluster.Node, marks: int) -> list[Row]:
         rows.append(Row(
             "z", f"start after {name} to the first fresh verdict", f"{seconds:.2f} s",
             goal="<= 3 s", is_met=seconds <= 3))
-    if "the marks are read while" not in node.log.read_text(encoding="utf-8"):
+    if "verifying suppression records" not in node.log.read_text(encoding="utf-8"):
         return rows
     rows.append(Row("z", "SISMEMBER while every mark is read", checks(node, marks)))
     cluster.eventually(

@@ -45,7 +45,7 @@ def test_a_copy_stops_itself_and_its_original_alone(copied):
         eventually(lambda node=node: sees_both(node), f"{node.name} has met both")
         assert Api(node).suppress(address())["durability"] == "quorum"
     for node in (original, copy):
-        eventually(lambda node=node: "under this one's id" in why(node), f"{node.name} says so")
+        eventually(lambda node=node: "using this node's ID" in why(node), f"{node.name} says so")
         problem(Api(node).send(
             "POST", "/v1/suppressions",
             {"address": address(), "stream": "marketing", "topic": "news"}), 503)

@@ -17,7 +17,7 @@ from planted import delete, linked
 ENTER = "\ue007"
 """The Enter key in the WebDriver protocol."""
 
-PAGES = ["Health", "Traffic", "Person", "Functions", "Lists", "Voters and repair"]
+PAGES = ["Health", "Traffic", "Recipient", "Functions", "Lists", "Voters and repair"]
 
 
 @pytest.fixture(scope="module")
@@ -176,11 +176,11 @@ def test_every_page_is_accessible(browser, three, width):
     browser.complaints()
     for page in PAGES:
         go(browser, page)
-        if page == "Person":
+        if page == "Recipient":
             reader = address()
             Api(three.node).suppress(reader)
             browser.write("Address", reader + ENTER)
-            browser.reads("What is stored", "suppressed")
+            browser.reads("Suppression records", "suppressed")
         browser.keep_picture(f"{page.split()[0].lower()}-{width}")
         assert not browser.overflows(), page
         assert browser.complaints() == [], page
@@ -200,10 +200,10 @@ def test_health_names_what_is_wrong(browser, three):
     eventually(lambda: "unreachable" not in browser.text(), "all are reached")
     three.nodes[1].stop()
     try:
-        browser.reads("Voter n2 is not linked.")
+        browser.reads("Voter n2 is not connected.")
     finally:
         three.nodes[1].run()
-    eventually(lambda: "not linked" not in browser.text(), "well again, and the page says so")
+    eventually(lambda: "not connected" not in browser.text(), "well again, and the page says so")
 
 
 @pytest.mark.integration
@@ -212,20 +212,20 @@ def test_lift_a_person_with_evidence(browser, three):
     reader, api = address(), Api(three.node)
     api.suppress(reader)
     enter(browser, three.node, three.admin_key)
-    go(browser, "Person")
+    go(browser, "Recipient")
     browser.write("Address", reader + ENTER)
     browser.reads("deny", "unsubscribe", "marketing:news")
-    browser.press("Lift marketing:news unsubscribe")
+    browser.press("Remove marketing:news unsubscribe")
     browser.press("Cancel")
     assert api.decision(reader) == "deny"
-    browser.press("Lift marketing:news unsubscribe")
-    browser.write("Where that is recorded", "<img src=x onerror=alert(1)>")
-    browser.press("Lift")
-    browser.reads("Lifted: marketing:news, unsubscribe.")
+    browser.press("Remove marketing:news unsubscribe")
+    browser.write("Where the consent is recorded", "<img src=x onerror=alert(1)>")
+    browser.press("Remove")
+    browser.reads("Suppression removed: marketing:news, unsubscribe.")
     eventually(lambda: api.decision(reader) == "allow", "lifted")
     eventually(lambda: api.marks(reader)[0].get("consents"), "the evidence is there")
     browser.write("Address", reader + ENTER)
-    browser.reads("<img src=x onerror=alert(1)>", "double-opt-in", "What happened")
+    browser.reads("<img src=x onerror=alert(1)>", "double-opt-in", "History")
     assert browser.driver.execute_script("return document.images.length") == 0
 
 
@@ -237,12 +237,12 @@ def test_team_finds_no_button_that_changes(browser, three):
     enter(browser, three.node, three.add_key("view"))
     for page in PAGES:
         go(browser, page)
-        if page == "Person":
+        if page == "Recipient":
             browser.write("Address", reader + ENTER)
             browser.reads("suppressed")
         buttons = browser.driver.execute_script(
             "return [...document.querySelectorAll('button')].map(one => one.textContent)")
-        assert set(buttons) <= {"Log out", "Ask"}, (page, buttons)
+        assert set(buttons) <= {"Log out", "Look up"}, (page, buttons)
     browser.press("Log out")
     browser.reads("You are logged out.")
 
@@ -262,19 +262,19 @@ def test_roll_a_function_back(browser, three, tmp_path):
     browser.reads(second[:12], "greet")
     browser.press("Roll back greet")
     browser.press("Roll back")
-    browser.reads(f"greet serves {first[:12]} again.")
+    browser.reads(f"Rolled back greet to {first[:12]}.")
     eventually(lambda: call(three.node.http, "GET", "/f/greet/Ada").text.startswith("Hello"),
                "the first version answers")
 
     deploy(three, folder, "--canary", "10")
     go(browser, "Health")
     go(browser, "Functions")
-    browser.reads("On trial as a canary", "10 %")
+    browser.reads("Running as a canary", "10 %")
     browser.keep_picture("canary")
     assert browser.findings() == []
     browser.press("Promote greet")
     browser.press("Promote")
-    browser.reads("The trial of greet is over.")
+    browser.reads("The canary of greet has ended.")
     eventually(lambda: call(three.node.http, "GET", "/f/greet/Ada").text.startswith("Welcome"),
                "the canary answers everybody")
 
@@ -292,7 +292,7 @@ def test_traffic(browser, fresh):
     browser.resize(1280)
     enter(browser, one.node, one.add_key("view"))
     go(browser, "Traffic")
-    browser.reads("Opt-outs by link\n3 in all", "Checks allowed\n1,200 in all", "0 of 1,203",
+    browser.reads("Opt-outs by link\n3 in total", "Checks allowed\n1,200 in total", "0 of 1,203",
                   "100 %", "2,500")
     bars = browser.driver.execute_script(
         "return [...document.querySelectorAll('figure path')].map(one => one.getBBox().height > 0)")
@@ -317,11 +317,11 @@ def test_repair_with_its_differences(browser, three, tmp_path):
     enter(browser, three.node, three.admin_key)
     go(browser, "Voters and repair")
     browser.press("Compare")
-    browser.reads(f"{planted} marks differ.", "n3")
-    browser.press("Compare and mend")
-    browser.reads(f"{planted} marks differed and are mended.")
+    browser.reads(f"{planted} records differ.", "n3")
+    browser.press("Compare and repair")
+    browser.reads(f"{planted} records differed and were repaired.")
     browser.press("Compare")
-    browser.reads("All nodes are equal.")
+    browser.reads("All nodes have the same records.")
     eventually(victim.is_ready, "n3 trusts itself again")
 
 

@@ -65,8 +65,9 @@ def test_until(api):
 
 
 @pytest.mark.parametrize("until, words", [
-    ("yesterday", "no time"), ("2030-02-30", "no time"), ("2030-01-31T12:00:00", "no time"),
-    (1_900_000_000, "no string"), ("", "no time"), ("2020-01-31", "passed"),
+    ("yesterday", "must be a time"), ("2030-02-30", "must be a time"),
+    ("2030-01-31T12:00:00", "must be a time"),
+    (1_900_000_000, "not a string"), ("", "must be a time"), ("2020-01-31", "passed"),
     ("1970-01-01T00:00:00Z", "passed"), ("2126-01-31", "5 years"), ("9999-12-31", "5 years")])
 def test_no_until(api, until, words):
     """What is no time, has passed or lies absurdly far ahead is refused, and says why."""
@@ -78,7 +79,7 @@ def test_until_of_what_never_ends(api):
     for reason in ("unsubscribe", "hard_bounce", "legal"):
         reader = address()
         answer = ending_at(api, stamp(time.time() + DAY), reason=reason, address=reader)
-        assert f"{reason} never ends" in problem(answer, 400)["detail"]
+        assert f"{reason} never expires" in problem(answer, 400)["detail"]
         assert api.marks(reader) == []
 
 
@@ -111,7 +112,7 @@ def test_the_command_line_has_until(cluster):
     assert told.returncode == 0 and f"until {end}" in told.stdout, told
     assert f"until {end} by api" in quell("show", reader, *at).stdout
     told = quell("suppress", reader, "--stream", "marketing", "--until", end, *at)
-    assert told.returncode != 0 and "never ends" in told.stderr, told
+    assert told.returncode != 0 and "never expires" in told.stderr, told
 
 
 def test_what_a_page_adds_ends_too(fresh, tmp_path):

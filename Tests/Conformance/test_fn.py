@@ -129,7 +129,7 @@ def test_whose_signature_counts(three, tmp_path):
     assert quell("init", str(tmp_path / "strangers")).returncode == 0
     key = str(tmp_path / "strangers" / "deployer.key")
     told = fn(three, "publish", str(folder), "--deployer-key", key, code=77)
-    assert "nobody whom this cluster trusts" in told
+    assert "not signed by a key that this cluster trusts" in told
     public = quell("deployer", "add", key, "--cluster", str(three.file), "--json")
     assert public.returncode == 0, public.stderr
     edit(folder, "function.yaml", "version: 0.1.0", "version: 0.1.1")

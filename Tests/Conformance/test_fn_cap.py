@@ -151,7 +151,7 @@ def test_what_cannot_be_counted_waits(fresh, tmp_path):
     edit(folder, "function.yaml", "    expect: fixtures/marketing.txt\n", "")
     deploy(cluster, folder)
     assert "not_before" in api.check(address())
-    assert "without `state" in fn(cluster, "logs", "check")
+    assert "unless function.yaml has `state" in fn(cluster, "logs", "check")
 
 
 def test_only_what_would_be_allowed_counts(three):

@@ -41,8 +41,8 @@ def section(number, content):
 IMPORTING = EMPTY + section(1, b"\1\x60\0\0") + section(2, b"\1\3env\5abort\0\0")
 HOSTILE = {
     "garbage": (b"\x7fELF" + bytes(100), "not a wasm module"),
-    "undeclared import": (IMPORTING, "imports env.abort, which no capability gives"),
-    "wrong ABI": (EMPTY, "not of ABI 1"),
+    "undeclared import": (IMPORTING, "imports env.abort, which no declared capability provides"),
+    "wrong ABI": (EMPTY, "does not conform to ABI 1"),
     "oversized": (EMPTY + section(0, b"\1x" + bytes(200_000)), "bytes of wasm, at most"),
 }
 

@@ -38,4 +38,4 @@ def test_rules_for_messages_are_tried(tmp_path):
     told = fn(None, "test", str(folder), code=1)
     assert "allow, expected not before 2026-12-23T07:00:00Z" in told, told
     answer.write_text("perhaps\n")
-    assert "`perhaps` is no word about a message" in fn(None, "test", str(folder), code=78)
+    assert "`perhaps` is not a decision" in fn(None, "test", str(folder), code=78)

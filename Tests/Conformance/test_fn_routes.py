@@ -74,7 +74,7 @@ def test_a_function_has_its_own_paths(three, tmp_path):
     everywhere(three, "/pages/shoes/7", "shoes|/pages/shoes/|7||GET")
     edit(shoes, "function.yaml", "/pages/shoes/*", "/pages/offer")
     told = deploy(three, shoes, code=64)
-    assert "/pages/offer is shop's" in told, told
+    assert "/pages/offer belongs to shop." in told, told
     assert say(three.node, "/pages/shoes/7") == "shoes|/pages/shoes/|7||GET"
 
     edit(shop, "function.yaml", "  - path: /pages/offer\n", "  - path: /pages/late\n")

@@ -170,13 +170,13 @@ def test_too_much_in_a_request_is_413(one, tmp_path):
         return asked(one, "/f/webhook", one.api_key, json.dumps(events) + " " * size)
 
     for _ in range(5):
-        assert "128 people" in problem(post(129), 413)["detail"]
+        assert "128 recipients" in problem(post(129), 413)["detail"]
         assert "16384 bytes" in problem(post(1, 16_384), 413)["detail"]
     assert post(128).text == "128 staged.\n"
     edit(folder, "function.yaml", "staged_effects: 128", "staged_effects: 16")
     edit(folder, "function.yaml", "request_bytes: 17408", "request_bytes: 5120")
     deploy(one, folder)
     for _ in range(5):
-        assert "16 people" in problem(post(17), 413)["detail"]
-        assert "This function takes 49" in problem(post(1, 6_000), 413)["detail"]
+        assert "16 recipients" in problem(post(17), 413)["detail"]
+        assert "This function accepts up to 49" in problem(post(1, 6_000), 413)["detail"]
     assert post(16).text == "16 staged.\n"

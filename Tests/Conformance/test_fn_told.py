@@ -122,12 +122,12 @@ def test_the_log_is_followed(told, tmp_path):
 
 
 @pytest.mark.parametrize("line, words", [
-    ("headers: [Authorization]", "no function sees the key"),
-    ("headers: User-Agent", "is no list of plain values"),
+    ("headers: [Authorization]", "cannot read the caller's key"),
+    ("headers: User-Agent", "is not a list of plain values"),
     ("headers: [a b]", "write names of headers"),
     ("variables: {brand: x}", "A-Z 0-9 _"),
-    ("variables: [A]", "is no mapping"),
-    ("secrets: [A, A]", "stand here once"),
+    ("variables: [A]", "is not a mapping"),
+    ("secrets: [A, A]", "must be unique"),
     ("callers: [{proof: basic}]", "only a function of kind http that stages"),
 ])
 def test_a_manifest_that_cannot_be_taken(tmp_path, line, words):

@@ -76,7 +76,7 @@ def test_canary(three, tmp_path):
     assert done["digest"] == canary["canary"]
     for node in three.nodes:
         assert len(tried(node)) == 200
-    assert "is on trial" in fn(three, "promote", "greet", code=64)
+    assert "has no canary or shadow" in fn(three, "promote", "greet", code=64)
 
 
 def test_a_canary_for_links_and_checks_is_sticky_by_recipient(three, tmp_path):
@@ -139,7 +139,7 @@ def test_a_canary_that_always_traps(three, tmp_path):
                    "the generation of the revert", every=0.05)
         assert 'quell_function_reverted_state{function="greet"} 1' in metrics(node)
         assert is_running(node.pid)
-    eventually(lambda: any("taken back by votes" in node.log.read_text(errors="replace")
+    eventually(lambda: any("rolled back by the voters" in node.log.read_text(errors="replace")
                            for node in three.nodes), "the log line")
 
 
@@ -204,7 +204,7 @@ def test_a_shadow_that_loosens_is_not_promoted(three, tmp_path):
 
     eventually(counted, "n3's report on n1", every=0.05)
     words = fn(three, "promote", "check", code=1)
-    assert f"allowed {denied} times what the active one denies" in words, words
+    assert f"allowed {denied} checks that the active version denies" in words, words
     assert f"{denied} would allow more" in fn(three, "status", "check")
     assert function(three.node, "check")["digest"] == first["digest"]
     version = shadow["shadow"][:12]

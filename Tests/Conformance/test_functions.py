@@ -265,10 +265,10 @@ def test_200_with_nothing_staged(deployed, assemble):
 @pytest.mark.parametrize("change, says", [
     (lambda make: make("(i32.const 0)", '(import "env" "exit" (func))'), "imports env.exit"),
     (lambda make: make("(i32.const 0)", '(import "quell1" "log" (func))'), "imports quell1.log"),
-    (lambda make: make("(i32.const 0)", abi=131_072), "answers 131072"),
+    (lambda make: make("(i32.const 0)", abi=131_072), "returns 131072"),
     (lambda make: make("unreachable").replace(b"quell_io", b"quell_oi"), "quell_io"),
     (lambda make: (BUILT / "unsubscribe.wasm").read_bytes() + bytes(100_000), "at most 81920"),
-    (lambda make: (BUILT / "unsubscribe.wasm").read_bytes()[:-7], "cut"),
+    (lambda make: (BUILT / "unsubscribe.wasm").read_bytes()[:-7], "truncated"),
     (lambda make: b"", "not a wasm module"),
 ], ids=["import", "capability", "abi", "export", "oversized", "cut", "empty"])
 def test_what_never_becomes_a_version(deployed, assemble, change, says):

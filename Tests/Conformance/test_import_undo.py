@@ -79,8 +79,9 @@ def test_rows_with_dates_have_those(lists, api):
 
 
 @pytest.mark.parametrize("flags, said", [
-    (["--undo", "yesterday"], "is no time"),
-    (["--undo", "2026-01-01", "--reason", "complaint"], "Only marks of the reason `import`")])
+    (["--undo", "yesterday"], "must be the time"),
+    (["--undo", "2026-01-01", "--reason", "complaint"],
+     "Only suppressions with the reason `import`")])
 def test_what_cannot_be_taken_back(lists, flags, said):
     """Nothing is lifted by half a command."""
     done = lists([address()], *flags)

@@ -75,9 +75,9 @@ def test_a_joiner_allows_nobody_before_it_is_whole(filled):
     assert status["joining"] is None and status["marks"]["count"] == COUNT
     assert dark.decisions(node, readers) == {"deny"}
     assert decisions(node, [stranger]) == ["allow"]
-    eventually(lambda: "joined: the marks" in node.log.read_text(), "the line in the log")
+    eventually(lambda: "joined: this node" in node.log.read_text(), "the line in the log")
     log = node.log.read_text()
-    assert "join.percent=100" in log and "joined: the marks" in log
+    assert "join.percent=100" in log and "joined: this node" in log
 
 
 def test_status_names_a_joiner(filled):

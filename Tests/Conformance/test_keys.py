@@ -129,7 +129,7 @@ def test_two_recovery_keys_at_once_are_told(fresh):
     signed = field(b"recovery/" + founder.hex().encode())
     signed += struct.pack(">QBI", 1, False, len(value)) + value + field(founder)
     offer(node, signed + field(key.sign(b"quell-register-1\0" + signed)))
-    eventually(lambda: "nodes go by different recovery keys" in node.log.read_text(), "it is told")
+    eventually(lambda: "nodes use different recovery keys" in node.log.read_text(), "it is told")
     for rows, code in (([], 0), ([{"id": "ab" * 8, "state": "used"}], 1)):
         with Pretender(lambda _, rows=rows: reply({"recovery_keys": rows})) as other:
             env = admin(node, one.admin_key)
@@ -173,7 +173,7 @@ def test_voters_outlive_the_key_that_named_them(fresh):
     eventually(lambda: fourth.role() == "voter", "n4 votes")
     three.node.stop()
     three.node.run()
-    assert refused(fourth) == 0 and "not believed" not in three.node.log.read_text()
+    assert refused(fourth) == 0 and "not trusted" not in three.node.log.read_text()
 
 
 def own_files(cluster, tmp_path):

@@ -33,7 +33,7 @@ def test_a_good_message():
 
 @pytest.mark.parametrize("field, value, says", [
     ("List-Unsubscribe", "", "quell link"),
-    ("List-Unsubscribe", "<http://u.example.com/u/A>", "https alone"),
+    ("List-Unsubscribe", "<http://u.example.com/u/A>", "only https"),
     ("List-Unsubscribe", "<mailto:a@m.example.com>", "no https link"),
     ("List-Unsubscribe", "=?utf-8?q?=3Chttps=3A//u=2Eexample=2Ecom/u/A?=\r\n =?utf-8?q?A=3E?=",
      "encoded by a mail library"),
@@ -74,7 +74,7 @@ def test_real_signers(tmp_path):
     done = opendkim("")
     assert done.returncode == 1 and "cover List-Unsubscribe-Post" in done.stdout, done
     advice = re.search("`(SignHeaders [^`]+)`", done.stdout)[1]
-    assert advice in (ROOT / "Docs" / "links.md").read_text(encoding="utf-8")
+    assert advice in (ROOT / "Docs" / "sending" / "links.md").read_text(encoding="utf-8")
     assert opendkim(advice + "\n").returncode == 0
     for names, code in ((None, 1), ([name.encode() for name in list(GOOD)[1:]], 0)):
         signature = dkim.sign(

@@ -10,7 +10,7 @@ from api import Api
 from cluster import ROOT, Cluster, address, eventually
 from postfix import Postfix
 
-PAGE = (ROOT / "Docs" / "postfix.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "Docs" / "sending" / "postfix.md").read_text(encoding="utf-8")
 
 
 def settings(cluster: Cluster, beginning: str = "smtpd_recipient") -> str:
@@ -144,14 +144,14 @@ def test_waits_while_nobody_knows(three, tmp_path):
             for node in three.nodes[1:]:
                 node.kill()
             eventually(lambda: Api(three.node).decision(people[0]) == "unknown", "no lease", 20)
-            assert re.match("450 4.3.0 .*Quell: nobody knows", refusal(policy))
+            assert re.match("450 4.3.0 .*Quell: suppression status unknown", refusal(policy))
             for to in (address(), "complaints@m.example.com"):
                 assert re.match("451 4.3.0 .*Temporary lookup failure", refusal(mail, to))
             mail.receive()
             mail.flush()
             eventually(lambda: all(mail.said(one, "deferred (address resolver failure)")
                                    for one in people), "the mail stays", 20)
-            assert re.search("warning: .*Quell: nobody knows", mail.log)
+            assert re.search("warning: .*Quell: suppression status unknown", mail.log)
             three.node.kill()
             assert re.match("451 4.3.5 .*Server configuration problem", refusal(policy))
             assert refusal(mail).startswith("451 ")
@@ -182,8 +182,9 @@ def ask(where: str, question: bytes) -> bytes:
 @pytest.mark.parametrize("place, says", [
     (b"marketing", b"DUNNO"), (b"marketing/news", b"DUNNO"), (b"marketing:news", b"DUNNO"),
     (b"demo@marketing/news", b"DUNNO"), (b"*", b"DUNNO"),
-    (b"", b"no stream is named"), (b"marketting", b"`marketting` is no stream"),
-    (b"other@marketing", b"names no tenant"), (b"marketing/news/more", b"is no stream or topic")])
+    (b"", b"no stream is named"), (b"marketting", b"`marketting` is not a known stream"),
+    (b"other@marketing", b"is not a known tenant"),
+    (b"marketing/news/more", b"is not a known stream or topic")])
 def test_places(node, place, says):
     """What the mail belongs to, as the configuration may say it; a mistake delays the mail."""
     question = (

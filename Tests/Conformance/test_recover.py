@@ -39,7 +39,7 @@ def test_one_voter_goes_on(fresh):
     readers = [clicked(node) for node in three.nodes]
     eventually(lambda: first.status()["marks"]["count"] == len(readers), "n1's disk has all")
     refused = recover(first, "--from", "n1", "--lost", "n2,n3")
-    assert refused.returncode != 0 and "A majority of the voters is there" in refused.stderr
+    assert refused.returncode != 0 and "A majority of the voters is reachable" in refused.stderr
     first.stop()
     only_there = clicked(others[0])
     for node in others:

@@ -131,7 +131,9 @@ def accept(cluster):
 def answers(node, told):
     """A node says what its release would have said."""
     log = node.log.read_text()
-    assert "not believed" not in log and "cannot be used" not in log, log
+    # Releases up to 0.2.0 log "not believed" where later ones log "not trusted".
+    assert "not believed" not in log and "not trusted" not in log, log
+    assert "cannot be used" not in log, log
     assert node.status()["marks"]["count"] == len(told["marks"])
     api = Api(node)
     for asked in told["checks"]:

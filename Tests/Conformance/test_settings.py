@@ -53,7 +53,7 @@ def test_who_can_write_a_disk_can_set_nothing(fresh, foreign):
     plant_settings(ours.node, values)
     ours.node.run()
     is_only_ours(ours.node, other)
-    assert ours.node.log.read_text().count("a setting on the disk is not believed") == len(values)
+    assert ours.node.log.read_text().count("a stored setting is not trusted") == len(values)
 
 
 def test_one_member_can_set_nothing(fresh, foreign):

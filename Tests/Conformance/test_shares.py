@@ -57,7 +57,7 @@ def test_one_tenant_never_has_all_places(one):
         assert answers[:16] == [b""] * 16
         for answer in answers[16:]:
             assert answer.startswith(b"HTTP/1.1 503 "), answer
-            assert b"\r\nRetry-After: 2\r\n" in answer and b"32 places" in answer
+            assert b"\r\nRetry-After: 2\r\n" in answer and b"32 concurrent" in answer
         assert [begin(one.other_key) for _ in range(8)] == [b""] * 8
         done = call(
             one.node.http, "POST", "/v1/import?stream=marketing", f"email\n{address()}\n",

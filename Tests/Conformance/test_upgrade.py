@@ -142,7 +142,8 @@ def test_two_releases_at_once_pull_from_each_other(older, tmp_path):
         become(node, release)
         node.wait_ready()
         assert {found["decision"] for found in Api(node).check_many(readers)} == {"deny"}
-        assert "no version says" not in node.log.read_text()
+        assert "invalid message" not in node.log.read_text()
+        assert "invalid membership packet" not in node.log.read_text()
 
 
 def test_a_peer_outside_the_range_is_refused(older):
@@ -158,9 +159,9 @@ def test_a_peer_outside_the_range_is_refused(older):
         lambda: f"peer.speaks={far - 1} to {far}" in first.log.read_text(), "a line in the log")
     line = next(
         line for line in first.log.read_text().splitlines() if "peer.speaks" in line)
-    assert "speaks none of our versions" in line
+    assert "no protocol version in common" in line
     assert f"node.speaks={NEWEST - 1} " in line
-    eventually(lambda: "speaks none of our versions" in node.log.read_text(), "the other's log")
+    eventually(lambda: "no protocol version in common" in node.log.read_text(), "the other's log")
     assert is_running(node.pid) and not node.is_ready()
 
 

@@ -174,6 +174,6 @@ def test_commands_say_what_is_wrong(three):
     unknown = voters(three, "replace", "n9")
     assert unknown.returncode != 0 and "No voter is called n9" in unknown.stderr
     bound = voters(three, "replace", "n2")
-    assert bound.returncode != 0 and "bound" in bound.stderr
+    assert bound.returncode != 0 and "already a voter" in bound.stderr
     text = voters(three, "list")
     assert text.returncode == 0 and text.stdout.count("seated") == 3

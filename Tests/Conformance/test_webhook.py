@@ -127,7 +127,7 @@ def test_8192_people_and_no_more(hooked):
     assert {result["reason"] for result in Api(hooked.node).check_many(people[:8_192])} == {
         "hard_bounce"}
     more = [{"event": "spamreport", "email": person} for person in people]
-    assert "8192 people" in problem(post(hooked, more), 413)["detail"]
+    assert "8192 recipients" in problem(post(hooked, more), 413)["detail"]
     assert marks(hooked, people[8_192]) == set()
     problem(post(hooked, None, body="[" + " " * 1_081_344 + "]"), 413)
 

@@ -168,7 +168,7 @@ def test_a_file_that_does_not_open_is_kept(fresh, tmp_path):
     alive(node, env)
     eventually(lambda: run(node, "recover", "accept").returncode == 0, "accepted", every=0.2)
     (aside,) = eventually(lambda: file.exists() and list(tmp_path.glob("*.unknown")), "moved")
-    assert aside.read_bytes() == old and "proves nothing" in node.log.read_text()
+    assert aside.read_bytes() == old and "ignoring a witness file" in node.log.read_text()
     assert decisions(node, [address()]) == {"allow"}
 
 
@@ -217,7 +217,7 @@ def test_a_cache_node_accuses(fresh):
     node, cache = cluster.node, cluster.caches[0]
     Api(node).suppress(early := address())
     kept = snapshots([node])
-    eventually(lambda: "a cache node asks here" in node.log.read_text().rpartition("started")[2],
+    eventually(lambda: "a cache node connected" in node.log.read_text().rpartition("started")[2],
                "linked again")
     before = sealed_cursor(node)
     Api(node).suppress(late := address())

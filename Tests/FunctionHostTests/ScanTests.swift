@@ -87,7 +87,7 @@ import Testing
               (func (export "quell_handle") (param i64 i32) (result i32) (i32.const 0)))
             """
         )
-        #expect(problem(wide, plain) == .wrongABI("`quell_handle` has another type"))
+        #expect(problem(wide, plain) == .wrongABI("`quell_handle` has the wrong type"))
         for abi in [0, 65_535, 131_072] {
             let wasm = try Rig.module("(i32.const 0)", abi: abi)
             #expect(throws: LoadError.self) { try Rig.version(wasm, plain) }

@@ -139,7 +139,7 @@ def test_a_machine_that_lost_time_ends_its_life(fresh, tmp_path, full):
     finally:
         for one in (stopped, node):
             one.signal(signal.SIGCONT)
-    assert node.reap() == 70 and "put back with its memory" in node.log_end()
+    assert node.reap() == 70 and "resumed from a memory snapshot" in node.log_end()
     node.run()
     for one in cluster.nodes:
         one.wait_ready()

@@ -75,7 +75,7 @@ private let noAuth = "-NOAUTH Authentication required.\r\n"
         ("CLIENT", "-ERR wrong number of arguments for 'client' command"),
         (
             "CLIENT KILL x",
-            "-ERR unknown subcommand 'KILL'. Quell knows CLIENT SETNAME, SETINFO, ID, "
+            "-ERR unknown subcommand 'KILL'. Quell supports CLIENT SETNAME, SETINFO, ID, "
                 + "GETNAME and TRACKING."
         ),
         ("COMMAND", "*0"), ("COMMAND DOCS", "*0"), ("COMMAND COUNT", ":23"),
@@ -188,7 +188,7 @@ private let noAuth = "-NOAUTH Authentication required.\r\n"
         #expect(rig.server.counters.refused(.commandTime) == 0)
         rig.server.sweep(now: 5_001)
         rig.until { client.hasFinished }
-        let late = "-REFUSED Protocol error: the command took too long to come\r\n"
+        let late = "-REFUSED Protocol error: the command took too long to arrive\r\n"
         #expect(client.got.hasSuffix(late))
         rig.close()
     }

@@ -62,7 +62,7 @@ private let queued = "+QUEUED\r\n"
     static let broken = [
         ("FLUSHALL", "-REFUSED unknown command 'FLUSHALL'"),
         ("SISMEMBER m:n", "-REFUSED wrong number of arguments for 'sismember' command"),
-        ("AUTH acme key", "-REFUSED say who you are before MULTI"),
+        ("AUTH acme key", "-REFUSED authenticate before MULTI"),
         ("MULTI", "-REFUSED MULTI calls can not be nested"),
     ]
 

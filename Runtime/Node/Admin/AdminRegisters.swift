@@ -238,7 +238,7 @@ extension NodeLoop {
             guard let unsaid, isSame else {
                 throw Refused(
                     .conflict,
-                    "A key of this name exists or existed; choose another name."
+                    "A key with this name exists or existed; choose another name."
                 )
             }
             return try confirm([setting.registerName], by: admin, exchange, unsaid)
@@ -270,12 +270,15 @@ extension NodeLoop {
         let functions = body["functions"]?.array?.compactMap(\.string) ?? []
         guard scopes.contains(.deploy) else {
             guard functions.isEmpty else {
-                throw Refused(.badRequest, "`functions` belongs to the scope deploy.")
+                throw Refused(.badRequest, "`functions` is valid only with the scope deploy.")
             }
             return nil
         }
         guard scopes == .deploy else {
-            throw Refused(.badRequest, "The scope deploy stands alone; make two keys.")
+            throw Refused(
+                .badRequest,
+                "The scope deploy cannot be combined with other scopes; create two keys."
+            )
         }
         let areNames = functions.allSatisfy { name in
             (1...32).contains(name.utf8.count)

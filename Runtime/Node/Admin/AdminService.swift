@@ -68,7 +68,7 @@ extension NodeLoop: HTTPService {
             if config.isCache, route.needsMember {
                 throw Refused(
                     .unavailable,
-                    "This node holds a cache and is no member: ask one that holds all."
+                    "This node holds a cache only. Use a node that holds all data."
                 )
             }
             let call = Call(head, bytes)
@@ -200,7 +200,7 @@ extension NodeLoop: HTTPService {
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
         if let tenant = viewer.tenant, let asked = call.parameter("tenant"), asked != tenant.name {
-            throw Refused(.forbidden, "This key sees its own tenant alone.")
+            throw Refused(.forbidden, "This key can access only its own tenant.")
         }
         switch route {
         case .session:
@@ -287,7 +287,7 @@ extension NodeLoop: HTTPService {
             !tenant.isDeleted
         {
             guard access == .viewing else {
-                throw Refused(.forbidden, "This key may look here, and change nothing.")
+                throw Refused(.forbidden, "This key has read-only access.")
             }
             return .viewer(.team(known, tenant))
         }
@@ -295,7 +295,7 @@ extension NodeLoop: HTTPService {
             throw Refused(.unauthorized, "This is not an admin key of this cluster.")
         }
         guard access == .deploying || access == .deployer else {
-            throw Refused(.forbidden, "This key deploys functions and may do nothing else.")
+            throw Refused(.forbidden, "This key can only deploy functions.")
         }
         return .deployer(deployer)
     }
@@ -409,8 +409,8 @@ extension NodeLoop: HTTPService {
             guard let generation = nextGeneration(of: setting.registerName) else {
                 throw Refused(
                     .conflict,
-                    "This node's disk has a setting of this name that is not believed and cannot "
-                        + "be replaced; start the node with an empty directory."
+                    "This node has stored an untrusted setting of this name that cannot be "
+                        + "replaced. Restart the node with an empty directory."
                 )
             }
             let register = signer.signed(
@@ -432,7 +432,7 @@ extension NodeLoop: HTTPService {
         _ answer: AdminAnswer
     ) throws -> Disposition {
         guard !peers.isCloned else {
-            throw Refused(.unavailable, "Two nodes answer under this one's id; stop the copy.")
+            throw Refused(.unavailable, "Another node is using this node's ID; stop the copy.")
         }
         guard !peers.isEvicted else { throw Refused(.unavailable, Refusal.evicted.detail) }
         request(registers.map(Draft.register), policy: .strict, waiter: .admin(exchange, answer))
@@ -447,7 +447,7 @@ extension NodeLoop: HTTPService {
         _ answer: AdminAnswer
     ) throws -> Disposition {
         guard let register = catalog.registers[name], let setting = try Setting(register) else {
-            throw Refused(.notFound, "There is no such register.")
+            throw Refused(.notFound, "There is no such replicated setting.")
         }
         return try set([(setting, final: true)], by: admin, exchange, answer)
     }
@@ -464,7 +464,7 @@ extension NodeLoop: HTTPService {
     ) throws -> Disposition {
         let standing = try names.map { name in
             guard let register = catalog.registers[name], let setting = try Setting(register) else {
-                throw Refused(.notFound, "There is no such register.")
+                throw Refused(.notFound, "There is no such replicated setting.")
             }
             return (setting, final: register.final)
         }
@@ -474,7 +474,10 @@ extension NodeLoop: HTTPService {
     /// The cluster secret, to seal new peppers and token masters.
     func clusterSecret() throws -> ClusterSecret {
         guard let secret = catalog.secret else {
-            throw Refused(.unavailable, "The cluster secret is not there yet; try again.")
+            throw Refused(
+                .unavailable,
+                "This node has not received the cluster secret yet; try again."
+            )
         }
         return secret
     }

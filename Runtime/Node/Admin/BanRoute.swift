@@ -110,7 +110,10 @@ extension NodeLoop {
             )
         }
         guard found.count == 1 else {
-            throw Refused(.conflict, "\(found.count) versions begin with \(text); give more of it.")
+            throw Refused(
+                .conflict,
+                "\(found.count) versions begin with \(text); give more digits."
+            )
         }
         return digest
     }
@@ -119,8 +122,8 @@ extension NodeLoop {
     func banned(_ digest: ArtifactDigest) -> Refused {
         Refused(
             .conflict,
-            "The version \(hexText(digest.bytes).prefix(12)) was banned for ever. Change the "
-                + "function and deploy it anew."
+            "The version \(hexText(digest.bytes).prefix(12)) was banned permanently. Change the "
+                + "function and deploy it again."
         )
     }
 }

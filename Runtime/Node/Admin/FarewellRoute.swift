@@ -20,7 +20,7 @@ extension NodeLoop {
         let node = row.record.node
         let name = row.record.facts.name
         guard node != identity.nodeID else {
-            throw Refused(.conflict, "This is \(name) itself; `quell leave` lets it go.")
+            throw Refused(.conflict, "This node is \(name); use `quell leave` to remove it.")
         }
         try refuseVoter(node, name)
         let owed = core.owed(of: core.held.written(by: node)).count
@@ -41,8 +41,8 @@ extension NodeLoop {
         guard owed == 0 else {
             throw Refused(
                 .conflict,
-                "\(owed) writes of \(config.name) are not yet on a majority of the voters; "
-                    + "leave when `quell status` shows nothing owed."
+                "\(owed) writes of \(config.name) are not yet on a majority of the voters. Try "
+                    + "again when `quell status` shows nothing owed."
             )
         }
         peers.members?.leave()
@@ -54,7 +54,7 @@ extension NodeLoop {
             json.field("owed", 0)
             json.endObject()
         }
-        log.notice("this node leaves the cluster", [:])
+        log.notice("this node is leaving the cluster", [:])
         // The word travels with the answers to their probes, one a second from each.
         farewellNanos = Clock.bootNanoseconds() + Limits.farewellNanos
     }
@@ -63,8 +63,8 @@ extension NodeLoop {
         guard core.votersInForce.slot(of: node) != nil else { return }
         throw Refused(
             .conflict,
-            "\(name) is a voter: `quell voters replace \(name) --by OTHER` or "
-                + "`quell voters remove` comes first."
+            "\(name) is a voter. Run `quell voters replace \(name) --by OTHER` or `quell voters "
+                + "remove` first."
         )
     }
 

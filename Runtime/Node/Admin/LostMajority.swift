@@ -61,7 +61,10 @@ extension NodeLoop {
     ) throws -> Disposition {
         let name = try body.required("from")
         guard name == config.name else {
-            throw Refused(.conflict, "This node is \(config.name); ask \(name) itself.")
+            throw Refused(
+                .conflict,
+                "This node is \(config.name); send the request to \(name) itself."
+            )
         }
         let own = Candidate(
             name: config.name,
@@ -83,18 +86,18 @@ extension NodeLoop {
         guard let lost = lostMajority else {
             throw Refused(
                 .conflict,
-                "A majority of the voters is there: use `quell voters replace` or `remove`."
+                "A majority of the voters is reachable: use `quell voters replace` or `remove`."
             )
         }
         let listed = lost.names.joined(separator: ",")
         guard try body.names("lost").sorted() == lost.names else {
-            throw Refused(.conflict, "Those that are missing are \(listed); name exactly these.")
+            throw Refused(.conflict, "The missing voters are \(listed); name exactly these.")
         }
         guard lost.waitSeconds == 0 else {
             throw Refused(
                 .conflict,
-                "\(listed): not away for long enough. Whoever comes back sooner would go on as "
-                    + "before; try again in \(lost.waitSeconds) s."
+                "\(listed): not offline for long enough. A voter that returned now would resume "
+                    + "with the old set of voters; try again in \(lost.waitSeconds) s."
             )
         }
         if let why = unfitToGoOn { throw Refused(.conflict, why) }
@@ -102,23 +105,25 @@ extension NodeLoop {
         let settings: [Setting] = [
             .voters(.alone(own, in: era)), .format(config.release.format),
         ]
-        log.warning("goes on without a majority of the voters", ["voters.lost": listed])
+        log.warning("continuing without a majority of the voters", ["voters.lost": listed])
         return try open(era, settings, by: admin, exchange, reply)
     }
 
     /// Why this node is none to go on from.
     private var unfitToGoOn: String? {
         if core.isJoining || desk.isDamaged {
-            return "This node is not sure to have all marks; restore a backup and its directory."
+            return
+                "This node may lack suppression records; restore from a backup and its data "
+                + "directory."
         }
         if core.votersInForce.slot(of: identity.nodeID) == nil {
-            return "This node is no voter; ask one that is."
+            return "This node is not a voter; send the request to a voter."
         }
         let older = releases.filter { ($0.format ?? .max) < config.release.format }
             .map { $0.name }
         return older.isEmpty
             ? nil
-            : "\(older.joined(separator: ", ")): an older release, which would go on to allow; "
-                + "upgrade it or stop it first."
+            : "\(older.joined(separator: ", ")): runs an older release, which would keep returning "
+                + "`allow`; upgrade it or stop it first."
     }
 }

@@ -74,7 +74,7 @@ extension NodeLoop {
         }
         let relayed = RelayedCall(exchange: exchange, route: route, call: call, key: key)
         guard doors[0].mailbox.post(.relayed(relayed)) else {
-            throw Refused(.unavailable, "This node is too busy. Ask again, or ask another node.")
+            throw Refused(.unavailable, "This node is too busy. Try again, or try another node.")
         }
         return .later
     }
@@ -86,7 +86,7 @@ extension ServingLoop {
         var answer = HTTPAnswer(after: [], isHead: false, closes: false, keepsOldAlive: false)
         do {
             guard let tenant = catalog.tenant(relayed.key.tenant), !tenant.isDeleted else {
-                throw Refused(.unavailable, "This tenant is not here yet; ask again.")
+                throw Refused(.unavailable, "This node has not received the tenant yet; try again.")
             }
             let asker = RecognisedKey(text: [], tenant: tenant, key: relayed.key)
             var call = relayed.call
@@ -106,7 +106,7 @@ extension ServingLoop {
         } catch let refused as Refused {
             answer.refuse(refused)
         } catch {
-            answer.unavailable("This node cannot read its state. Ask another node.")
+            answer.unavailable("This node cannot read its state. Try another node.")
         }
         answerAdmin(relayed.exchange, answer)
     }
@@ -145,7 +145,10 @@ extension ServingLoop {
             verdicts[allow.index].0 = Verdict(decision: .unknown)
         }
         guard case .all(let staleness, _) = judged else {
-            throw Refused(.unavailable, "This node holds a cache: ask one that holds all.")
+            throw Refused(
+                .unavailable,
+                "This node holds a cache only. Use a node that holds all data."
+            )
         }
         answer.checks(question.addresses, verdicts, staleness, node: config.name)
     }

@@ -25,7 +25,8 @@ extension NodeLoop {
         guard FunctionRoute.isPath(path) else {
             throw Refused(
                 .badRequest,
-                "`prefix` is no path such as /pages, or one of Quell's own, such as /v1 and /f."
+                "`prefix` must be a path such as /pages, and not one of Quell's own, such as /v1 "
+                    + "and /f."
             )
         }
         let isRoom = catalog.prefixes.count < Limits.prefixesCount
@@ -45,7 +46,10 @@ extension NodeLoop {
         let path = try parameter(call, "prefix")
         let setting = Setting.prefix(path, isAllowed: false)
         guard catalog.registers[setting.registerName] != nil else {
-            throw Refused(.notFound, "It is not allowed; `quell fn prefix list` shows what is.")
+            throw Refused(
+                .notFound,
+                "This prefix is not allowed; `quell fn prefix list` shows those that are."
+            )
         }
         return try set(
             [(setting, final: false)],
@@ -69,8 +73,8 @@ extension NodeLoop {
         for route in routes where !isBack && !catalog.prefixes.contains(where: route.isBelow) {
             throw Refused(
                 .conflict,
-                "Its path \(route.pattern) lies below none that an admin has allowed; `quell fn "
-                    + "prefix add \(route.top)` does. Nothing was activated."
+                "The path \(route.pattern) is not under an allowed prefix. An admin can allow it "
+                    + "with `quell fn prefix add \(route.top)`. Nothing was activated."
             )
         }
         for (other, _) in catalog.activations where other.name != name {
@@ -79,7 +83,7 @@ extension NodeLoop {
                 guard let route = routes.first(where: taken.contains) else { continue }
                 throw Refused(
                     .conflict,
-                    "The path \(route.pattern) is \(other.name)'s. Nothing was activated."
+                    "The path \(route.pattern) belongs to \(other.name). Nothing was activated."
                 )
             }
         }

@@ -73,7 +73,7 @@ extension NodeLoop {
         case "hold": return try hold(by: admin, exchange)
         case "lock": return try nameRecoveryKey(body, by: admin, exchange)
         case "go-on": return try goOnAlone(body, by: admin, exchange)
-        default: throw Refused(.badRequest, "`action` is accept, hold, go-on or lock.")
+        default: throw Refused(.badRequest, "`action` must be accept, hold, go-on or lock.")
         }
     }
 
@@ -131,7 +131,7 @@ extension NodeLoop {
         _ reply: AdminAnswer
     ) throws(Refused) -> Disposition {
         guard !peers.isCloned else {
-            throw Refused(.unavailable, "Two nodes answer under this one's id; stop the copy.")
+            throw Refused(.unavailable, "Another node is using this node's ID; stop the copy.")
         }
         guard !peers.isEvicted else { throw Refused(.unavailable, Refusal.evicted.detail) }
         // Keys of before the era sleep, so whoever opens it gets a place in it.
@@ -174,7 +174,7 @@ extension NodeLoop {
             return try open(era, settings, by: admin, exchange, reply)
         }
         guard let latest else {
-            throw Refused(.conflict, "Nothing waits to be accepted.")
+            throw Refused(.conflict, "No recovery is waiting to be accepted.")
         }
         if catalog.eras.closed != nil {
             if let why = unreadyToAccept { throw Refused(.conflict, why) }
@@ -206,14 +206,15 @@ extension NodeLoop {
                 ? all.subtracting(core.held).count : progress.lack(of: slot.node, in: all)
             guard lack == 0 else {
                 return
-                    "\(slot.name) has yet to get \(lack) writes that others hold; try again in a "
+                    "\(slot.name) still lacks \(lack) writes that other nodes have; try again in a "
                     + "moment."
             }
             present.insert(at)
         }
         return voters.isMajority(present)
             ? nil
-            : "A majority of the voters must be linked and have caught up; see `quell voters list`."
+            : "A majority of the voters must be connected and have caught up; see `quell voters "
+                + "list`."
     }
 }
 

@@ -44,7 +44,7 @@ extension NodeLoop {
             all: peers
         )
         guard desk.begin(order) else {
-            throw Refused(.unavailable, "Other repairs wait already; try again in a moment.")
+            throw Refused(.unavailable, "Other repairs are already waiting; try again in a moment.")
         }
         return .later
     }
@@ -60,7 +60,10 @@ private struct RepairWish {
         guard !call.body.isEmpty else { return }
         let json = try call.json()
         guard json.members != nil else {
-            throw Refused(.badRequest, "The body is no object; leave it out to mend all.")
+            throw Refused(
+                .badRequest,
+                "The body must be a JSON object; omit it to repair everything."
+            )
         }
         // A misspelled `dry_run` would mend.
         try json.refuseOthers(than: ["peer", "dry_run", "deep"])
@@ -74,14 +77,17 @@ extension JSONValue {
     func refuseOthers(than names: [String]) throws(Refused) {
         guard let other = members?.first(where: { !names.contains($0.name) }) else { return }
         let known = names.map { "`\($0)`" }.joined(separator: ", ")
-        throw Refused(.badRequest, "`\(other.name)` is unknown here; there are \(known).")
+        throw Refused(
+            .badRequest,
+            "`\(other.name)` is an unknown field; valid fields are \(known)."
+        )
     }
 
     /// A member that may be missing, but must be true or false if it is there.
     func flag(_ name: String) throws -> Bool {
         guard let member = self[name], !member.isNull else { return false }
         guard let flag = member.bool else {
-            throw Refused(.badRequest, "`\(name)` is neither true nor false.")
+            throw Refused(.badRequest, "`\(name)` must be true or false.")
         }
         return flag
     }

@@ -48,7 +48,7 @@ extension NodeLoop {
         }
         guard deploys.machine.hasRoom(for: name) else {
             let most = Cluster.Limits.deployedFunctionsCount
-            throw Refused(.conflict, "There are \(most) functions already; no more are kept.")
+            throw Refused(.conflict, "The limit of \(most) functions has been reached.")
         }
         for case let same? in [digest, ArtifactDigest(artifact.bareDigest)]
         where catalog.banned.contains(same) { throw banned(same) }
@@ -59,7 +59,7 @@ extension NodeLoop {
             notice.publishedMillis = max(notice.publishedMillis, known.publishedMillis + 1)
         }
         guard deploys.publish(artifact, notice, for: exchange) else {
-            throw Refused(.unavailable, "Too much waits for the functions' thread; try again.")
+            throw Refused(.unavailable, "Too many function operations are queued; try again.")
         }
         return .later
     }
@@ -109,7 +109,7 @@ extension NodeLoop {
                 .map { hexText($0.digest.bytes).prefix(12) }.joined(separator: ", ")
             throw Refused(
                 .conflict,
-                "No version of \(name) served before this one, or none that is left."
+                "No earlier version of \(name) is available."
                     + (others.isEmpty
                         ? "" : " `quell fn rollback \(name) --to DIGEST` takes any of: \(others).")
             )
@@ -177,8 +177,8 @@ extension NodeLoop {
         guard let line = wanted.surplus(over: known) else { return }
         throw Refused(
             .forbidden,
-            "This version says `\(line)`, and the one of \(name) that an admin activated last does "
-                + "not. An admin has to activate it."
+            "This version declares `\(line)`, but the version of \(name) that an admin activated "
+                + "last does not. An admin has to activate it."
         )
     }
 
@@ -299,7 +299,7 @@ extension NodeLoop {
         let reply = AdminAnswer.deployer(key, name)
         if let known = catalog.deployers.first(where: { $0.publicKey == key }) {
             guard !known.isRevoked else {
-                throw Refused(.conflict, "This deployer key was revoked; make another.")
+                throw Refused(.conflict, "This deployer key was revoked; create another.")
             }
             // Perhaps on this disk alone so far.
             let standing = Setting.deployer(publicKey: key, name: known.name).registerName

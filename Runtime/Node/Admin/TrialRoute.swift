@@ -27,7 +27,7 @@ extension NodeLoop {
         let name = try body.required("name")
         try asker.mayChange(name)
         guard let percent = body["percent"]?.integer, (0...100).contains(percent) else {
-            throw Refused(.badRequest, "`percent` is a number from 0 to 100.")
+            throw Refused(.badRequest, "`percent` must be a number from 0 to 100.")
         }
         let now = catalog.activation(of: name)?.activation
         guard percent > 0 else {
@@ -35,7 +35,7 @@ extension NodeLoop {
             return try propose(name, .endTrial, by: asker, exchange)
         }
         guard now?.digest != nil || Functions.isBuiltIn(name) else {
-            throw Refused(.conflict, "No version of \(name) serves yet; deploy one first.")
+            throw Refused(.conflict, "No version of \(name) is active yet; deploy one first.")
         }
         let digest: ArtifactDigest
         if let text = try body.optional("digest") {
@@ -45,7 +45,7 @@ extension NodeLoop {
             digest = trial.digest
         }
         guard digest != now?.digest else {
-            throw Refused(.conflict, "This version of \(name) serves already.")
+            throw Refused(.conflict, "This version of \(name) is already active.")
         }
         guard let trial = Trial(kind, percent: Int(percent), digest) else { throw noTrial(name) }
         return try propose(name, .test(trial), by: asker, exchange)
@@ -66,7 +66,7 @@ extension NodeLoop {
     }
 
     private func noTrial(_ name: String) -> Refused {
-        Refused(.notFound, "No version of \(name) is on trial; `quell fn status` shows them.")
+        Refused(.notFound, "\(name) has no canary or shadow version; see `quell fn status`.")
     }
 
     /// An activation as `fn status` shows it: what serves, what is tried, who said what of it.

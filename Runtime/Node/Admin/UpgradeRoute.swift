@@ -60,7 +60,7 @@ extension NodeLoop {
         let before = upgrade.format
         upgrade.raised(file, to: format)
         guard upgrade.format > before else { return }
-        log.notice("the disk format was raised", ["disk.format": "\(upgrade.format)"])
+        log.notice("the disk format was upgraded", ["disk.format": "\(upgrade.format)"])
     }
 
     func finalize(
@@ -69,7 +69,7 @@ extension NodeLoop {
         _ exchange: Exchange
     ) throws -> Disposition {
         guard try call.json().required("action") == "finalize" else {
-            throw Refused(.badRequest, "`action` is finalize.")
+            throw Refused(.badRequest, "`action` must be finalize.")
         }
         let format = config.release.format
         let behind = releases.filter { ($0.format ?? 0) < format }.map { row in

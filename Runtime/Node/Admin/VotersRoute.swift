@@ -32,7 +32,7 @@ extension NodeLoop {
             change = .replace(slot: name, by: try body.optional("by") ?? name)
         case "add": change = .add(try body.names("names"))
         case "remove": change = .remove(try body.names("names"))
-        default: throw Refused(.badRequest, "`action` is replace, add or remove.")
+        default: throw Refused(.badRequest, "`action` must be replace, add or remove.")
         }
         let next: VoterSet
         do {
@@ -103,7 +103,7 @@ extension JSONValue {
         else { throw Refused(.badRequest, "`\(member)` takes 1 to 5 names of nodes.") }
         return try items.map { item in
             guard let text = item.string else {
-                throw Refused(.badRequest, "`\(member)` holds something that is no string.")
+                throw Refused(.badRequest, "`\(member)` contains an item that is not a string.")
             }
             return text
         }

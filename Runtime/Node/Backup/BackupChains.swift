@@ -70,8 +70,8 @@ public struct BackupChains {
     public var holes: [String] {
         orphans.compactMap { at in
             links[at].head.parent.map {
-                "the backup of \(Timestamp.text(millis: $0.madeMillis)) is missing, to which "
-                    + "\(links[at].path) adds"
+                "the backup of \(Timestamp.text(millis: $0.madeMillis)) is missing; "
+                    + "\(links[at].path) is an increment to it"
             }
         }
     }

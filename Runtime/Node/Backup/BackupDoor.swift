@@ -68,7 +68,10 @@ final class BackupDoor {
         if !call.body.isEmpty {
             let body = try call.json()
             guard body.members != nil else {
-                throw Refused(.badRequest, "The body is no object; leave it out for a full backup.")
+                throw Refused(
+                    .badRequest,
+                    "The body must be a JSON object; omit it for a full backup."
+                )
             }
             try body.refuseOthers(than: ["after", "increment"])
             last = try body.optional("after").map(BackupDoor.head)
@@ -90,7 +93,10 @@ final class BackupDoor {
         do throws(BackupFault) {
             return try BackupHead(whole: bytesOfHex(hex.utf8) ?? [])
         } catch {
-            throw Refused(.unprocessable, "`after` is no head of a backup in hexadecimal digits.")
+            throw Refused(
+                .unprocessable,
+                "`after` must be the header of a backup in hexadecimal digits."
+            )
         }
     }
 
@@ -100,12 +106,13 @@ final class BackupDoor {
     /// What is against a backup from here.
     private var obstacle: String? {
         guard case .idle = phase else {
-            return "This node makes a backup already; wait for its end, or ask another node."
+            return
+                "This node is already making a backup; wait for it to finish, or try another node."
         }
         if node.catalog.recoveryLocks.isEmpty {
             return
-                "This cluster has no recovery key to seal backups for: make one with `quell init "
-                + "--recovery DIR`, and give the cluster its public half with `quell recover lock "
+                "This cluster has no recovery key to encrypt backups with. Create one with `quell "
+                + "init --recovery DIR`, then register its public key with `quell recover lock "
                 + "DIR/recovery.pub`."
         }
         if node.isClosed {
@@ -116,7 +123,7 @@ final class BackupDoor {
         if node.core.isJoining || node.core.isDoubted || node.desk.isDamaged || isApart
             || node.witnesses.hearing.upheld != nil
         {
-            return "This node is not sure to have all marks; ask another one."
+            return "This node may lack suppression records; try another node."
         }
         return nil
     }
@@ -129,7 +136,7 @@ final class BackupDoor {
             let isProved = node.proof.asOfNanos.map { $0 >= nanos } ?? false
             guard isProved || now >= nanos + Limits.backupLeaseNanos else { return }
             if exchange == nil, !isProved {
-                return ownFailed("no majority vouches for what is here")
+                return ownFailed("no majority of voters has confirmed that this node is up to date")
             }
             phase = .settling(
                 exchange,
@@ -141,7 +148,9 @@ final class BackupDoor {
         case .settling(let exchange, let through, let wholeMillis, let isProved):
             guard node.checkpointed >= through else {
                 guard now >= heardNanos + Limits.backupSilenceNanos else { return }
-                let why = "The state does not get what the log has; see the log, disk full?"
+                let why =
+                    "The checkpoint is not making progress. Check the node's log and free disk "
+                    + "space."
                 guard let exchange else { return ownFailed(why) }
                 phase = .idle
                 _ = node.admin?.complete(exchange) { $0.unavailable(why) }
@@ -155,7 +164,7 @@ final class BackupDoor {
             run.abandon()
             phase = .idle
             piece = nil
-            node.log.warning("a backup was given up: nobody asked for its next piece")
+            node.log.warning("a backup was abandoned: the client did not request the next piece")
         }
     }
 
@@ -178,7 +187,7 @@ final class BackupDoor {
     private func ownFailed(_ why: String) {
         phase = .idle
         schedule?.failed(nowMillis: Clock.wallMilliseconds())
-        node.log.warning("a backup of the schedule failed; it is tried again", ["cause": why])
+        node.log.warning("a scheduled backup failed and will be retried", ["cause": why])
     }
 
     /// What came of one of the node's own.
@@ -186,10 +195,10 @@ final class BackupDoor {
         switch news {
         case .piece: return
         case .strange(let what):
-            return node.log.warning("a file among the backups is passed over", ["cause": what])
+            return node.log.warning("skipping a file in the backup directory", ["cause": what])
         case .ended:
             schedule?.made(atMillis: Clock.wallMilliseconds())
-            node.log.notice("a backup of the schedule was made and has proved itself")
+            node.log.notice("a scheduled backup was made and verified")
         case .young(let millis): schedule?.made(atMillis: millis)
         case .failed(let why): ownFailed(why)
         }
@@ -208,7 +217,7 @@ final class BackupDoor {
             guard let lock = node.catalog.recoveryLocks.first, let key = node.catalog.sketchKey,
                 let seal = node.witnessSeal
             else {
-                throw Refused(.unavailable, "The recovery key has gone; try again.")
+                throw Refused(.unavailable, "The recovery key is no longer available; try again.")
             }
             let order = BackupOrder(
                 store: node.store,
@@ -225,7 +234,9 @@ final class BackupDoor {
             )
             phase = .running(BackupRun(order, node.mailbox), id: id)
         } catch {
-            let refused = error as? Refused ?? Refused(.unavailable, "The secret does not open.")
+            let refused =
+                error as? Refused
+                ?? Refused(.unavailable, "The cluster secret cannot be decrypted.")
             guard let exchange else { return ownFailed(refused.detail) }
             _ = node.admin?.complete(exchange) { $0.refuse(refused) }
             return
@@ -262,7 +273,7 @@ final class BackupDoor {
             nextNumber += 1
         case .ended:
             isWhole = true
-            node.log.notice("a backup was made and has proved itself")
+            node.log.notice("a backup was made and verified")
         case .failed(let why):
             failure = why
             node.log.warning("a backup failed", ["cause": why])
@@ -285,19 +296,29 @@ final class BackupDoor {
     ) throws(Refused) -> Disposition {
         guard case .running(let run, let id) = phase,
             call.parameter("backup") == Array(id.utf8)
-        else { throw Refused(.notFound, "This node makes no such backup any more; begin again.") }
+        else {
+            throw Refused(
+                .notFound,
+                "This backup is no longer in progress on this node; start again."
+            )
+        }
         let text = String(decoding: call.parameter("piece") ?? [], as: UTF8.self)
         guard let number = Int(text), number >= 0 else {
-            throw Refused(.badRequest, "`piece` is the number of a piece, from 0.")
+            throw Refused(.badRequest, "`piece` must be the number of a piece, starting at 0.")
         }
         guard piece?.number == number || number == nextNumber else {
-            throw Refused(.conflict, "Pieces are given in order, each as often as it is asked for.")
+            throw Refused(
+                .conflict,
+                "Request the pieces in order. The current piece can be requested again."
+            )
         }
         heardNanos = Clock.bootNanoseconds()
         self.admin = admin
         // A caller that lost its connection asks again on another one.
         if let before = waiting.take() {
-            _ = node.admin?.complete(before) { $0.unavailable("Another request took this place.") }
+            _ = node.admin?.complete(before) {
+                $0.unavailable("A newer request for this backup replaced this one.")
+            }
         }
         if number == nextNumber, piece != nil {
             piece = nil

@@ -156,12 +156,13 @@ public enum BackupFault: Error, Equatable, CustomStringConvertible {
     /// The cause, and the way out.
     public var description: String {
         switch self {
-        case .noBackup: "is no backup of Quell; name a file that `quell backup` wrote"
+        case .noBackup: "is not a Quell backup; name a file that `quell backup` wrote"
         case .newer: "was made by a newer release; restore it with that one"
         case .damaged: "is damaged: bytes are missing or were changed; use another backup"
         case .future: "is dated in the future; set the clocks, or name this file by itself"
-        case .otherKey: "is sealed for another recovery key; name the key of its cluster"
-        case .otherCluster: "is of another cluster than the one before; restore each by itself"
+        case .otherKey: "is encrypted for another recovery key; name the key of its cluster"
+        case .otherCluster:
+            "belongs to another cluster than the previous file; restore each separately"
         case .unreadable: "cannot be read; check the path and permissions"
         }
     }

@@ -112,10 +112,10 @@ final class BackupRun: Sendable {
             }
             news = .ended
         } catch is Abandoned {
-            news = .failed("Nobody took the pieces of this backup.")
+            news = .failed("The client did not fetch the pieces of this backup.")
         } catch let error as StorageError {
             news = .failed(BackupRun.advice(error))
-        } catch { news = .failed("The backup did not prove itself: \(error).") }
+        } catch { news = .failed("The backup failed verification: \(error).") }
         // What cannot be removed is in the way of the next backup, which says so.
         do { try BackupRun.remove(proof) } catch { return tell(news) }
         tell(news)
@@ -127,10 +127,10 @@ final class BackupRun: Sendable {
     private static func advice(_ error: StorageError) -> String {
         switch error {
         case .full:
-            "A backup is restored once to prove itself, which takes as much room as `state.mdb` on "
-                + "this node's disk: free some, or ask another node."
+            "A backup is verified by a test restore, which needs as much disk space as "
+                + "`state.mdb`. Free some space on this node, or try another node."
         case .corrupt(let what):
-            "\(what): run `quell repair`, or ask another node."
+            "\(what): run `quell repair`, or try another node."
         default: "\(error)"
         }
     }
@@ -169,7 +169,9 @@ final class BackupRun: Sendable {
         var reader = try order.store.reader()
         try reader.renew()
         guard let digest = try reader.writtenDigest() else {
-            throw StorageError.unsupported("the marks have no digest yet: try again in a moment")
+            throw StorageError.unsupported(
+                "the records have no checksum yet: try again in a moment"
+            )
         }
         var held = try reader.heldSet()
         var addition: Addition?

@@ -22,7 +22,7 @@ struct OldDirectory {
         defer { _ = opened.store.close(deadlineMillis: 0) }
         guard !opened.damage.isOfState else {
             throw StorageError.unsupported(
-                "\(path) has damaged marks: start its node beside others and run "
+                "\(path) has damaged suppression records: start its node in the cluster and run "
                     + "`quell repair`, or leave it out"
             )
         }
@@ -50,7 +50,7 @@ struct OldDirectory {
         if let secret = keys.secret { return secret }
         throw StorageError.unsupported(
             keys.isSealed
-                ? "the cluster key does not open \(path): name the one that its node had"
+                ? "the cluster key does not decrypt \(path): name the key that its node used"
                 : "\(path) belongs to no cluster: leave it out"
         )
     }

@@ -97,7 +97,7 @@ struct BackupPlace: Sendable {
     }
 
     private var unwritable: StorageError {
-        .unsupported("\(folder) cannot be written: check `backup`, and who owns the directory")
+        .unsupported("\(folder) cannot be written: check `backup` and the owner of the directory")
     }
 
     /// Writes what `make` hands over, and proves that it lies on the disk.

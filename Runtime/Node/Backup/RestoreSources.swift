@@ -39,7 +39,10 @@ struct RestoreSources {
         let chains = BackupChains(links)
         guard chains.newestFull != nil || !directories.isEmpty else {
             let why = chains.holes.first ?? "there is no backup"
-            throw RestoreFailure(isOfBackup: true, description: "\(why); name a full one as well")
+            throw RestoreFailure(
+                isOfBackup: true,
+                description: "\(why); name a full backup as well"
+            )
         }
         backups = chains
         self.directories = directories

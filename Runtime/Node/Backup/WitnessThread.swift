@@ -56,8 +56,12 @@ final class WitnessThread: Sendable {
     func setAside() {
         desk.withLock { $0.isStrange = true }
         log.warning(
-            "the witness file is damaged, or of another cluster or restore, and proves nothing",
-            ["help": "if disks were put back, run `quell recover hold`; it is kept as *.unknown"]
+            "ignoring a witness file that is damaged or from another cluster or restore",
+            [
+                "help":
+                    "if disks were rolled back, run `quell recover hold`; the file is kept as "
+                    + "*.unknown"
+            ]
         )
     }
 

@@ -29,20 +29,26 @@ extension ServingLoop {
             throw Refused(.badRequest, "Send `reason`, `domain`, `from`, `to`, and `apply`: true.")
         }
         guard try body.required("reason") == Reason.hardBounce.name else {
-            throw Refused(.badRequest, "`reason` is `hard_bounce`, also for those on probation.")
+            throw Refused(
+                .badRequest,
+                "`reason` must be `hard_bounce`, also for bounces on probation."
+            )
         }
         let name = try body.required("domain")
         let domain = name == "*" ? nil : tag(ofDomain: name.utf8, asker.tenant)
         guard domain != nil || name == "*" else {
-            throw Refused(.unprocessable, "`domain` is what follows the @ of an address, or `*`.")
+            throw Refused(
+                .unprocessable,
+                "`domain` must be the part of an address after the @, or `*`."
+            )
         }
         let from = try body.moment("from", ofDay: "T00:00:00Z")
         // A second, like a day, counts to its end.
         let rest: UInt64 = try body.required("to").contains(".") ? 0 : 999
         let to = try body.moment("to", ofDay: "T23:59:59Z") + rest
-        guard from <= to else { throw Refused(.unprocessable, "`to` lies before `from`.") }
+        guard from <= to else { throw Refused(.unprocessable, "`to` is earlier than `from`.") }
         guard view.mayAllow(now()) else {
-            throw Refused(.unavailable, "This node may lack bounces; ask one that is ready.")
+            throw Refused(.unavailable, "This node may lack bounces; try a node that is ready.")
         }
         let id = hexText(UInt64.random(in: .min ... .max))
         var evidence: [UInt8] = []
@@ -116,7 +122,9 @@ final class UndoJob: StateJob {
         if loop.view.stalenessNanos(now: now) ?? .max < waited {
             loop.completeHTTP(exchange) { self.write(into: &$0) }
         } else if waited > Limits.answerDeadlineNanos {
-            loop.completeHTTP(exchange) { $0.unavailable("This node reaches no majority.") }
+            loop.completeHTTP(exchange) {
+                $0.unavailable("This node cannot reach a majority of the voters.")
+            }
         } else {
             isWaiting = true
         }
@@ -178,7 +186,9 @@ final class UndoJob: StateJob {
         case .refused:
             loop.jobs[exchange] = nil
             loop.completeHTTP(exchange) {
-                $0.unavailable("The undo broke off: a part was not written. Ask again.")
+                $0.unavailable(
+                    "The undo was interrupted and is incomplete. Send the request again."
+                )
             }
         }
     }
@@ -210,7 +220,7 @@ extension JSONValue {
         guard let millis = Timestamp.parse(text.utf8.count == 10 ? text + time : text) else {
             throw Refused(
                 .unprocessable,
-                "`\(name)` is no time; write it like 2030-01-31T12:00:00Z, or like 2030-01-31."
+                "`\(name)` must be a time such as 2030-01-31T12:00:00Z or 2030-01-31."
             )
         }
         return millis

@@ -39,7 +39,7 @@ final class GuestDoor {
 
     func linked(_ link: PeerLinkID, _ peer: PeerIdentity) {
         let name = String(decoding: peer.name, as: UTF8.self)
-        node.log.notice("a cache node asks here", ["peer.name": name])
+        node.log.notice("a cache node connected", ["peer.name": name])
         linked[link] = peer
         node.hasGuests = true
         let registers = node.signatories.all
@@ -52,7 +52,7 @@ final class GuestDoor {
     func unlinked(_ link: PeerLinkID) {
         guard let peer = linked.removeValue(forKey: link) else { return }
         let name = String(decoding: peer.name, as: UTF8.self)
-        node.log.notice("a cache node has gone", ["peer.name": name])
+        node.log.notice("a cache node disconnected", ["peer.name": name])
         node.deploys.step(.unlinked(peer.node))
         step(.unlinked(CacheLink(raw: link.raw)))
         // Writes of the last one may still be on their way; they need no guest.
@@ -75,7 +75,7 @@ final class GuestDoor {
             case let message: step(.received(CacheLink(raw: link.raw), message))
             }
         } catch {
-            node.log.warning("a cache node said what no version says; its link ends", error)
+            node.log.warning("a cache node sent an invalid message; disconnecting", error)
             node.peers.end(link)
         }
     }

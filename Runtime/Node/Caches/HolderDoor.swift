@@ -173,7 +173,7 @@ final class HolderDoor: PeerService {
         if let link { server.end(link) }
         do throws(LoopError) {
             try server.dial(host: other.host, port: other.port)
-        } catch { node.log.warning("a holder cannot be dialed; see --join", error) }
+        } catch { node.log.warning("cannot connect to an upstream node; see --join", error) }
     }
 
     /// Tells the loops, then those who wait for a yes.
@@ -292,7 +292,7 @@ final class HolderDoor: PeerService {
         linked[link] = peer
         let name = String(decoding: peer.name, as: UTF8.self)
         node.log.notice(
-            "linked to a holder",
+            "connected to an upstream node",
             ["peer.name": name, "peer.id": hexText(peer.node.raw)]
         )
         let distance: HolderDistance =
@@ -311,7 +311,7 @@ final class HolderDoor: PeerService {
         do {
             take(try CacheMessage(decoding: frame), over: CacheLink(raw: link.raw))
         } catch {
-            node.log.warning("a holder said what no version says; the link ends", error)
+            node.log.warning("an upstream node sent an invalid message; disconnecting", error)
             server?.end(link)
         }
     }
@@ -349,7 +349,7 @@ final class HolderDoor: PeerService {
     func unlinked(_ link: PeerLinkID, _ why: PeerEnd) {
         guard let peer = linked.removeValue(forKey: link) else { return }
         node.log.notice(
-            "a holder's link ended",
+            "the connection to an upstream node closed",
             ["peer.name": String(decoding: peer.name, as: UTF8.self), "cause": "\(why)"]
         )
         let event = CacheEvent.unlinked(CacheLink(raw: link.raw))
@@ -368,7 +368,7 @@ final class HolderDoor: PeerService {
 
     func failed(address: [UInt8], _ why: PeerEnd) {
         guard let facts = failures.news(address, why, isAlone: !isLinked) else { return }
-        node.log.notice("no link to a holder", facts)
+        node.log.notice("no connection to an upstream node", facts)
     }
 }
 

@@ -450,7 +450,7 @@ extension View {
                 let change = try Change(decoding: bytes.span)
                 return (0..<change.markCount).map(change.markKey)
             case .register, nil: return []
-            case .damaged: throw StorageError.corrupt("a write in the feed leads nowhere")
+            case .damaged: throw StorageError.corrupt("the change feed refers to a damaged write")
             }
         }
     }

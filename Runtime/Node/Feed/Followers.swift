@@ -125,7 +125,9 @@ extension ServingLoop {
     ) throws -> Disposition {
         try needMarks()
         guard hasRoomForFollower(of: asker.tenant.id) else {
-            answer.unavailable("Too many follow the changes on this loop. Ask another node.")
+            answer.unavailable(
+                "This worker thread has too many change feed readers. Try another node."
+            )
             return .answered
         }
         let name = call.parameter("stream") ?? []
@@ -136,11 +138,14 @@ extension ServingLoop {
         guard let start = FeedStart(text: place) else {
             throw Refused(
                 .badRequest,
-                "`after` is no cursor of a cluster: send the last one that arrived, as it was."
+                "`after` is not a valid cursor. Send the last cursor you received, unchanged."
             )
         }
         guard let wait = seconds(call.parameter("wait") ?? []) else {
-            throw Refused(.badRequest, "`wait` is 0s to \(Limits.feedWaitSeconds)s, such as `30s`.")
+            throw Refused(
+                .badRequest,
+                "`wait` must be 0s to \(Limits.feedWaitSeconds)s, such as `30s`."
+            )
         }
         let seal = place.drop { $0 != Witnesses.sealMark }
         if !seal.isEmpty, !seal.elementsEqual(followers.feed.seal.utf8) {
@@ -274,7 +279,9 @@ extension ServingLoop {
                     || now.bootNanos > max(one.askedNanos + Limits.feedArrivalNanos, one.endNanos)
             else { return false }
             completeHTTP(exchange) {
-                $0.unavailable("This node cannot vouch for what it knows now. Ask another node.")
+                $0.unavailable(
+                    "This node cannot confirm that its data is up to date. Try another node."
+                )
             }
             return true
         }

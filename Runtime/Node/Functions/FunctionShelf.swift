@@ -119,7 +119,7 @@ struct FunctionShelf: Sendable {
                 withIntermediateDirectories: true,
                 attributes: [.posixPermissions: 0o700]
             )
-        } catch { throw .engine("\(folder): cannot be made") }
+        } catch { throw .engine("\(folder): cannot be created") }
         let descriptor = unsafe open(beside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw .engine("\(beside): cannot be written") }
         let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)

@@ -118,7 +118,7 @@ final class FunctionThread: Sendable {
         do throws(LoadError) {
             let artifact = try Artifact(bytes: bytes)
             guard artifact.digest == digest.bytes else {
-                throw .artifact("its digest is another")
+                throw .artifact("its digest does not match")
             }
             try shelf.keep(bytes, digest)
             #if FAULTS

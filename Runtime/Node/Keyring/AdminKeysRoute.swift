@@ -36,7 +36,10 @@ struct RosterSignature {
 
     init(generation: UInt64?, signature: String) throws(Refused) {
         guard let generation, (1..<Cluster.Limits.keyMillisEnd).contains(generation) else {
-            throw Refused(.badRequest, "`generation` is the number that came with the roster.")
+            throw Refused(
+                .badRequest,
+                "`generation` must be the number that was returned with the list of admin keys."
+            )
         }
         self.generation = generation
         self.signature = try hexBytes(signature, count: 64, "signature")
@@ -135,7 +138,7 @@ extension NodeLoop {
             // The same request again is no conflict.
             let clash = node.knownAdmins.first { $0.name == name || $0.publicKey == key }
             guard clash.map({ $0.publicKey == key && !$0.isRetired }) ?? true else {
-                throw Refused(.conflict, "There is such an admin key, perhaps a retired one.")
+                throw Refused(.conflict, "This admin key already exists or was retired.")
             }
             let roster = try node.signedRoster(word) { $0.adding(key) }
             let setting = Setting.admin(publicKey: key, hash: hash, name: name)
@@ -153,7 +156,10 @@ extension NodeLoop {
         let key = try knownAdmin(try parameter(call, "id"))
         // So there is always one that is left.
         guard key.publicKey != admin.publicKey else {
-            throw Refused(.conflict, "This is the key you ask with; retire it with another one.")
+            throw Refused(
+                .conflict,
+                "This request uses the key to be retired; use another admin key."
+            )
         }
         return try whenFresh(exchange, by: admin) { node in
             let roster = try node.signedRoster(word) { $0.retiring(key.publicKey) }
@@ -215,7 +221,7 @@ extension NodeLoop {
 /// Reads hexadecimal digits of a request.
 func hexBytes(_ text: String, count: Int, _ name: String) throws(Refused) -> [UInt8] {
     guard let bytes = bytesOfHex(text.utf8), bytes.count == count else {
-        throw Refused(.badRequest, "`\(name)` is \(2 * count) hexadecimal digits.")
+        throw Refused(.badRequest, "`\(name)` must be \(2 * count) hexadecimal digits.")
     }
     return bytes
 }

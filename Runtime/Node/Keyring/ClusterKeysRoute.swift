@@ -53,7 +53,7 @@ extension NodeLoop {
         let id = try keyID(try parameter(call, "id"))
         let word = call.parameter("leaked").map { String(decoding: $0, as: UTF8.self) } ?? "false"
         guard let isLeaked = Bool(word) else {
-            throw Refused(.badRequest, "`leaked` is true or false.")
+            throw Refused(.badRequest, "`leaked` must be true or false.")
         }
         try requireKeysFormat()
         let keys = catalog.clusterKeys
@@ -71,7 +71,10 @@ extension NodeLoop {
     private func accepted(_ id: UInt64) throws(Refused) -> ClusterKey {
         let keys = catalog.clusterKeys
         guard !keys.retired.contains(id) else {
-            throw Refused(.conflict, "This key was retired; `quell cluster-key add` makes another.")
+            throw Refused(
+                .conflict,
+                "This key was retired; create another with `quell cluster-key add`."
+            )
         }
         if let key = keys.accepted.first(where: { $0.id == id }) { return key }
         throw Refused(
@@ -111,7 +114,10 @@ extension NodeLoop {
     ) throws {
         let keys = catalog.clusterKeys
         guard id != keys.usedID else {
-            throw Refused(.conflict, "This key is in use; `quell cluster-key use` another first.")
+            throw Refused(
+                .conflict,
+                "This key is in use; switch to another with `quell cluster-key use` first."
+            )
         }
         guard keys.current.id == keys.usedID else {
             throw Refused(.conflict, "\(config.name) lacks the key in use; copy cluster.key there.")
@@ -121,8 +127,8 @@ extension NodeLoop {
         guard lacking.isEmpty || cuts || keys.retired.contains(id) else {
             throw Refused(
                 .conflict,
-                "Not known to have the key in use: \(lacking.joined(separator: ", ")). Copy "
-                    + "cluster.key there, or cut them off until then with --leaked."
+                "These nodes may lack the key in use: \(lacking.joined(separator: ", ")). Copy "
+                    + "cluster.key to them, or pass --leaked to disconnect them until they have it."
             )
         }
         let reply = AdminAnswer.object { json in
@@ -140,7 +146,7 @@ extension NodeLoop {
         let apart = knownPeers.filter { !$0.state.isGone && !$0.isLinked }.map(\.name)
         let direct = holdings.filter { !$0.hasKey }.map(name) + apart
         guard direct.isEmpty else { return direct.sorted() }
-        return holdings.filter { !$0.isAround }.map { "a node linked with " + name($0) }.sorted()
+        return holdings.filter { !$0.isAround }.map { "a node connected to " + name($0) }.sorted()
     }
 
     private func requireMajority(with key: ClusterKey) throws(Refused) {
@@ -161,7 +167,7 @@ extension NodeLoop {
     /// Reads the sixteen digits that name a key.
     func keyID(_ text: String) throws(Refused) -> UInt64 {
         guard let bytes = bytesOfHex(text.utf8), bytes.count == 8 else {
-            throw Refused(.badRequest, "`id` is 16 hexadecimal digits, as `list` shows them.")
+            throw Refused(.badRequest, "`id` must be 16 hexadecimal digits, as `list` shows them.")
         }
         return CatalogBuilder.prefix(bytes)
     }

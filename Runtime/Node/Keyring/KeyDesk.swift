@@ -65,7 +65,10 @@ extension NodeLoop {
 
     private func attempt(_ one: KeyDesk.Waiting, isFresh: Bool) -> Refused? {
         guard isFresh else {
-            return Refused(.unavailable, "No majority of the voters answers; nothing was changed.")
+            return Refused(
+                .unavailable,
+                "No majority of the voters responded; nothing was changed."
+            )
         }
         guard catalog.isAdmin(one.admin) else { return .retiredAdmin }
         do {
@@ -86,7 +89,7 @@ extension NodeLoop {
         _ attempt: @escaping (NodeLoop) throws -> Void
     ) throws(Refused) -> Disposition {
         guard keyDesk.waiting.count < Limits.keyChangesCount else {
-            throw Refused(.unavailable, "Other changes of keys wait here; try again.")
+            throw Refused(.unavailable, "Other key changes are waiting; try again.")
         }
         keyDesk.waiting.append(
             KeyDesk.Waiting(
@@ -105,7 +108,7 @@ extension NodeLoop {
         guard (catalog.format ?? 0) < Limits.keysFormat else { return }
         throw Refused(
             .conflict,
-            "Nodes of an older release would not follow; run `quell upgrade finalize` first."
+            "Nodes of an older release do not support this; run `quell upgrade finalize` first."
         )
     }
 
@@ -123,8 +126,8 @@ extension NodeLoop {
         guard let file, let keys, !keys.isRetired, keys.secret != nil || catalog.secret == nil
         else {
             return log.warning(
-                "the cluster key's file would not start this node; it goes on with the keys it had",
-                ["help": "one key a line, the one in use among them"]
+                "the cluster key file is not usable; the node keeps its current keys",
+                ["help": "write one key per line, including the key in use"]
             )
         }
         keyDesk.file = file

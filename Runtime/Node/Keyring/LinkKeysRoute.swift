@@ -53,7 +53,10 @@ extension NodeLoop {
         else { throw Refused(.notFound, "Unknown key; `quell link-key list` shows them.") }
         let others = tenant.ring.keys.filter { !$0.isRetired && $0.id != id }
         guard key.isRetired || !others.isEmpty else {
-            throw Refused(.conflict, "No other key could seal links; `quell link-key add` first.")
+            throw Refused(
+                .conflict,
+                "No other key can encrypt links; run `quell link-key add` first."
+            )
         }
         let setting = Setting.tokenKey(tenant.id, id: id, createdSeconds: 0, sealedMaster: [])
         let reply = AdminAnswer.object { json in

@@ -81,7 +81,7 @@ extension NodeLoop {
     func addLinkSecret(by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
         try requireKeysFormat()
         guard catalog.linkSecrets.count < Limits.linkSecretsCount else {
-            throw Refused(.conflict, "This cluster has had 16 link secrets, and takes no more.")
+            throw Refused(.conflict, "This cluster has reached the limit of 16 link secrets.")
         }
         let latest = catalog.linkSecrets.last?.createdMillis ?? 0
         let made = KnownLinkSecret(
@@ -119,7 +119,7 @@ extension NodeLoop {
         guard let used = catalog.linkSecrets.used, used.id != id else {
             throw Refused(
                 .conflict,
-                "This secret is in use; `quell link-secret add` and `quell backup` come first."
+                "This secret is in use; run `quell link-secret add` and `quell backup` first."
             )
         }
         let secret = try clusterSecret()
@@ -152,7 +152,7 @@ extension NodeLoop {
             let settings = try waiting.map { (try setting($0, isBackedUp: true), final: false) }
             let drafts = try signed(settings, by: admin.signer).map(Draft.register)
             request(drafts, policy: .strict, waiter: .nobody)
-        } catch { log.warning("a link secret goes on to wait for a backup", error) }
+        } catch { log.warning("a link secret is still waiting for a backup", error) }
     }
 
     private func setting(_ one: KnownLinkSecret, isBackedUp: Bool) throws -> Setting {

@@ -59,11 +59,11 @@ extension NodeLoop {
             return said
         }
         guard !roots.contains(Array(key.suffix(32))) else {
-            throw Refused(.conflict, "This recovery key was replaced; make another.")
+            throw Refused(.conflict, "This recovery key was replaced; create another.")
         }
         guard let root = roots.last else {
             guard admin.publicKey == signatories.founder else {
-                throw Refused(.conflict, "Ask with the admin key that founded or restored it.")
+                throw Refused(.conflict, "Use the admin key that created or restored this cluster.")
             }
             let setting = Setting.recovery(after: admin.publicKey, key: key)
             return try signed([(setting, final: false)], by: admin.signer)[0]
@@ -95,7 +95,7 @@ extension NodeLoop {
                 throw Refused(.notFound, "Unknown key; `quell recovery-key list` shows them.")
             }
             guard ids.last != id else {
-                throw Refused(.conflict, "This key is in use; `quell recovery-key add` first.")
+                throw Refused(.conflict, "This key is in use; run `quell recovery-key add` first.")
             }
             _ = try node.write([try node.signedRoster(word) { $0 }], exchange, reply)
         }
@@ -106,15 +106,15 @@ extension NodeLoop {
         guard !keyDesk.hasToldRival, case .recovery(_, let key)? = register.setting else { return }
         keyDesk.hasToldRival = true
         let rival = RivalKeys(here: catalog.recoveryLocks.first?.id, there: RecoveryLock(key)?.id)
-        log.error("nodes go by different recovery keys", rival)
+        log.error("nodes use different recovery keys", rival)
     }
 
     /// A signature does not fit.
     var otherRecoveryKey: Refused {
         Refused(
             .conflict,
-            "This cluster has a recovery key, \(catalog.recoveryLocks.first?.id ?? ""), and it has "
-                + "not signed this; or keys were changed a moment ago."
+            "The cluster's recovery key, \(catalog.recoveryLocks.first?.id ?? ""), has not signed "
+                + "this request, or the keys were changed a moment ago."
         )
     }
 }
@@ -125,14 +125,14 @@ private struct RivalKeys: Error, CustomStringConvertible {
     let there: String?
 
     var description: String {
-        "backups are sealed for \(here ?? "none") here, and a peer names \(there ?? "none"); keep "
-            + "both keys, and see the playbook keys.md"
+        "this node encrypts backups for \(here ?? "none"), and a peer for \(there ?? "none"); keep "
+            + "both keys, and see Deploy/playbooks/keys.md"
     }
 }
 
 extension Refused {
     static let noRecoveryKey = Refused(
         .conflict,
-        "This cluster has no recovery key, which says who signs; `quell recovery-key add DIR`."
+        "This cluster has no recovery key to authorize this; run `quell recovery-key add DIR`."
     )
 }

@@ -59,7 +59,7 @@ extension ServingLoop: LMTPService {
             isFromNobody: mail.sender.isEmpty,
             content: mail.content
         )
-        guard desk.post(order) else { return .later("too many mails wait") }
+        guard desk.post(order) else { return .later("too many messages are waiting") }
         letters[exchange] = HandedMail(mail.recipients, nowNanos: now().bootNanos)
         return nil
     }

@@ -40,7 +40,7 @@ struct MailChild {
     }
 
     private mutating func start() {
-        complaint = "no pipe is to be had"
+        complaint = "cannot create a pipe"
         var down: [Int32] = [0, 0]
         var up: [Int32] = [0, 0]
         guard unsafe pipe(&down) == 0 else { return }
@@ -65,7 +65,7 @@ struct MailChild {
         guard code == 0 else {
             close(down[1])
             close(up[0])
-            complaint = "\(program) cannot be started again"
+            complaint = "\(program) cannot be started as a child process"
             return
         }
         for file in [down[1], up[0]] { _ = fcntl(file, F_SETFL, O_NONBLOCK) }

@@ -65,7 +65,7 @@ final class MailDesk: Sendable {
                 _ = order.door.mailbox.post(.mailRead(order.exchange, reading))
                 if reader.complaint != complaint, let why = reader.complaint {
                     log.warning(
-                        "mails cannot be read and stay with the mail server",
+                        "inbound mail cannot be parsed and stays queued on the mail server",
                         ["cause": why, "help": "install libgmime-3.0-0"]
                     )
                 }

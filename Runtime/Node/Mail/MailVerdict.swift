@@ -19,7 +19,7 @@ enum MailVerdict {
     /// The mail server keeps it.
     case later(String)
 
-    static let behind = "this node cannot prove that it knows every key"
+    static let behind = "this node cannot confirm that it has every link key"
 
     /// Nil while it has none.
     var outcome: MailOutcome? {
@@ -67,13 +67,13 @@ extension ServingLoop {
         let mailbox = MailPlace.mailbox(of: recipient)
         if let found = sealed(mailbox) { return judge(reading, found) }
         switch reading.kind {
-        case .noise: return .nothing("automatic, no request")
-        case .other: return .nothing("no request in it")
-        case .deadAddress, .bounce: return .nothing("a bounce that nothing proves")
+        case .noise: return .nothing("automatic message, ignored")
+        case .other: return .nothing("no opt-out request found")
+        case .deadAddress, .bounce: return .nothing("unverified bounce, ignored")
         case .complaint:
             if let claims = quoted(in: reading).first { return suppress(claims, .complaint) }
             // A 5xx would end the provider's reports.
-            return unless(reading, .nothing("no link of ours in it"))
+            return unless(reading, .nothing("no Quell link found"))
         case .stop: return judgeRequest(reading, to: mailbox)
         }
     }
@@ -90,10 +90,10 @@ extension ServingLoop {
         case (.noise, .unsubscribe) where reading.isAway: .nothing("out of office")
         case (.stop, _), (.other, .unsubscribe), (.noise, .unsubscribe):
             suppress(found.claims, .unsubscribe)
-        case (.noise, .returnPath): .nothing("automatic, no request")
-        case (.other, .returnPath): .nothing("no request in it")
+        case (.noise, .returnPath): .nothing("automatic message, ignored")
+        case (.other, .returnPath): .nothing("no opt-out request found")
         case (.deadAddress, .returnPath): suppress(found.claims, .hardBounce)
-        case (.bounce, .returnPath): .nothing("the address may be alive")
+        case (.bounce, .returnPath): .nothing("the address may still be valid")
         case (.deadAddress, .unsubscribe), (.bounce, .unsubscribe): .nothing("a bounce")
         }
     }
@@ -103,7 +103,7 @@ extension ServingLoop {
         let links = quoted(in: reading)
         let isVouched = config.authservID.map { reading.vouchers.contains(Array($0.utf8)) } ?? false
         let unproven = MailVerdict.unproven(
-            "who asks, about which mail? use the unsubscribe link of the message"
+            "cannot verify the sender or the list; use the unsubscribe link of the message"
         )
         guard isVouched, reading.tie != .named else {
             return links.first.map { suppress($0, .unsubscribe) } ?? unless(reading, unproven)
@@ -146,7 +146,7 @@ extension ServingLoop {
         also other: Person? = nil
     ) -> MailVerdict {
         guard let tenant = catalog.tenant(claims.person.tenant), !tenant.isDeleted else {
-            return .nothing("the sender is no more")
+            return .nothing("the tenant was deleted")
         }
         // Nobody is there for any mail.
         let scope = reason == .hardBounce ? .tenant : claims.scope

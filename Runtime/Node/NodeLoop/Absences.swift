@@ -85,7 +85,7 @@ extension NodeLoop {
         absences.saw(present, of: voters, now: now)
         if absences.isStuckNews(isStuck, now: now) {
             log.warning(
-                "no majority vouches for the marks: start all voters, or run `quell recover`",
+                "no majority confirms this node's data: start all voters, or run `quell recover`",
                 ["voters.missing": "\(voters.slots.count { !present.contains($0.node) })"]
             )
         }

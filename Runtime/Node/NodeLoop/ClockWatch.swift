@@ -36,8 +36,8 @@ extension NodeLoop {
             show(.void)
             end(
                 .failed(
-                    "this machine has lost \(lost / 1_000_000_000) s by the clock of a peer: it "
-                        + "was paused, or put back with its memory; start the node again"
+                    "this machine is \(lost / 1_000_000_000) s behind the clock of a peer: it was "
+                        + "paused or resumed from a memory snapshot; restart the node"
                 )
             )
         default: break

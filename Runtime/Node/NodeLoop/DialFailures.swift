@@ -13,8 +13,8 @@ struct DialFailures {
     mutating func news(_ address: [UInt8], _ why: PeerEnd, isAlone: Bool) -> [String: String]? {
         let help: String
         switch why {
-        case .nameUnknown: help = "no address has this name"
-        case .garbage: help = "no peer port of Quell, which is the base port + 3"
+        case .nameUnknown: help = "the host name does not resolve"
+        case .garbage: help = "not a Quell peer port, which is the base port + 3"
         case .wrongKey, .forged, .otherCluster: help = "another cluster, or another cluster key"
         case .malformed, .cloned, .otherProtocol, .farewell(.cloned), .farewell(.evicted):
             help = "see that node's log"

@@ -39,7 +39,7 @@ extension NodeLoop {
             step(.joined)
             finishJoining()
             reportMissing()
-            log.notice("joined: the marks are those of the others", [:])
+            log.notice("joined: this node has caught up with the cluster", [:])
         }
         reportJoining(now: now)
     }
@@ -83,7 +83,7 @@ extension NodeLoop {
         guard !joining.missing.isEmpty else { return }
         let origins = joining.missing.entries.map { hexText($0.origin.node.raw) }
         log.warning(
-            "nobody who is linked has these writes; they are pulled when somebody comes who does",
+            "no connected node has these writes; they are fetched when one that does connects",
             [
                 "join.missing": "\(joining.missing.count)",
                 "origins": Set(origins).sorted().joined(separator: " "),

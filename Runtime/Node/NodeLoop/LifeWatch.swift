@@ -127,7 +127,7 @@ extension NodeLoop {
     func lifeBegins() {
         guard life.wasOff, let last = life.last else { return }
         log.warning(
-            "off for long; where disks were put back from snapshots, run `quell recover hold`",
+            "offline for long; if disks were restored from snapshots, run `quell recover hold`",
             [
                 "off.from": Timestamp.text(millis: last.wallMillis),
                 "off.until": Timestamp.text(millis: life.beganMillis),
@@ -141,7 +141,10 @@ extension NodeLoop {
         let lost = Clock.lostNanoseconds
         if lost > life.lostNanos {
             let seconds = Double(lost - life.lostNanos) / 1e9
-            log.warning("this machine stood still with its clock", ["paused.s": "\(seconds)"])
+            log.warning(
+                "this machine was paused, and its clock with it",
+                ["paused.s": "\(seconds)"]
+            )
             life.lostNanos = lost
             // Nobody has watched the others meanwhile.
             absences = Absences(beganNanos: Clock.bootNanoseconds())

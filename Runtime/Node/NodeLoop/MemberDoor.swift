@@ -58,7 +58,7 @@ final class MemberDoor {
         var known: MemberBook?
         if let book {
             do { known = try MemberBook(decoding: book.span) } catch {
-                log.warning("the member book cannot be read; peers come from --join", error)
+                log.warning("the stored member list cannot be read; using --join", error)
             }
         }
         machine = Membership(own: own, book: known, seed: seed)
@@ -144,7 +144,7 @@ final class MemberDoor {
             refusedPackets += 1
             if refusedPackets.isTold {
                 log.warning(
-                    "a packet says what no version says; it is dropped",
+                    "dropped an invalid membership packet",
                     [
                         "peer.id": hexText(node.raw), "cause": "\(error)",
                         "packets": "\(refusedPackets)",
@@ -227,12 +227,12 @@ final class MemberDoor {
             "peer.before": before.name,
         ]
         switch after {
-        case .suspect: log.notice("a member does not answer", fields)
+        case .suspect: log.notice("a member does not respond", fields)
         case .unreachable: log.warning("a member is unreachable", fields)
-        case .alive: log.notice("a member answers again", fields)
+        case .alive: log.notice("a member responds again", fields)
         case .left: log.notice("a member has left", fields)
         case .evicted where node == machine.own.node:
-            log.warning("this node was evicted: it serves nobody any more; stop it", fields)
+            log.warning("this node was evicted and no longer serves requests; stop it", fields)
         case .evicted: log.warning("a member was evicted", fields)
         }
     }

@@ -209,7 +209,9 @@ final class NodeLoop: Turn {
         if let key = catalog.sketchKey { store.adopt(key) }
         if catalog.registers.isEmpty { bootstrap() }
         if !config.hasPublicURL, !config.join.isEmpty {
-            log.warning("links made here lead to this node alone; set public_url as on the others")
+            log.warning(
+                "links created here point to this node only; set public_url as on other nodes"
+            )
         }
         joiningBegins()
         lifeBegins()
@@ -302,9 +304,9 @@ final class NodeLoop: Turn {
             backups.refused()
             step(.refused(first: sequences.lowerBound, last: sequences.upperBound))
             feed.refuse(sequences)
-        case .checkpointRefused(let error): log.warning("the checkpoint waits", error)
+        case .checkpointRefused(let error): log.warning("the checkpoint is delayed", error)
         case .failed(let error):
-            log.error("the store failed; nothing is acknowledged any more", error)
+            log.error("the store failed; no more writes are acknowledged", error)
             metrics.failed.set(1)
             step(.failed)
         case .checkpointed(let through, let marks, let digest, let nanoseconds):
@@ -470,7 +472,9 @@ final class NodeLoop: Turn {
             recentImports.show(sequence, change)
             do {
                 return try keeper.insertRecent(sequence, change)
-            } catch { log.warning("no memory for an import; its marks go the slow way", error) }
+            } catch {
+                log.warning("not enough memory for the fast import path; using the slow one", error)
+            }
         }
         view.show(sequence, change)
         shown.append(.show(sequence: sequence, change))
@@ -545,7 +549,7 @@ final class NodeLoop: Turn {
         do { try view.renew() } catch { log.warning("the state cannot be read", error) }
         for index in catalogOwed { postCatalog(to: index) }
         if let larger = keeper.grow(shown: shownThrough) {
-            log.notice("the recipient filter grows", ["filter.bytes": "\(larger.bytes)"])
+            log.notice("the recipient filter is growing", ["filter.bytes": "\(larger.bytes)"])
             store.fill(larger, through: shownThrough)
         }
         keeper.reclaim()

@@ -55,7 +55,7 @@ extension NodeLoop {
     /// A mark as this node has it now; nil where it cannot be read.
     func before(_ key: MarkKey) -> Mark? {
         do { return try view.mark(key) } catch {
-            log.warning("a mark cannot be read", error)
+            log.warning("a suppression record cannot be read", error)
             return nil
         }
     }

@@ -51,7 +51,7 @@ extension NodeLoop {
         metrics.refusedRegisters.add(1)
         guard Int(metrics.refusedRegisters.total).isTold else { return }
         log.warning(
-            "a peer sent a setting that is not believed",
+            "a peer sent a setting that is not trusted",
             [
                 "peer.id": hexText(node.raw), "register.name": register.printableName,
                 "cause": fault.words,
@@ -82,7 +82,7 @@ extension NodeLoop {
             guard fault != .stranger, fault != .retired else { continue }
             metrics.refusedRegisters.add(1)
             log.warning(
-                "a holder's setting is not believed",
+                "an upstream node sent a setting that is not trusted",
                 ["register.name": register.printableName, "cause": fault.words]
             )
         }
@@ -102,7 +102,7 @@ extension NodeLoop {
         let ids = catalog.clusterKeys.accepted.map(\.id)
         if ids != before.clusterKeys.accepted.map(\.id) {
             let words = ids.map { hexText($0) }.joined(separator: " ")
-            log.notice("other cluster keys are accepted; the first seals", ["key.ids": words])
+            log.notice("the accepted cluster keys changed; the first is in use", ["key.ids": words])
             peers.accept(catalog.clusterKeys.links)
             holders?.accept(catalog.clusterKeys.links)
         }
@@ -112,7 +112,7 @@ extension NodeLoop {
         if let lock = catalog.recoveryLocks.first,
             before.recoveryLocks.contains(where: { $0 != lock })
         {
-            log.warning("backups are sealed for another recovery key", ["key.id": lock.id])
+            log.warning("backups are now encrypted for another recovery key", ["key.id": lock.id])
         }
         if let voters = catalog.voters, voters.generation > core.votersInForce.generation {
             nextVoters = voters

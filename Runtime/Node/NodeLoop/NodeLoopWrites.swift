@@ -164,9 +164,9 @@ extension NodeLoop {
         case .bootstrap:
             // Founded with others, it may take longer than a caller waits; it keeps spreading.
             if core.votersInForce.generation > 0 { return }
-            end(.failed("the first registers could not be written"))
+            end(.failed("the initial replicated settings could not be written"))
         case .nobody:
-            log.warning("a node's own write waits for a majority", ["cause": "\(refusal)"])
+            log.warning("an internal write is waiting for a majority", ["cause": "\(refusal)"])
         }
     }
 
@@ -189,7 +189,7 @@ extension NodeLoop {
                 return .nothing
             }
             do { return try standing(key) } catch {
-                log.warning("what stands against a person cannot be read", error)
+                log.warning("a recipient's suppression records cannot be read", error)
                 return .unknown
             }
         }

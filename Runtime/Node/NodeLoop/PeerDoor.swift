@@ -360,7 +360,7 @@ final class PeerDoor: PeerService {
             malformed += 1
             if malformed.isTold {
                 log.warning(
-                    "a peer said what no version says; the link ends",
+                    "a peer sent an invalid message; disconnecting",
                     ["peer.id": hexText(node.raw), "cause": "\(error)", "messages": "\(malformed)"]
                 )
             }
@@ -400,8 +400,8 @@ final class PeerDoor: PeerService {
         let places = clone.addresses.map { String(decoding: $0, as: UTF8.self) }
         log.warning(
             clone.node == own
-                ? "a data directory was copied, this one: no writes until one of the two stops"
-                : "a data directory was copied: neither of the two is heard until one stops",
+                ? "a data directory was copied (this one): no writes until one of the two stops"
+                : "a data directory was copied: both nodes are ignored until one stops",
             ["peer.id": hexText(clone.node.raw), "addresses": places.joined(separator: " ")]
         )
         // To all that decides here the node is not linked; its link stays, and tells it why.
@@ -414,11 +414,11 @@ final class PeerDoor: PeerService {
     /// gone.
     func tick(now: UInt64) {
         if let told = strangers.due(now: now) {
-            log.notice("strangers came to the peer port without the cluster's key", told)
+            log.notice("strangers reached the peer port: they lack the cluster key", told)
         }
         guard seesClones else { return }
         for node in clones.ended(now: now) {
-            log.notice("one node answers under this id again", ["peer.id": hexText(node.raw)])
+            log.notice("this node ID is no longer duplicated", ["peer.id": hexText(node.raw)])
             if let linked = links[node] { step(.linked(Peer(linked.identity))) }
         }
     }
@@ -428,7 +428,7 @@ final class PeerDoor: PeerService {
         if case .otherProtocol(let theirs) = why { return refuse(address, theirs) }
         if why == .farewell(.evicted) { members?.evicted() }
         guard let facts = failures.news(address, why, isAlone: links.isEmpty) else { return }
-        log.notice("no link", facts)
+        log.notice("no connection to a peer", facts)
     }
 
     /// Told once for each address, and shown for as long as it does not link.
@@ -437,7 +437,7 @@ final class PeerDoor: PeerService {
         guard refused[place] != theirs, refused.count < Cluster.Limits.peersCount else { return }
         refused[place] = theirs
         log.warning(
-            "a node speaks none of our versions of the protocol; no link until one is upgraded",
+            "a node has no protocol version in common with this one; upgrade the older node",
             [
                 "address": place, "peer.speaks": theirs.words,
                 "node.speaks": server?.identity.protocolRange.words ?? "",

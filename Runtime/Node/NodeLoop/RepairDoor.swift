@@ -134,7 +134,7 @@ final class RepairDoor {
             default: break
             }
         } catch {
-            node.log.warning("marks for a peer could not be read; the comparison ends", error)
+            node.log.warning("records for a peer could not be read; the comparison stops", error)
         }
     }
 
@@ -237,7 +237,7 @@ final class RepairDoor {
         node.metrics.repairBytes.add(report.bytesSent + report.bytesReceived)
         if report.differences > 0 {
             node.log.notice(
-                "marks were compared",
+                "records were compared",
                 [
                     "peer.name": current.name, "repair.differences": "\(report.differences)",
                     "repair.equal": "\(report.isEqual)",
@@ -261,12 +261,12 @@ final class RepairDoor {
         if !orders.isEmpty { orders[0].audit = audit }
         if audit.damagedCount > 0 {
             node.log.warning(
-                "marks have a wrong checksum; they read as suppressed",
+                "records have a wrong checksum and are treated as suppressed",
                 ["marks.damaged": "\(audit.damagedCount)"]
             )
         }
         if !audit.isEqual {
-            node.log.warning("the marks on the disk are not those in memory: no lease")
+            node.log.warning("the records on disk differ from those in memory: no lease")
             doubt()
         }
         goOnRepairing()
@@ -274,8 +274,8 @@ final class RepairDoor {
 
     /// The marks were read behind the start.
     func proved(isEqual: Bool) {
-        if isEqual { return node.log.notice("every mark was read, and is as written", [:]) }
-        node.log.warning("the marks are not those that this node wrote: run `quell repair`", [:])
+        if isEqual { return node.log.notice("all suppression records were verified", [:]) }
+        node.log.warning("stored records differ from what this node wrote: run `quell repair`", [:])
         doubt()
     }
 
@@ -300,7 +300,7 @@ final class RepairDoor {
         node.store.forgetDamage()
         node.step(.repaired)
         step(.damaged(false))
-        node.log.notice("the marks are equal to those of other voters again", [:])
+        node.log.notice("the records match those of other voters again", [:])
     }
 
     /// A voter has found this damaged node equal; who asked for that waits for the lease, and the

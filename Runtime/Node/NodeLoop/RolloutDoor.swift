@@ -228,7 +228,7 @@ final class RolloutDoor {
         let serving = metrics.functions.withLock { $0 }
         for state in serving.states where machine.runs(state.name)?.digest == nil {
             guard let digest = state.version?.digest, banned.contains(digest) else { continue }
-            log.warning("a module of the configuration was banned", ["function": state.name])
+            log.warning("a configured module was banned", ["function": state.name])
             let ended = FunctionState(
                 name: state.name,
                 version: nil,
@@ -281,14 +281,14 @@ final class RolloutDoor {
             mustNote = true
         case .activate(let activation, let running): activate(activation, running)
         case .lack(let name, let wanted):
-            log.warning("an active function is not here yet", ["function": name])
+            log.warning("an active function has not arrived yet", ["function": name])
             let state = FunctionState(
                 name: name,
                 version: nil,
                 lastGood: nil,
                 generation: wanted.generation,
                 isMissing: true,
-                problem: "its artifact has not come or cannot be prepared"
+                problem: "its artifact has not arrived or cannot be prepared"
             )
             publish(state)
         case .record(let ticket, let activation, let generation):
@@ -324,7 +324,7 @@ final class RolloutDoor {
         }
         let trusted = isNamed ? catalog.deployers.map(\.publicKey) : catalog.trustedDeployers
         if !thread.post(.prepare(digest, file, trusted: trusted)) {
-            step(.prepared(digest, failure: "too much waits for the functions' thread"))
+            step(.prepared(digest, failure: "too many function operations are queued"))
         }
     }
 
@@ -363,7 +363,7 @@ final class RolloutDoor {
             )
             step(.prepared(digest, failure: why))
         case .unwritten(let why):
-            log.warning("what runs could not be written down", ["cause": why])
+            log.warning("the active function versions could not be saved", ["cause": why])
         }
     }
 
@@ -564,7 +564,9 @@ extension NodeLoop {
             for exchange in exchanges { published(notice, exchange) }
         case .unpublished(let exchanges, let why):
             for exchange in exchanges {
-                _ = admin?.complete(exchange) { $0.unavailable("It cannot be kept: \(why).") }
+                _ = admin?.complete(exchange) {
+                    $0.unavailable("The artifact cannot be stored: \(why).")
+                }
             }
         case .agreed(let activation, let generation, let asker, let exchange):
             record(activation, generation, by: asker, exchange)
@@ -583,7 +585,7 @@ extension NodeLoop {
         let known = catalog.activation(of: activation.name)?.generation ?? 0
         guard known + 1 == generation, !peers.isCloned else { return }
         log.warning(
-            "voters take back a function version",
+            "voters are rolling back a function version",
             ["function": activation.name, "function.votes": words(activation.revert)]
         )
         let setting = Setting.function(activation)
@@ -623,10 +625,10 @@ extension NodeLoop {
             facts["function.percent"] = "\(trial.percent)"
         }
         guard let revert = activation.revert else {
-            return log.notice("a function version serves", facts)
+            return log.notice("a function version is active", facts)
         }
         facts["function.broken"] = hexText(revert.digest.bytes)
         facts["function.votes"] = words(revert)
-        log.warning("a function version was taken back by votes", facts)
+        log.warning("a function version was rolled back by the voters", facts)
     }
 }

@@ -100,7 +100,7 @@ extension NodeLoop {
         guard !witnesses.isTold else { return }
         witnesses.isTold = true
         log.warning(
-            "the voters have lost writes that were durable: nobody is allowed; run `quell recover`",
+            "the voters have lost writes: checks fail closed; run `quell recover`",
             [
                 "witness": upheld.source.rawValue,
                 "witness.said": Timestamp.text(millis: upheld.testimony.millis),

@@ -34,11 +34,14 @@ final class PageLook: Sendable {
     /// Reads settings, and says what is wrong with them.
     init(_ json: JSONValue) throws(Refused) {
         guard let members = json.members else {
-            throw Refused(.badRequest, "`pages` is no object.")
+            throw Refused(.badRequest, "`pages` must be an object.")
         }
         let known: [String] = ["name", "logo", "color", "contact", "words"]
         guard members.allSatisfy({ known.contains($0.name) }) else {
-            throw Refused(.unprocessable, "`pages` has name, logo, color, contact and words alone.")
+            throw Refused(
+                .unprocessable,
+                "`pages` accepts only name, logo, color, contact and words."
+            )
         }
         name = try PageLook.text(json, "name", "have 1 to 64 bytes and no control characters") {
             (1...64).contains($0.count) && $0.allSatisfy { $0 >= 0x20 && $0 != 0x7F }
@@ -46,7 +49,11 @@ final class PageLook: Sendable {
         logo = try PageLook.text(json, "logo", "be a whole PNG or JPEG, as a data: URL") {
             PageLook.isLogo($0)
         }
-        color = try PageLook.text(json, "color", "be #rrggbb, dark enough to read: 4.5 to 1") {
+        color = try PageLook.text(
+            json,
+            "color",
+            "be #rrggbb, dark enough for a contrast of 4.5 to 1"
+        ) {
             PageLook.isReadable($0)
         }
         contact = try PageLook.text(json, "contact", "be an e-mail address or an https:// URL") {

@@ -27,8 +27,8 @@ extension NodeLoop {
         guard text.count <= Cluster.Limits.pagesSettingBytes else {
             throw Refused(
                 .contentTooLarge,
-                "`pages` has \(text.count) bytes, and \(Cluster.Limits.pagesSettingBytes) fit; "
-                    + "make the logo smaller."
+                "`pages` has \(text.count) bytes, and the limit is "
+                    + "\(Cluster.Limits.pagesSettingBytes); make the logo smaller."
             )
         }
         let setting = Setting.pages(tenant.id, json: text)

@@ -36,7 +36,7 @@ extension FixtureText {
         _ kind: FunctionKind
     ) throws(ConfigError) -> [UInt8] {
         guard let (method, target) = asked(head), target[0].hasPrefix("/u/") else {
-            throw ConfigError("line 1 is no request to a link; write `GET /u/TOKEN`")
+            throw ConfigError("line 1 is not a request to a link; write `GET /u/TOKEN`")
         }
         let fields = try fields(head)
         let isOpen = target[0] == "/u/TOKEN"
@@ -56,7 +56,7 @@ extension FixtureText {
         )
         do throws(AbiError) {
             return try Abi.encode(request)
-        } catch { throw ConfigError("is longer than a request may be") }
+        } catch { throw ConfigError("exceeds the size limit of a request") }
     }
 
     /// What a node has done before it asks for the page.
@@ -74,14 +74,14 @@ extension FixtureText {
     static func check(_ head: [String]) throws(ConfigError) -> [UInt8] {
         guard let (_, target) = asked(head), target[0] == "/v1/check", target.count == 2 else {
             throw ConfigError(
-                "line 1 is no question; write `GET /v1/check?stream=marketing`"
+                "line 1 is not a check request; write `GET /v1/check?stream=marketing`"
             )
         }
         let fields = try fields(head)
         var now = nowMillis
         if let date = fields["date"] {
             guard let read = Timestamp.parse(date) else {
-                throw ConfigError("`Date: \(date)` is no time; write 2026-12-22T22:30:00Z")
+                throw ConfigError("`Date: \(date)` is not a time; write 2026-12-22T22:30:00Z")
             }
             now = read
         }
@@ -93,7 +93,7 @@ extension FixtureText {
         )
         do throws(AbiError) {
             return try Abi.encode([item], nowMillis: now)
-        } catch { throw ConfigError("is longer than a question may be") }
+        } catch { throw ConfigError("exceeds the size limit of a check request") }
     }
 
     /// The word about that message.
@@ -110,8 +110,8 @@ extension FixtureText {
                 + (0..<4).map { UInt8(truncatingIfNeeded: seconds >> (8 * $0)) }
         }
         throw ConfigError(
-            "`\(line)` is no word about a message; write `allow`, `deny`, `at most 3` or "
-                + "`not before 2026-12-23T07:00:00Z`"
+            "`\(line)` is not a decision; write `allow`, `deny`, `at most 3` or `not before "
+                + "2026-12-23T07:00:00Z`"
         )
     }
 }

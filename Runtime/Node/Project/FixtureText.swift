@@ -44,7 +44,7 @@ enum FixtureText {
         _ grants: Grants
     ) throws(ConfigError) -> [UInt8] {
         guard let (method, target) = asked(head) else {
-            throw ConfigError("line 1 is no request; write `GET /f/\(function)/`")
+            throw ConfigError("line 1 is not a request; write `GET /f/\(function)/`")
         }
         let prefix = "/f/\(function)"
         let path = target[0].hasPrefix("/") ? String(target[0]) : "\(prefix)/\(target[0])"
@@ -77,7 +77,7 @@ enum FixtureText {
         )
         do throws(AbiError) {
             return try Abi.encode(request)
-        } catch { throw ConfigError("is longer than a request may be") }
+        } catch { throw ConfigError("exceeds the size limit of a request") }
     }
 
     /// Method and target of the first line, the target cut at its `?`; nil for no request.
@@ -96,7 +96,7 @@ enum FixtureText {
         var fields: [String: String] = [:]
         for line in head.dropFirst() {
             guard let colon = line.firstIndex(of: ":") else {
-                throw ConfigError("`\(line)` is no header; write `Name: value`")
+                throw ConfigError("`\(line)` is not a header; write `Name: value`")
             }
             let value = line[line.index(after: colon)...].drop { $0 == " " }
             fields[line[..<colon].lowercased()] = String(value)
@@ -110,7 +110,7 @@ enum FixtureText {
         if kind == .check { return try permission(head.first ?? "") }
         let words = (head.first ?? "").split(separator: " ", maxSplits: 1)
         guard words.count == 2, let status = UInt16(words[0]) else {
-            throw ConfigError("line 1 is no answer; write `200 text/plain; charset=utf-8`")
+            throw ConfigError("line 1 is not a status line; write `200 text/plain; charset=utf-8`")
         }
         var context = Context()
         var headers: [(name: [UInt8], value: [UInt8])] = []
@@ -129,7 +129,7 @@ enum FixtureText {
             headers: NamedValues(headers)
         )
         guard let encoded = Abi.encode(response, context) else {
-            throw ConfigError("is longer than an answer may be")
+            throw ConfigError("exceeds the size limit of a response")
         }
         return encoded
     }
@@ -143,7 +143,7 @@ enum FixtureText {
             return context.suppress(.tenant, reason)
         }
         guard words.count == 4, words[0] == "Suppress:", let reason = Reason(named: "\(words[1])")
-        else { throw ConfigError("`\(line)` is no effect; write `Suppress: REASON * ADDRESS`") }
+        else { throw ConfigError("`\(line)` is not an effect; write `Suppress: REASON * ADDRESS`") }
         let scope = words[2].split(separator: ":", maxSplits: 1).map { Array($0.utf8) }
         let isAll = words[2] == "*"
         context.suppress(

@@ -9,7 +9,7 @@ public enum FunctionEngine {
     public static func problem(program: String) -> String? {
         let override = ProcessInfo.processInfo.environment["QUELL_WASM_ENGINE"]
         guard let library = EngineLibrary.find(executable: program, override: override) else {
-            return "the engine of functions is missing; install Quell again"
+            return "the WebAssembly engine is missing; install Quell again"
         }
         do throws(LoadError) {
             try library.verify()

@@ -61,7 +61,7 @@ public struct PackedFunction: Sendable {
     /// Says something of this version to people; it has another digest from then on.
     public mutating func say(_ message: String) throws(NodeFailure) {
         do throws(LoadError) { try artifact.say(message) } catch {
-            throw .configuration("the message cannot be taken: \(error.description)")
+            throw .configuration("the message is not valid: \(error.description)")
         }
     }
 

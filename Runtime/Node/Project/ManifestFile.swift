@@ -105,7 +105,7 @@ struct ManifestFile {
         module = try build?.optionalText("wasm")
         let folder = try build?.optionalText("sources")
         if let build, module != nil, folder != nil {
-            throw build.wrong("wasm", "stands beside `sources`", "keep one of them")
+            throw build.wrong("wasm", "conflicts with `sources`", "keep one of them")
         }
         sources = folder ?? "Sources"
         stackBytes = limits.stackBytes
@@ -119,7 +119,11 @@ struct ManifestFile {
         let section = try top.section("capabilities", allowed: ["stage", "log"])
         let stages = try section?.list("stage", among: ["suppress"]) ?? []
         if !stages.isEmpty, kind == .check, let section {
-            throw section.wrong("stage", "is set", "a check has nobody to act for; remove it")
+            throw section.wrong(
+                "stage",
+                "is set",
+                "a check function cannot stage suppressions; remove it"
+            )
         }
         if stages.isEmpty, limits.stagedEffects > 0 {
             throw top.wrong("limits", "allow effects", "add `capabilities: {stage: [suppress]}`")
@@ -135,7 +139,7 @@ struct ManifestFile {
     ) throws(ConfigError) -> Int {
         guard let section = try top.section("state", allowed: ["lifetime"]) else { return 0 }
         guard kind == .check else {
-            throw top.wrong("state", "is set", "only kind check counts; remove it")
+            throw top.wrong("state", "is set", "only kind check can keep state; remove it")
         }
         let text = try section.text("lifetime")
         let units: [Character: Int] = ["m": 1, "h": 60, "d": 1_440]
@@ -168,7 +172,11 @@ struct ManifestFile {
             throw top.wrong("limits", "allow \(limits.stagedEffects) effects", "write \(most)")
         }
         if kind == .http, limits.stagedEffects > 0, methods != [.post] {
-            throw top.wrong("routes", "take more than POST", "write `methods: [POST]` to stage")
+            throw top.wrong(
+                "routes",
+                "accept methods other than POST",
+                "write `methods: [POST]` to stage"
+            )
         }
     }
 

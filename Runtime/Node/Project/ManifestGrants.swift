@@ -20,7 +20,7 @@ enum ManifestGrants {
         grants.secrets = try top.texts("secrets")
         grants.routes = routes
         if let fault = grants.fault(kind, mayStage: stagedEffects > 0) {
-            throw top.wrong(fault.line, "cannot be taken", fault.fix)
+            throw top.wrong(fault.line, "is not valid", fault.fix)
         }
         return grants
     }

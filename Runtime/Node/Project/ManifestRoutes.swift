@@ -54,8 +54,8 @@ struct ManifestRoutes {
             guard methods.isEmpty || methods == chosen else {
                 throw section.wrong(
                     "methods",
-                    "are others than above",
-                    "a function takes the same ones on all its paths"
+                    "differ from those above",
+                    "a function accepts the same methods on all its paths"
                 )
             }
             methods = chosen

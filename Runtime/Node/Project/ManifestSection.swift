@@ -60,7 +60,7 @@ struct ManifestSection {
     func optionalText(_ key: String) throws(ConfigError) -> String? {
         guard let value = values[key] else { return nil }
         guard let text = value.node.scalar?.string, !text.isEmpty else {
-            throw wrong(key, "is no plain value", "write `\(key): VALUE`")
+            throw wrong(key, "is not a plain value", "write `\(key): VALUE`")
         }
         return text
     }
@@ -126,7 +126,7 @@ struct ManifestSection {
         let items = value.node.sequence?.map { $0.scalar?.string } ?? [nil]
         let texts = items.compactMap { $0 }
         guard texts.count == items.count else {
-            throw wrong(key, "is no list of plain values", "write `\(key): [ONE, TWO]`")
+            throw wrong(key, "is not a list of plain values", "write `\(key): [ONE, TWO]`")
         }
         return texts
     }
@@ -137,12 +137,16 @@ struct ManifestSection {
         var pairs: [(name: String, value: String)] = []
         for (name, value) in value.node.mapping ?? [:] {
             guard let name = name.string, let text = value.scalar?.string else {
-                throw wrong(key, "holds something that is no plain value", "write `NAME: VALUE`")
+                throw wrong(
+                    key,
+                    "contains an item that is not a plain value",
+                    "write `NAME: VALUE`"
+                )
             }
             pairs.append((name, text))
         }
         guard !pairs.isEmpty else {
-            throw wrong(key, "is no mapping", "write `NAME: VALUE` lines below it")
+            throw wrong(key, "is not a mapping", "write `NAME: VALUE` lines below it")
         }
         return pairs
     }
@@ -163,7 +167,7 @@ struct ManifestSection {
     ) throws(ConfigError) -> [ManifestSection] {
         guard let value = values[key] else { return [] }
         guard let items = value.node.sequence else {
-            throw wrong(key, "is no list", "begin each item with `- `")
+            throw wrong(key, "is not a list", "begin each item with `- `")
         }
         var sections: [ManifestSection] = []
         for item in items {

@@ -57,7 +57,10 @@ extension NodeLoop {
     func tellHead(_ call: Call, by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
         let body = try call.json()
         guard let number = body["number"]?.integer, (1...Int64(Int32.max)).contains(number) else {
-            throw Refused(.badRequest, "`number` must count the seals from 1.")
+            throw Refused(
+                .badRequest,
+                "`number` must be a ledger checkpoint number, starting at 1."
+            )
         }
         guard let hash = bytesOfHex(try body.required("head").utf8), hash.count == 32 else {
             throw Refused(.badRequest, "`head` must be a SHA-256 in 64 hexadecimal digits.")
@@ -77,7 +80,7 @@ extension Call {
     func place() throws(Refused) -> [UInt8] {
         let text = String(decoding: parameter("after") ?? [], as: UTF8.self)
         guard let place = bytesOfHex(text.utf8), place.count <= Limits.historyPlaceBytes else {
-            throw Refused(.badRequest, "`after` must be the `next` of the page before.")
+            throw Refused(.badRequest, "`after` must be the `next` value of the previous page.")
         }
         return place
     }

@@ -23,7 +23,7 @@ extension ServingLoop {
             throw Refused(.badRequest, "Pass ?address=ADDRESS.")
         }
         guard let recipient = recipient(address.span, asker.tenant) else {
-            throw Refused(.badRequest, "`address` is no e-mail address.")
+            throw Refused(.badRequest, "`address` is not an e-mail address.")
         }
         let job = ReportJob(
             exchange,

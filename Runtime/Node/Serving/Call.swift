@@ -39,7 +39,7 @@ struct Call {
     /// Refuses a parameter that stands there twice, where one answer could not say whose it is.
     func refuseRepeated(_ name: StaticString) throws {
         guard (fields?.count(of: name) ?? 0) < 2 else {
-            throw Refused(.badRequest, "`\(name)` stands here twice. Ask about one at a time.")
+            throw Refused(.badRequest, "`\(name)` is given twice. Send one per request.")
         }
     }
 
@@ -82,7 +82,7 @@ extension JSONValue {
     /// A member that must be a string.
     func required(_ name: String) throws -> String {
         guard let text = self[name]?.string else {
-            throw Refused(.badRequest, "`\(name)` is missing or is no string.")
+            throw Refused(.badRequest, "`\(name)` is missing or is not a string.")
         }
         return text
     }
@@ -91,7 +91,7 @@ extension JSONValue {
     func optional(_ name: String) throws -> String? {
         guard let member = self[name], !member.isNull else { return nil }
         guard let text = member.string else {
-            throw Refused(.badRequest, "`\(name)` is no string.")
+            throw Refused(.badRequest, "`\(name)` is not a string.")
         }
         return text
     }
@@ -102,7 +102,7 @@ extension JSONValue {
     /// This value as the list of addresses that a batch takes.
     func listOfAddresses() throws -> [String] {
         guard let items = array else {
-            throw Refused(.badRequest, "`addresses` is missing or is no list.")
+            throw Refused(.badRequest, "`addresses` is missing or is not a list.")
         }
         guard (1...Limits.batchAddressesCount).contains(items.count) else {
             throw Refused(
@@ -112,7 +112,7 @@ extension JSONValue {
         }
         return try items.map { item in
             guard let text = item.string else {
-                throw Refused(.badRequest, "`addresses` holds something that is no string.")
+                throw Refused(.badRequest, "`addresses` contains an item that is not a string.")
             }
             return text
         }

@@ -61,7 +61,7 @@ struct CheckQuestion {
             } else if name.equals("message"), let number = member.value.integer {
                 _ = try take(Array("\(number)".utf8), where: name.equals)
             } else if name.equals("stream") || name.equals("topic") && !member.value.isNull {
-                throw Refused(.badRequest, "`\(member.name)` is no string.")
+                throw Refused(.badRequest, "`\(member.name)` is not a string.")
             } else if !member.value.isNull {
                 others.append((name, []))
             }
@@ -85,8 +85,8 @@ struct CheckQuestion {
         if topic == nil, let other = others.first(where: { mayBeTopic($0, of: stream, tenant) }) {
             throw Refused(
                 .badRequest,
-                "`\(quoted(other.name))` is unknown here. Write `topic` if you mean one, or "
-                    + "`topic=*` to ask about any mail of the stream."
+                "`\(quoted(other.name))` is an unknown field. Write `topic` to check one topic, or "
+                    + "`topic=*` to check any mail of the stream."
             )
         }
         return place
@@ -96,7 +96,7 @@ struct CheckQuestion {
     var strangers: String {
         guard !others.isEmpty else { return "" }
         let names = others.prefix(3).map { "`\(quoted($0.name))`" }.joined(separator: ", ")
-        return " Unknown here: \(names)."
+        return " Unknown fields: \(names)."
     }
 
     /// Takes a part whose name is one of ours.
@@ -120,7 +120,7 @@ struct CheckQuestion {
     }
 
     private func ambiguous(_ name: String) -> Refused {
-        Refused(.badRequest, "`\(name)` stands here twice. Ask about one at a time.")
+        Refused(.badRequest, "`\(name)` is given twice. Send one per request.")
     }
 
     /// Whether a name says that it is a topic, or a value is the name of one.

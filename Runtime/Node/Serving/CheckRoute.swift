@@ -83,7 +83,7 @@ extension ServingLoop {
         guard (1...Limits.batchAddressesCount).contains(lines.count) else {
             throw Refused(
                 .badRequest,
-                "Send 1 to \(Limits.batchAddressesCount) addresses, one a line."
+                "Send 1 to \(Limits.batchAddressesCount) addresses, one per line."
             )
         }
         return lines

@@ -86,7 +86,9 @@ extension ServingLoop {
         case .methods(let methods):
             answer.methodNotAllowed(allowed(methods))
         case .failed:
-            answer.unavailable("No version of this function could answer; `quell fn status`.")
+            answer.unavailable(
+                "No version of this function could handle the request; see `quell fn status`."
+            )
         case .answer(let reply):
             if let surplus = reply.surplus {
                 answer.problem(.contentTooLarge, detail: surplus.words)
@@ -107,7 +109,7 @@ extension Surplus {
     fileprivate var words: String {
         switch self {
         case .people(let most):
-            "One request to this function suppresses at most \(most) people, and nobody was "
+            "One request to this function can suppress at most \(most) recipients. Nothing was "
                 + "suppressed. Send fewer at a time."
         case .bytes(let most): tooLarge(most)
         }
@@ -115,7 +117,7 @@ extension Surplus {
 }
 
 private func tooLarge(_ most: Int) -> String {
-    "This function takes \(most) bytes of path, query and body. Send less at a time."
+    "This function accepts up to \(most) bytes of path, query and body. Send less at a time."
 }
 
 /// The value of `Allow`.

@@ -86,24 +86,24 @@ extension Reason {
                 .joined(separator: " and ")
             throw Refused(
                 .badRequest,
-                "`until` is for \(ending) alone: \(name ?? "this reason") never ends by itself."
+                "`until` is valid only for \(ending); \(name ?? "this reason") never expires."
             )
         }
         let isDay = text.utf8.count == 10
         guard let millis = Timestamp.parse(isDay ? text + "T23:59:59Z" : text) else {
             throw Refused(
                 .badRequest,
-                "`until` is no time; write it like 2030-01-31T12:00:00Z, or a day like 2030-01-31."
+                "`until` must be a time such as 2030-01-31T12:00:00Z or a date such as 2030-01-31."
             )
         }
         guard millis > nowMillis else {
-            throw Refused(.badRequest, "`until` has passed already; name a time to come.")
+            throw Refused(.badRequest, "`until` has passed already; give a time in the future.")
         }
         guard millis - nowMillis <= Suppression.Limits.namedLifeSeconds * 1_000 else {
             throw Refused(
                 .badRequest,
-                "`until` is more than 5 years ahead; what should last longer is `unsubscribe` or "
-                    + "`manual`."
+                "`until` is more than 5 years ahead; use `unsubscribe` or `manual` for a longer "
+                    + "suppression."
             )
         }
         return (millis + 999) / 1_000
@@ -118,7 +118,10 @@ extension JSONValue {
             guard let name = names.first(where: { $0 == member.name.lowercased() }) else {
                 continue
             }
-            throw Refused(.badRequest, "Write `\(name)` in lower case; the case of a field counts.")
+            throw Refused(
+                .badRequest,
+                "Write `\(name)` in lower case; field names are case-sensitive."
+            )
         }
     }
 }

@@ -23,7 +23,8 @@ extension ServingLoop {
         else {
             throw Refused(
                 .badRequest,
-                "`evidence` must say how the person agreed, such as {\"method\":\"double-opt-in\"}."
+                "`evidence` must describe how the recipient agreed, such as "
+                    + "{\"method\":\"double-opt-in\"}."
             )
         }
         let text = evidence.canonical.text
@@ -34,7 +35,8 @@ extension ServingLoop {
         guard !text.lowercased().contains(address), !names(evidence, mark.person, tenant) else {
             throw Refused(
                 .badRequest,
-                "`evidence` holds the address itself; name a record of yours instead."
+                "`evidence` contains the address itself; refer to a record in your own system "
+                    + "instead."
             )
         }
         do throws(TokenError) {
@@ -42,7 +44,10 @@ extension ServingLoop {
         } catch .tooLong {
             throw Refused(.contentTooLarge, "`evidence` is longer than 4 KiB.")
         } catch {
-            throw Refused(.unavailable, "The tenant's keys are not here yet; try again.")
+            throw Refused(
+                .unavailable,
+                "This node has not received the tenant's keys yet; try again."
+            )
         }
     }
 

@@ -79,7 +79,7 @@ extension ServingLoop {
         guard !functions.lacksOne else {
             throw Refused(
                 .unavailable,
-                "This node has not got every function yet; ask another one."
+                "This node has not received every function yet; try another node."
             )
         }
         throw .noPath

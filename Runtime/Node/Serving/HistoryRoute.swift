@@ -41,7 +41,7 @@ extension ServingLoop {
         }
         let tenant = asker.tenant
         guard let recipient = recipient(address.span, tenant) else {
-            throw Refused(.badRequest, "`address` is no e-mail address.")
+            throw Refused(.badRequest, "`address` is not an e-mail address.")
         }
         let person = Person(tenant: tenant.id, recipient: recipient)
         let members = try history(of: person, tenant, proves: asker.key.scopes.contains(.consent))

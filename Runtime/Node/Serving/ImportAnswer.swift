@@ -38,18 +38,19 @@ enum RowRefusal: Error, CustomStringConvertible {
 
     var description: String {
         switch self {
-        case .noAddress: "no e-mail address; correct it"
+        case .noAddress: "not an e-mail address; correct it"
         case .noScope: "`stream` is missing from the query"
         case .unknownScope:
             "names a stream or topic that this tenant does not have; add it, then import again"
         case .noPepper(let ours):
-            "the export names no pepper, so its digest may mean nobody here; export again, "
-                + "or, if it surely is of this tenant, add \"pepper\":\"\(ours)\" to the row"
+            "the export names no hashing key (`pepper`), so its recipient hash may not match here; "
+                + "export again or, if the row belongs to this tenant, add \"pepper\":\"\(ours)\" "
+                + "to the row"
         case .otherPepper:
-            "the digest was made with another tenant's pepper and means nobody here; "
-                + "import the addresses themselves"
-        case .exported: "a row of an export cannot be taken back; lift it with a consent"
-        case .unreadable: "the marks cannot be read here; ask another node"
+            "the recipient hash was made with another tenant's hashing key (`pepper`); import the "
+                + "addresses themselves"
+        case .exported: "an exported row cannot be undone; remove the suppression with a consent"
+        case .unreadable: "this node cannot read the suppression records; try another node"
         }
     }
 }

@@ -58,7 +58,7 @@ private final class OrderJob: Job {
         }
         guard buckets.count <= Limits.batchAddressesCount else {
             let most = Limits.batchAddressesCount
-            return refuse(.badRequest, "Send at most \(most) addresses, one a line.", on: loop)
+            return refuse(.badRequest, "Send at most \(most) addresses, one per line.", on: loop)
         }
         guard readBytes >= bytes.count else { return false }
         let digits = hexText(buckets)

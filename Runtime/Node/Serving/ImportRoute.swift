@@ -40,8 +40,8 @@ extension ServingLoop {
         guard TenantPlaces(count: Limits.importsCount).hasRoom(for: asker.tenant.id, takers: takers)
         else {
             answer.unavailable(
-                "This tenant has its share of the \(Limits.importsCount) places for imports on "
-                    + "this loop. Wait for one to end."
+                "This tenant is using its share of the \(Limits.importsCount) concurrent imports "
+                    + "of this worker thread. Wait for one to finish."
             )
             return .answered
         }
@@ -123,8 +123,8 @@ extension ServingLoop {
         if session.form?.lacksLines(rowsCount: rowsCount) == true {
             return refuse(
                 session,
-                "The list has no line ends: curl's -d takes them out. Send it by "
-                    + "--data-binary @FILE; nobody was suppressed."
+                "The list has no line breaks: curl's -d removes them. Send it with --data-binary "
+                    + "@FILE. Nothing was suppressed."
             )
         }
         sendPart(session)
@@ -319,7 +319,7 @@ extension ServingLoop {
             var rest = ""
             if suppressed > 0 {
                 let done = session.plan.undoMillis == nil ? "suppressed" : "done"
-                rest = " Nothing behind it was read; \(suppressed) people before are \(done)."
+                rest = " The rest was not read; the \(suppressed) recipients before it are \(done)."
             }
             return completeHTTP(session.exchange) {
                 $0.problem(.badRequest, detail: "Line \(line): \(why).\(rest)")

@@ -21,14 +21,14 @@ extension ServingLoop {
         guard asker.key.scopes.contains(.consent) else {
             throw Refused(
                 .forbidden,
-                "Taking a list back lifts marks: the key needs the scope consent as well."
+                "Undoing an import removes suppressions: the key also needs the scope consent."
             )
         }
         let day = text.count == 10 ? text + Array("T00:00:00Z".utf8) : text
         guard let millis = Timestamp.parse(day.span) else {
             throw Refused(
                 .badRequest,
-                "`undo` is no time; write when the import began, like 2030-01-31T12:00:00Z."
+                "`undo` must be the time when the import began, such as 2030-01-31T12:00:00Z."
             )
         }
         guard let scope else {
@@ -39,13 +39,13 @@ extension ServingLoop {
         else {
             throw Refused(
                 .badRequest,
-                "Only marks of the reason `import` are taken back as a list. Name others one by "
-                    + "one: POST /v1/consents."
+                "Only suppressions with the reason `import` can be undone as a list. Remove others "
+                    + "one by one with POST /v1/consents."
             )
         }
         // Their marks cannot be listed before the state has them.
         if view.memory().isBehindImports {
-            throw Refused(.unavailable, "An import is on its way to the disk; try again.")
+            throw Refused(.unavailable, "An import is still being written to disk; try again.")
         }
         return millis
     }

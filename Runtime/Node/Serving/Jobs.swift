@@ -42,8 +42,8 @@ extension ServingLoop {
             return true
         }
         answer.unavailable(
-            "This tenant has its share of the \(Limits.jobsCount) places for long answers on this "
-                + "loop. Wait for one to end."
+            "This tenant is using its share of the \(Limits.jobsCount) concurrent long responses "
+                + "of this worker thread. Wait for one to finish."
         )
         return false
     }

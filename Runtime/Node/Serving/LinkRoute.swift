@@ -44,7 +44,7 @@ extension ServingLoop {
         return try zip(addresses.indices, addresses).map { index, address in
             let bytes = Array(address.utf8)
             guard let recipient = recipient(bytes.span, tenant) else {
-                throw Refused(.badRequest, "`addresses[\(index)]` is no e-mail address.")
+                throw Refused(.badRequest, "`addresses[\(index)]` is not an e-mail address.")
             }
             let person = Person(tenant: tenant.id, recipient: recipient)
             return try tenant.ring.seal(
@@ -97,7 +97,7 @@ private final class LinksJob: Job {
         } catch let refused as Refused {
             loop.completeHTTP(exchange) { $0.refuse(refused) }
         } catch {
-            loop.completeHTTP(exchange) { $0.unavailable("This node could not make the links.") }
+            loop.completeHTTP(exchange) { $0.unavailable("This node could not create the links.") }
         }
         return true
     }

@@ -83,7 +83,7 @@ extension MailWord {
     init(_ verdict: Verdict, isValid: Bool) {
         switch verdict.decision {
         case .allow: self = .pass
-        case .unknown: self = .wait("Quell: nobody knows now whether this may be sent")
+        case .unknown: self = .wait("Quell: suppression status unknown, try again later")
         case .deny:
             if let millis = verdict.notBeforeMillis {
                 self = .wait("Quell: not before \(Timestamp.text(millis: millis))")
@@ -141,7 +141,7 @@ struct MailPlace {
         let tenants = catalog.allTenants.filter { !$0.isDeleted }
         let meant = parts.count == 2 ? tenants.filter { $0.name == Array(parts[0]) } : tenants
         guard meant.count == 1, parts.count <= 2 else {
-            let cause = parts.count > 1 ? "`\(said)` names no tenant" : "write TENANT@\(said)"
+            let cause = parts.count > 1 ? "`\(said)` is not a known tenant" : "write TENANT@\(said)"
             return .failure(Mistake(text: cause))
         }
         let words = parts[parts.count - 1].split(
@@ -155,6 +155,6 @@ struct MailPlace {
             return .success(
                 MailPlace(tenant: meant[0], scope: place.scope, streamClass: place.streamClass)
             )
-        } catch { return .failure(Mistake(text: "`\(said)` is no stream or topic")) }
+        } catch { return .failure(Mistake(text: "`\(said)` is not a known stream or topic")) }
     }
 }

@@ -102,7 +102,7 @@ extension ServingLoop {
             throw Refused(.badRequest, "`reason` must be one of: \(known).")
         }
         guard let recipient = recipient(address.span, tenant) else {
-            throw Refused(.badRequest, "`address` is no e-mail address.")
+            throw Refused(.badRequest, "`address` is not an e-mail address.")
         }
         let person = Person(tenant: tenant.id, recipient: recipient)
         return MarkKey(person: person, scope: scope, reason: reason)
@@ -120,15 +120,21 @@ extension ServingLoop {
     ) throws -> [Dot] {
         guard let items = observed.array,
             (1...Suppression.Limits.consentDotsCount).contains(items.count)
-        else { throw Refused(.badRequest, "`observed` must be a list of ids that were shown.") }
+        else {
+            throw Refused(
+                .badRequest,
+                "`observed` must be a list of write IDs from the record's `ids`."
+            )
+        }
         return try items.map { item in
             guard let text = item.string.map({ Array($0.utf8) }) else {
-                throw Refused(.badRequest, "`observed` holds something that is no string.")
+                throw Refused(.badRequest, "`observed` contains an item that is not a string.")
             }
             do { return try tenant.ring.openConsent(text.span, of: key) } catch {
                 throw Refused(
                     .badRequest,
-                    "An id in `observed` is not of this address, scope and reason; ask for the ids."
+                    "An ID in `observed` does not belong to this address, scope and reason; fetch "
+                        + "the IDs again."
                 )
             }
         }
@@ -142,7 +148,7 @@ extension ServingLoop {
         into answer: inout HTTPAnswer
     ) throws {
         guard let recipient = recipient(address.span, tenant) else {
-            throw Refused(.badRequest, "`address` is no e-mail address.")
+            throw Refused(.badRequest, "`address` is not an e-mail address.")
         }
         let seconds = now().wallMillis / 1_000
         var shown: [(key: MarkKey, mark: Mark?)] = []
@@ -215,7 +221,7 @@ extension HTTPAnswer {
             json.field("type", "about:blank")
             json.field("title", "Conflict")
             json.field("status", 409)
-            json.field("detail", "Pass the ids that this consent lifts as `observed`.")
+            json.field("detail", "Pass the write IDs that this consent removes as `observed`.")
             json.key("ids")
             json.beginArray()
             for id in ids { json.string(id.span) }

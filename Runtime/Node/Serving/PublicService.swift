@@ -89,7 +89,7 @@ extension ServingLoop: HTTPService {
         } catch let refused as Refused {
             answer.refuse(refused)
         } catch {
-            answer.unavailable("This node cannot read its state. Ask another node.")
+            answer.unavailable("This node cannot read its state. Try another node.")
         }
         return .answered
     }
@@ -136,7 +136,7 @@ extension ServingLoop: HTTPService {
         } catch let refused as Refused {
             answer.refuse(refused)
         } catch {
-            answer.unavailable("This node cannot read its state. Ask another node.")
+            answer.unavailable("This node cannot read its state. Try another node.")
         }
         return .answered
     }
@@ -217,7 +217,7 @@ extension ServingLoop: HTTPService {
         guard cache != nil else { return }
         throw Refused(
             .unavailable,
-            "This node holds a cache and keeps no marks: ask one that holds all."
+            "This node holds a cache only and stores no records. Use a node that holds all data."
         )
     }
 
@@ -276,14 +276,14 @@ extension ServingLoop: HTTPService {
             guard !asker.key.asleep.contains(scope) else {
                 throw Refused(
                     .forbidden,
-                    "This cluster was restored from a backup: until `quell recover accept` this "
-                        + "API key may only check, suppress and make links."
+                    "This cluster was restored from a backup. Until an admin runs `quell recover "
+                        + "accept`, this API key may only check, suppress and create links."
                 )
             }
             throw Refused(
                 .forbidden,
                 "This API key lacks the scope `\(word)`; `quell key add NAME --scopes \(word)` "
-                    + "makes one that has it."
+                    + "creates one that has it."
             )
         }
         return asker

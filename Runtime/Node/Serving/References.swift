@@ -29,7 +29,7 @@ extension ServingLoop {
     func refs(_ body: JSONValue, count: Int) throws -> [[UInt8]]? {
         guard let member = body["refs"], !member.isNull else { return nil }
         guard let items = member.array, items.count == count else {
-            throw Refused(.badRequest, "`refs` is a list with one entry for each address.")
+            throw Refused(.badRequest, "`refs` must be a list with one entry for each address.")
         }
         return try items.enumerated().map { index, item in
             if item.isNull { return [] }
@@ -61,8 +61,8 @@ extension ServingLoop {
         guard hasRefs else {
             throw Refused(
                 .conflict,
-                "A `ref` can be kept after `quell upgrade finalize`: until then nodes of the "
-                    + "release before may be here."
+                "A `ref` can be stored only after `quell upgrade finalize`, because nodes of the "
+                    + "previous release may still be running."
             )
         }
     }

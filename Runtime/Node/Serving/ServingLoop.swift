@@ -401,7 +401,7 @@ final class ServingLoop: Turn {
             server?.abort(exchange)
         } else {
             completeHTTP(exchange) {
-                $0.unavailable("This node cannot read its state. Ask another node.")
+                $0.unavailable("This node cannot read its state. Try another node.")
             }
         }
     }

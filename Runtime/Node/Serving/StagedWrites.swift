@@ -48,7 +48,7 @@ extension ServingLoop {
         guard !found.keys.isEmpty else {
             answer.problem(
                 .unprocessable,
-                detail: "Nothing here is an e-mail address; nobody was suppressed."
+                detail: "The request contains no valid e-mail address. Nothing was suppressed."
             )
             return .answered
         }

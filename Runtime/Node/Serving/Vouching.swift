@@ -75,7 +75,7 @@ extension ServingLoop {
             }
             functions.note(
                 name,
-                "refused a signature that does not fit \(claim.secret)"
+                "refused a signature that does not match \(claim.secret)"
                     + (claim.advice.isEmpty ? "" : "; \(claim.advice)")
             )
         }
@@ -192,9 +192,12 @@ extension ServingLoop {
     /// The node opens no link: whoever looks after the function finds it in the log, and opens it.
     func confirm(_ name: [UInt8], _ call: Call, into answer: inout HTTPAnswer) {
         guard let message = SNSMessage(call.body), let link = message.confirmLink else {
-            return answer.problem(.unprocessable, detail: "No confirmation of Amazon SNS.")
+            return answer.problem(
+                .unprocessable,
+                detail: "This is not a valid Amazon SNS confirmation."
+            )
         }
-        functions.note(name, "to let \(message.topic) report here, open \(link)")
+        functions.note(name, "to confirm the subscription to \(message.topic), open \(link)")
         answer.start(.ok)
         answer.send("text/plain; charset=utf-8", "Noted; `quell fn logs` shows the link.\n")
     }
@@ -241,8 +244,8 @@ extension Refused {
     static func noProof(_ proofs: [CallerProof]) -> Refused {
         Refused(
             .unauthorized,
-            "Nothing here proves who sends this. Send an API key of scope suppress as "
-                + "`Authorization: Bearer KEY`, or what the function's manifest names."
+            "The request is not authenticated. Send an API key of scope suppress as "
+                + "`Authorization: Bearer KEY`, or a credential that the function's manifest lists."
         ).challenging(proofs)
     }
 

@@ -34,7 +34,8 @@ enum WriteOutcome {
                     if isWeak, let name = key.reason.name {
                         json.field(
                             "note",
-                            "Transactional mail goes on: \(name) does not stop it, manual does."
+                            "Transactional mail is still allowed: the reason \(name) does not stop "
+                                + "it, but manual does."
                         )
                     }
                     json.endObject()
@@ -88,10 +89,10 @@ extension Refusal {
     var respError: StaticString {
         switch self {
         case .notDurable: "NOTDURABLE not yet on enough disks; nothing is lost, send it again"
-        case .full: "NOTDURABLE this node's disk is full; ask another node"
-        case .busy: "NOTDURABLE too many writes wait; send it again in a moment"
-        case .failed: "NOTDURABLE this node's disk failed; ask another node"
-        case .evicted: "NOTDURABLE this node was evicted; ask another node"
+        case .full: "NOTDURABLE this node's disk is full; try another node"
+        case .busy: "NOTDURABLE too many writes are waiting; send it again in a moment"
+        case .failed: "NOTDURABLE this node's disk failed; try another node"
+        case .evicted: "NOTDURABLE this node was evicted; try another node"
         case .otherBody, .unobserved, .superseded, .notChosen, .unready:
             "REFUSED the request was refused"
         }
@@ -102,22 +103,22 @@ extension Refusal {
         switch self {
         case .notDurable:
             "The request is not yet on enough disks. Nothing is lost; send it again."
-        case .full: "This node's disk is full and it takes no writes. Ask another node."
-        case .busy: "Too many writes wait already. Send it again in a moment."
-        case .failed: "This node's disk failed and it takes no writes. Ask another node."
+        case .full: "This node's disk is full, so it accepts no writes. Try another node."
+        case .busy: "Too many writes are waiting. Send the request again in a moment."
+        case .failed: "This node's disk failed, so it accepts no writes. Try another node."
         case .otherBody:
-            "This Idempotency-Key came before with another body. Use a fresh key."
+            "This Idempotency-Key was already used with another body. Use a new key."
         case .unobserved:
-            "An id in `observed` names a write that this node does not hold. Ask for the ids again."
+            "An ID in `observed` names a write that this node does not have. Fetch the IDs again."
         case .superseded:
-            "Another change of the voters came first. Look at `quell voters list`, then repeat."
+            "Another change of the voters came first. Check `quell voters list`, then try again."
         case .notChosen:
-            "No majority of the voters answered in time. The change may still come into force; "
-                + "look at `quell voters list`."
+            "No majority of the voters responded in time. The change may still take effect; check "
+                + "`quell voters list`."
         case .unready:
-            "Too few other voters have caught up to stand in for that slot. Wait until "
-                + "`quell voters list` shows them seated."
-        case .evicted: "This node was evicted and takes no writes. Ask another node."
+            "Too few other voters have caught up to replace that voter. Wait until `quell voters "
+                + "list` shows them seated."
+        case .evicted: "This node was evicted and accepts no writes. Try another node."
         }
     }
 

@@ -92,7 +92,7 @@ final class StateDesk {
             }
             phase = .running
             isClean = false
-        } catch { log.warning("the state of functions cannot begin", error) }
+        } catch { log.warning("function state cannot be initialized", error) }
     }
 
     private func clean() {
@@ -103,7 +103,7 @@ final class StateDesk {
             nameThread("state-remove")
             do throws(StorageError) {
                 try ExpiringFile.remove(from: directory)
-            } catch { log.warning("the state of functions cannot be removed", error) }
+            } catch { log.warning("function state cannot be removed", error) }
             done.signal()
         }
         cleaning = done
@@ -161,7 +161,7 @@ final class StateDesk {
         guard phase != .none else { return }
         if phase == .running { _ = door.post(.end) }
         if ended.wait(timeout: .now() + .milliseconds(Limits.stateEndMillis)) == .timedOut {
-            log.warning("the state of functions was not written to its end")
+            log.warning("function state was not completely written at shutdown")
         }
         rest()
     }

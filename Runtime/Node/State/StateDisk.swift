@@ -41,7 +41,7 @@ final class StateDisk: Sendable {
             return try read(directory, bytes, store, door, log)
         } catch {
             guard case .corrupt = error else { throw error }
-            log.warning("the state of functions is damaged; other nodes give it again", error)
+            log.warning("function state is damaged; it is fetched again from other nodes", error)
             try ExpiringFile.remove(from: directory)
             return try read(directory, bytes, store, door, log)
         }
@@ -70,7 +70,9 @@ final class StateDisk: Sendable {
                 reaches.append(try StateReach(notes.span, at: &cursor))
             }
         } catch { isStrange = true }
-        guard !isStrange else { throw .corrupt("\(ExpiringFile.name) has other records") }
+        guard !isStrange else {
+            throw .corrupt("\(ExpiringFile.name) contains records in an unknown format")
+        }
         return (StateDisk(file, in: directory, store, door, log), records, reaches)
     }
 
@@ -126,7 +128,7 @@ final class StateDisk: Sendable {
                     isFull = false
                 } catch {
                     // Once, not every second for as long as a disk is full.
-                    if !isFull { log.warning("the state of functions cannot be written", error) }
+                    if !isFull { log.warning("function state cannot be written", error) }
                     isFull = true
                     isBroken = error.latches
                     if isBroken { forget() }
@@ -150,7 +152,7 @@ final class StateDisk: Sendable {
     private func forget() {
         do throws(StorageError) {
             try ExpiringFile.remove(from: directory)
-        } catch { log.warning("the state of functions cannot be removed", error) }
+        } catch { log.warning("function state cannot be removed", error) }
     }
 
     private func write(

@@ -70,7 +70,7 @@ private struct StateWork {
             self.disk = disk
             machine.load(records, reaches, now: StateWork.now())
         } catch {
-            start.log.warning("the state of functions is kept in memory alone", error)
+            start.log.warning("function state is kept in memory only", error)
         }
     }
 
@@ -114,14 +114,14 @@ private struct StateWork {
         start.metrics.ahead.set(ahead.count)
         for node in ahead.subtracting(known).sorted() {
             start.log.warning(
-                "checks that count are denied: a node counts more than a minute ahead",
+                "checks that count are denied: a node's clock is over a minute ahead",
                 [
                     "peer.id": hexText(node.raw),
-                    "help": "set the clocks right; Docs/counting.md says how to go on at once",
+                    "help": "correct the clocks; see Docs/functions/frequency-caps.md",
                 ]
             )
         }
-        if ahead.isEmpty { start.log.notice("no node counts ahead any more") }
+        if ahead.isEmpty { start.log.notice("no node's counts are ahead of the clock any more") }
         known = ahead
     }
 

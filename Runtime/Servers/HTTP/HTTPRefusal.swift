@@ -95,7 +95,7 @@ public enum HTTPRefusal: UInt8, CaseIterable, Sendable {
         case .malformed: "Send a request line and fields as in RFC 9112, sections 3 and 5."
         case .bareLineEnd: "End every line with CR LF, and use neither byte alone."
         case .foldedField: "Write every field on one line."
-        case .badFieldName: "Put the colon directly behind the field's name."
+        case .badFieldName: "Put the colon directly after the field's name."
         case .controlByte: "Leave control bytes out of the request line and the fields."
         case .hostMissing: "Send one Host field."
         case .hostRepeated: "Send exactly one Host field."
@@ -110,8 +110,9 @@ public enum HTTPRefusal: UInt8, CaseIterable, Sendable {
         case .fieldRepeated:
             "Send Authorization, Content-Type, Idempotency-Key and Expect at most once each."
         case .chunkInvalid: "Write a chunk as 1 to 8 hex digits, CR LF, that many bytes, CR LF."
-        case .chunkExtensions: "Leave chunk extensions out; 256 bytes a request are ignored."
-        case .trailers: "Leave trailer fields out; 4096 bytes are ignored, if they frame nothing."
+        case .chunkExtensions: "Omit chunk extensions; up to 256 bytes per request are ignored."
+        case .trailers:
+            "Omit trailer fields; up to 4096 bytes are ignored unless they affect framing."
         case .version: "Use HTTP/1.1."
         case .method: "Use GET, HEAD, POST, PUT, DELETE, OPTIONS or PATCH."
         case .expectation: "Send Expect: 100-continue, or no Expect."
@@ -119,8 +120,8 @@ public enum HTTPRefusal: UInt8, CaseIterable, Sendable {
         case .headerBlock: "Keep all header fields together within 16384 bytes."
         case .headerFields: "Send at most 64 header fields."
         case .body: "Send a smaller body, in several requests if need be."
-        case .headTime: "Send the whole head within 5 seconds of its first byte."
-        case .bodyTime: "Send the body within 10 seconds, or at 16 kB a second and more."
+        case .headTime: "Send all headers within 5 seconds of the first byte."
+        case .bodyTime: "Send the body within 10 seconds, or at 16 kB per second or faster."
         case .unfinished:
             "Too many large bodies are arriving at once; try again, or send smaller ones."
         }

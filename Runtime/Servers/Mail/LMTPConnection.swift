@@ -71,12 +71,14 @@ final class LMTPConnection: Connection {
             say(LMTPReply(250, "", "SMTPUTF8"))
         case .mail(let address):
             guard hasGreeted, sender == nil else {
-                return say(LMTPReply(503, "5.5.1", hasGreeted ? "one mail at a time" : "say LHLO"))
+                return say(
+                    LMTPReply(503, "5.5.1", hasGreeted ? "one mail at a time" : "send LHLO first")
+                )
             }
             sender = address
             say(LMTPReply(250, "2.1.0", "go on"))
         case .recipient(let address):
-            guard sender != nil else { return say(LMTPReply(503, "5.5.1", "say MAIL first")) }
+            guard sender != nil else { return say(LMTPReply(503, "5.5.1", "send MAIL first")) }
             guard recipients.count < Limits.mailRecipients else {
                 return say(LMTPReply(452, "4.5.3", "too many recipients; send the others later"))
             }

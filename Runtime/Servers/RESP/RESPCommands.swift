@@ -184,7 +184,7 @@ extension RESPConnection {
         } else {
             replies.error(
                 "ERR unknown subcommand '", quoting: bytes.extracting(verb.range),
-                "'. Quell knows CLIENT SETNAME, SETINFO, ID, GETNAME and TRACKING.")
+                "'. Quell supports CLIENT SETNAME, SETINFO, ID, GETNAME and TRACKING.")
         }
     }
 
@@ -216,7 +216,7 @@ extension RESPConnection {
         } else {
             replies.error(
                 "ERR unknown subcommand '", quoting: bytes.extracting(words[1].range),
-                "'. Quell knows COMMAND, COMMAND COUNT and COMMAND DOCS.")
+                "'. Quell supports COMMAND, COMMAND COUNT and COMMAND DOCS.")
         }
     }
 

@@ -79,20 +79,22 @@ extension RESPConnection {
             return replies.error("ERR syntax error")
         }
         guard let tracking = RESPTracking(words, bytes) else {
-            return replies.error("ERR Quell knows CLIENT TRACKING ON with BCAST and PREFIX")
+            return replies.error("ERR Quell supports CLIENT TRACKING ON with BCAST and PREFIX")
         }
         let size = tracking.prefixes.reduce(0) { $0 + $1.count + Limits.trackedPrefixBytes }
         guard size <= Limits.trackedPrefixesBytes else {
             return replies.error("ERR too many prefixes, or too long ones")
         }
         guard session.version == 3 else {
-            return replies.error("ERR CLIENT TRACKING needs RESP3: say HELLO 3 first")
+            return replies.error("ERR CLIENT TRACKING needs RESP3: send HELLO 3 first")
         }
         guard tracking.isBroadcast || tracking.prefixes.isEmpty else {
             return replies.error("ERR PREFIX option requires BCAST mode to be enabled")
         }
         guard tell(tracking) else {
-            return replies.error("REFUSED this node keeps no marks; ask one that holds all")
+            return replies.error(
+                "REFUSED a cache node has no change feed; use a node that holds all data"
+            )
         }
         self.tracking = tracking
         replies.simple("OK")

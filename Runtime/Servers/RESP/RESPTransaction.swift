@@ -89,7 +89,7 @@ extension RESPConnection {
             let word = bytes.extracting(words[0].range)
             replies.error("REFUSED unknown command '", quoting: word, "'")
         } else if name == .auth || name == .hello {
-            replies.error("REFUSED say who you are before MULTI")
+            replies.error("REFUSED authenticate before MULTI")
         } else if !name.takes(words: words.count) {
             wrongArity(name, &replies)
         } else if transaction.keep(bytes.extracting(place)) {

@@ -48,9 +48,9 @@ public enum RepairFailure: UInt8, Sendable {
         switch self {
         case .unreachable: "not reached"
         case .silent: "did not answer in time"
-        case .notReady: "still reads its marks; try again in a moment"
-        case .busy: "compares with others already; try again in a moment"
-        case .confused: "said what makes no sense; is it another version?"
+        case .notReady: "still verifying its records; try again in a moment"
+        case .busy: "busy with other comparisons; try again in a moment"
+        case .confused: "sent an invalid message; check its version"
         }
     }
 }

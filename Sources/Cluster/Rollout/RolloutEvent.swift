@@ -130,13 +130,13 @@ public enum RolloutRefusal: Equatable, Sendable {
         case .notReady: "This version is not ready on this node; `quell fn status` says why."
         case .noMajority:
             "No majority of voters is ready to run this version; the active one keeps serving."
-        case .busy: "Too many activations wait already; try again in a moment."
+        case .busy: "Too many activations are waiting; try again in a moment."
         case .raced:
             "Another activation of this function is under way; look at `quell fn status`, then "
                 + "try again."
         case .loosens(let count):
-            "As a shadow this version has allowed \(count) times what the active one denies; "
-                + "nothing was promoted. `quell fn status` shows where."
+            "As a shadow, this version allowed \(count) checks that the active version denies; "
+                + "nothing was promoted. See `quell fn status`."
         }
     }
 }

@@ -114,7 +114,7 @@ extension Core {
         freshness.adopt(voters)
         asking.reset()
         effects.append(.vouch(.void))
-        let why = "another node knows that this directory has held more"
+        let why = "another node knows of writes that this directory has lost"
         persist(OwnNote(.doubt, Array(why.utf8)), into: &effects)
     }
 }

@@ -63,16 +63,16 @@ public enum VoterChangeError: Error, Equatable, Sendable, CustomStringConvertibl
         case .noSlot(let name):
             "No voter is called \(name); `quell voters list` shows them."
         case .noNode(let name):
-            "No node called \(name) is linked to this one; start it with --join first."
+            "No node called \(name) is connected to this one; start it with --join first."
         case .bound(let name):
-            "\(name) is bound to its slot already."
+            "\(name) is already a voter."
         case .living(let name):
-            "Two nodes are called \(name), and the voter is alive: stop the one that is to go, and "
-                + "ask again some seconds later."
+            "Two nodes are called \(name), and the voter is still running. Stop the one to be "
+                + "replaced, and try again in a few seconds."
         case .size(let count):
             "That would make \(count) voters; there can be 1, 3 or 5."
         case .underWay:
-            "A change of the voters is still going on; `quell voters list` shows how far it is."
+            "A change of the voters is still in progress; see `quell voters list`."
         case .nothing: "Name at least one node."
         }
     }

@@ -124,7 +124,9 @@ struct SegmentWalk {
         for survey in surveys { doubt = doubt ?? survey.doubt }
         for (step, next) in zip(steps, steps.dropFirst())
         where step.survey.generation == next.survey.generation {
-            doubt = doubt ?? "\(step.survey.file).log and \(next.survey.file).log are one"
+            doubt =
+                doubt
+                ?? "\(step.survey.file).log and \(next.survey.file).log have the same generation"
         }
         if steps.isEmpty { doubt = doubt ?? "no segment of the log is left" }
         if let found = steps.last?.survey.generation, found < newest {
@@ -137,7 +139,10 @@ struct SegmentWalk {
         if let after = step.survey.after, after < Limits.sequencesEnd {
             highest = max(highest, after)
             if after > last {  // nobody has these
-                lose(through: after, "the log begins at \(after + 1), the marks end at \(last)")
+                lose(
+                    through: after,
+                    "the log begins at \(after + 1), but the records end at \(last)"
+                )
             }
         }
         return step.until > last || step.isNewest
@@ -232,7 +237,7 @@ struct SegmentWalk {
             }
         }
         if bytes.count < segmentBytes, last < step.until {
-            damage = damage ?? "\(step.survey.file).log has lost its end"
+            damage = damage ?? "\(step.survey.file).log is truncated"
         }
         return damage
     }
@@ -272,7 +277,7 @@ struct SegmentWalk {
             highest = max(highest, through)
             guard through > last else { continue }
             if number > last + 1 {
-                lose(through: number - 1, "the log has lost what lay before \(number)")
+                lose(through: number - 1, "the log has lost the records before \(number)")
             }
             if !isGap { take(number, payload.span.extracting(value)) }
             last = through
