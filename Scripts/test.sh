@@ -91,7 +91,8 @@ swift_tests() {
 
 # black_box [ARGUMENT...] RESULTS
 black_box() {
-    /usr/bin/python3 -m pytest -q -rs "${@:1:$#-1}" --junitxml "${!#}"
+    # A folder for each run: pytest closes its default one to other users, such as Postfix's.
+    /usr/bin/python3 -m pytest -q -rs "${@:1:$#-1}" --junitxml "${!#}" --basetemp "${!#}.d"
 }
 
 # all_black_box MARKERS
@@ -178,4 +179,10 @@ test-integration) run_integration ;;
 *) stop 'no such target' ;;
 esac
 say 'done'
-/usr/bin/python3 Scripts/tally.py "${sums[@]}"
+if ! /usr/bin/python3 Scripts/tally.py "${sums[@]}" >"$results/tally"; then
+    trap - EXIT
+    echo "$target: the nodes' logs and data are kept in $results"
+    cat "$results/tally"
+    exit 1
+fi
+cat "$results/tally"

@@ -35,6 +35,7 @@ def pytest_sessionstart():
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item):
-    """Allows third-party programs from the set-up of a marked test until the next test."""
+    """Allows them in a file whose marked tests are selected: its tests share fixtures."""
     global is_allowed
-    is_allowed = item.get_closest_marker("integration") is not None
+    is_allowed = any(other.get_closest_marker("integration")
+                     for other in item.session.items if other.module is item.module)

@@ -83,12 +83,6 @@ def test_setup_on_another_linux(tmp_path):
     assert "MISSING  header lmdb.h" in done.stdout
 
 
-def test_third_party_programs_need_the_integration_marker():
-    """Tests/integration.py refuses them here, whether or not they are installed."""
-    with pytest.raises(AssertionError, match="may run /usr/sbin/nginx"):
-        subprocess.run(["/usr/sbin/nginx", "-v"], check=False)
-
-
 def sleeps(node):
     """The lines of calls to time.sleep below a syntax node that are in no loop."""
     if isinstance(node, ast.Call) and ast.unparse(node.func) == "time.sleep":

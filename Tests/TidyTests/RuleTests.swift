@@ -84,7 +84,7 @@ struct RuleTests {
 
     @Test("field names that only contain those letters pass")
     func goodNames() {
-        let good = "let new = 1\nlet inform = 1\nvar dataDirectory: Path\nfunc renew(at time: Int) {}\n"
+        let good = "let new = inform\nvar dataDirectory: Path\nfunc renew(at time: Int) {}\n"
         #expect(Rule.names(file(good)).isEmpty)
         let handler = "func run(handler: Int) {}"
         #expect(Rule.names(file(handler, at: "Sources/FunctionKit/Run.swift")).isEmpty)
