@@ -30,7 +30,7 @@ let package = Package(
     name: "quell",
     products: [
         .executable(name: "quell", targets: ["quell"]),
-        // For programs of others; Docs/workers.md has one.
+        // For programs of others; Docs/sending/clients.md has one.
         .library(name: "QuellClient", targets: ["QuellClient"]),
     ],
     dependencies: [

@@ -1,6 +1,6 @@
 # Cache nodes, as many as the load needs: kubectl apply -f caches.yaml, after voters.yaml
 #
-# They hold no marks and no disk, are ready within a second, and ask the voters (Docs/caches.md).
+# They hold no marks and no disk, are ready within a second, and ask the voters (Docs/operating/autoscaling.md).
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -11,7 +11,7 @@ alerting:
     - static_configs: [{targets: ["127.0.0.1:9093"]}]
 
 scrape_configs:
-  # The admin port of each node, through the proxy beside it (Docs/production.md).
+  # The admin port of each node, through the proxy beside it (Docs/operating/deploy.md).
   - job_name: quell
     scheme: https
     static_configs:

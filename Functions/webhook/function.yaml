@@ -1,6 +1,6 @@
 # What an e-mail service reports of the mail it sent: bounces, complaints, unsubscriptions, in the
 # words of seven services. To copy and extend: Sources/Event.swift has the fields, Words.swift the
-# names of events. Docs/webhooks.md connects each service.
+# names of events. Docs/sending/provider-webhooks.md connects each service.
 #
 # A function of kind http that may stage is asked only by whoever proves who he is: with an API key
 # of scope `suppress`, or as `callers` says. It suppresses at that one's tenant.

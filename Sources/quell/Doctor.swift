@@ -91,7 +91,7 @@ enum MachineCheck {
         found.append(disk(of: config.dataDirectory))
         if !KernelClock.isKept {
             found.append(
-                .warning("nobody keeps this machine's clock right: install chrony, or ask its host")
+                .warning("the clock is not synchronized: install chrony, or check the host")
             )
         }
         found += CertificateCheck.findings(config.linkBase)

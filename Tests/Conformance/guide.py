@@ -1,4 +1,4 @@
-"""The programs of Docs/workers.md, as they are printed there, built and running."""
+"""The programs of Docs/sending/clients.md, as they are printed there, built and running."""
 
 import os
 import re

@@ -1,4 +1,4 @@
-"""The worst day: every disk of a cluster is gone, and one backup is left (Docs/backup.md)."""
+"""Every disk of a cluster is gone, and one backup is left (Docs/operating/backup.md)."""
 
 import json
 import re

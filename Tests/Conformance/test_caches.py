@@ -1,4 +1,4 @@
-"""Docs/caches.md: nodes that hold a cache answer like the others, and forget nothing they took."""
+"""Cache nodes answer like the others, and lose no write (Docs/operating/autoscaling.md)."""
 
 import concurrent.futures
 import contextlib

@@ -1,4 +1,4 @@
-"""Docs/workers.md, "A cache in the worker": each row of its table, for Python and Swift.
+"""Docs/sending/clients.md, "Client-side cache": each row of its table, for Python and Swift.
 
 The programs of the page reach a real node by RESP, and by HTTP only a server that knows nobody. So
 each `send` is the cache's word. They ask about two people: the first serves as the proof, and the

@@ -1,4 +1,4 @@
-"""A campaign through failures by each program of Docs/workers.md, all of them at once.
+"""A campaign through failures by each program of Docs/sending/clients.md, all of them at once.
 
 Each decides about 2,500 people, with `QUELL_LIVE=full` about 50,000, while a node is killed, one
 stands still and one is started again; `-s` prints the figures. As the guide says, people are asked

@@ -1,4 +1,4 @@
-"""The program of Docs/workers.md that follows changes, as it is printed, through nodes that end."""
+"""The feed reader of Docs/sending/clients.md, as it is printed, through nodes that end."""
 
 import contextlib
 import sqlite3

@@ -282,7 +282,7 @@ def installed(tmp_path_factory):
 
 
 def test_the_worker_of_the_guide(three, installed, tmp_path):
-    """The program of Docs/workers.md as it is printed, with its outbox and a mail server."""
+    """The program of Docs/sending/clients.md as printed, with its outbox and a mail server."""
     campaign = Campaign(three, 50_000 if FULL else 1_000)
     schema, = programs("sql")
     worker = programs("python")[1]

@@ -1,4 +1,4 @@
-"""Erasure: nothing stays of a person but the keyed digest and its marks (Docs/people.md).
+"""Erasure: nothing stays of a person but the keyed digest and its marks (Docs/compliance/gdpr.md).
 
 No file ever has an address, a reference or evidence in the clear. So the search is for the sealed
 bytes, as the tables had them before.

@@ -1,4 +1,4 @@
-"""Docs/feed.md: whoever follows the changes hears of every mark, wherever it goes on."""
+"""Docs/sending/change-feed.md: a reader hears of every mark, on whichever node it goes on."""
 
 import http.client
 import json

@@ -1,4 +1,4 @@
-"""Docs/feed.md for a reader that reads nothing, one of restored nodes, and one of a stream."""
+"""Docs/sending/change-feed.md: a stalled reader, one of restored nodes, and one of a stream."""
 
 import contextlib
 import shutil

@@ -1,4 +1,4 @@
-"""Increments between full backups, and chains that have a hole (Docs/backup.md)."""
+"""Increments between full backups, and chains that have a hole (Docs/operating/backup.md)."""
 
 import json
 import re

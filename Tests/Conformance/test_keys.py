@@ -135,7 +135,8 @@ def test_two_recovery_keys_at_once_are_told(fresh):
             env = admin(node, one.admin_key)
             env["QUELL_ADMIN_URL"] += f",{other.url}"
             done = quell("recovery-key", "list", env=env)
-        assert done.returncode == code and ("seals for abab" in done.stderr) == bool(code), done
+        assert done.returncode == code, done
+        assert ("encrypts backups for abab" in done.stderr) == bool(code), done
 
 
 def test_more_settings_than_one_write_takes(fresh):

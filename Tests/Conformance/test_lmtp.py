@@ -1,4 +1,4 @@
-"""DESIGN 10.4 and Docs/mail.md: opting out, complaints and bounces by mail."""
+"""DESIGN 10.4 and Docs/sending/inbound-mail.md: opting out, complaints and bounces by mail."""
 
 import json
 import os

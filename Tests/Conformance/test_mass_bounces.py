@@ -1,4 +1,4 @@
-"""Docs/bounces.md: a provider calls everybody unknown, and nobody is suppressed for good by that.
+"""Docs/sending/bounces.md: a provider calls everybody unknown; nobody is suppressed for good.
 
 `QUELL_LIVE=full` replays 100,000 bounces.
 """

@@ -1,4 +1,4 @@
-"""Docs/postfix.md: a real Postfix asks when it takes a recipient, and again before it delivers."""
+"""Docs/sending/postfix.md: a real Postfix asks when it takes a recipient, and before delivery."""
 
 import re
 import smtplib

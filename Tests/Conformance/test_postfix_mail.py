@@ -1,4 +1,4 @@
-"""Docs/mail.md: a real Postfix hands over the mail of a domain, and keeps what is not taken."""
+"""Docs/sending/inbound-mail.md: a real Postfix hands over mail, and keeps what is not taken."""
 
 import re
 import smtplib

@@ -1,4 +1,4 @@
-"""The majority of the voters is gone, and what is left goes on (Docs/backup.md)."""
+"""The majority of the voters is gone, and what is left goes on (Docs/operating/backup.md)."""
 
 import json
 import shutil

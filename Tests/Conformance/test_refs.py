@@ -1,4 +1,4 @@
-"""Docs/feed.md, "Your own names": what a sender calls people comes back with each change."""
+"""Docs/sending/change-feed.md, "External IDs": a sender's ID comes back with each change."""
 
 import json
 

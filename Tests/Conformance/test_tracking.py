@@ -1,4 +1,4 @@
-"""Docs/reference/resp.md, "Answers that clients keep": redis-py's own cache, as it comes."""
+"""Docs/reference/resp.md, "Client-side caching": redis-py's own cache, as it comes."""
 
 import contextlib
 import json

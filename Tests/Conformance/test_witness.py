@@ -1,4 +1,4 @@
-"""Disks from a snapshot of a moment ago: whoever knows more says so (Docs/backup.md)."""
+"""Disks from a snapshot of a moment ago: whoever knows more says so (Docs/operating/backup.md)."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Docs/workers.md: each program of the page is run as it is printed there.
+"""Docs/sending/clients.md: each program of the page is run as it is printed there.
 
 Every other node that the programs ask is a broken one, which says `allow` and must not be believed.
 """

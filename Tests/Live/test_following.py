@@ -1,4 +1,4 @@
-"""Docs/feed.md under load: whoever follows hears of every opt-out, whatever ends its connection.
+"""Docs/sending/change-feed.md under load: a reader misses no opt-out, whatever disconnects it.
 
 `QUELL_SECONDS=600 pytest -s Tests/Live/test_following.py` does it for ten minutes. Each opt-out
 has a number as its `ref`. Readers are cut off, go to other nodes and are killed, all the time; each

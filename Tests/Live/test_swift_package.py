@@ -1,4 +1,4 @@
-"""A Swift program that takes this repository as a package by a git URL (Docs/workers.md)."""
+"""A Swift program that takes this repository as a package by URL (Docs/sending/clients.md)."""
 
 import re
 import subprocess

@@ -174,7 +174,7 @@ extension Access {
         }
     }
 
-    /// The same for people; Docs/security.md has its table from here.
+    /// The same for people; Docs/concepts/security-model.md has its table from here.
     fileprivate var words: String {
         switch self {
         case .anybody: "anybody who reaches the port"
