@@ -32,8 +32,8 @@ build: setup
 install: build
 	@Scripts/install.sh $(or $(PREFIX),/usr/local)
 
-package: FOR = package
 package: build
+	@Scripts/setup.sh package
 	@Scripts/package.sh
 
 run: build
@@ -45,12 +45,12 @@ check:
 test test-integration:
 	@Scripts/test.sh $@
 
-faults: FOR = test
 faults: build
+	@Scripts/setup.sh test
 	@Scripts/faults.sh
 
-live: FOR = test-integration
 live: build faults
+	@Scripts/setup.sh test-integration
 	@QUELL_LIVE=full /usr/bin/python3 -m pytest Tests/Live -v -s
 
 fuzz: setup
@@ -62,8 +62,8 @@ sim: setup
 crowd: setup
 	@Scripts/crowd.sh $(NODES) $(SECONDS)
 
-bench: FOR = bench
 bench: build
+	@Scripts/setup.sh bench
 	@/usr/bin/python3 Tests/Benchmarks/bench.py $(if $(MARKS),--marks $(MARKS)) \
 	    $(if $(ROWS),--rows $(ROWS)) $(if $(JSON),--json $(JSON))
 

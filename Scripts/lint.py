@@ -51,7 +51,7 @@ def run(command):
 
 
 def added():
-    """The files added since the release; None where the history lacks it.
+    """The files added since the release, untracked ones too; None where the history lacks it.
 
     Renames are followed commit by commit: compared at once, an old file that was moved and then
     much changed would look like another one.
@@ -73,6 +73,7 @@ def added():
             before, after = next(words), next(words)
             if before in names:
                 names.add(after)
+    names.update(run(["git", "ls-files", "--others", "--exclude-standard"])[1].splitlines())
     return sorted(name for name in names if (ROOT / name).exists())
 
 

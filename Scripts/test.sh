@@ -102,8 +102,8 @@ all_black_box() {
     mkdir "$results/deal"
     for number in $(seq $pytest_runs); do
         names+=("black-box-$number")
-        start "black-box-$number" black_box -m "$1 and not alone" --deal="$results/deal" \
-            Tests/Live Tests/Conformance
+        start "black-box-$number" black_box -m "each_run or $1 and not alone" \
+            --deal="$results/deal" Tests/Live Tests/Conformance
     done
     finish "${names[@]}"
 }
@@ -123,7 +123,7 @@ use_debug_build() {
 
 run_one() {
     if [[ $only == *.py* || $only == test_* ]]; then
-        use_debug_build --product quell
+        use_debug_build
         local selection=(-k "$only")
         if [[ $only == */* ]]; then selection=("$only"); fi
         start black-box black_box "${selection[@]}"
@@ -181,7 +181,8 @@ esac
 say 'done'
 if ! /usr/bin/python3 Scripts/tally.py "${sums[@]}" >"$results/tally"; then
     trap - EXIT
-    echo "$target: the nodes' logs and data are kept in $results"
+    find "$results" -type f -size +1M -delete
+    echo "$target: the nodes' logs are kept in $results"
     cat "$results/tally"
     exit 1
 fi

@@ -1,7 +1,7 @@
 """`quell check --file`: a list of any length, split into whom to write to and whom not."""
 
 import json
-import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -122,10 +122,10 @@ def test_it_goes_on_at_other_nodes(three, tmp_path):
         eventually(lambda: allowed() > before + 1_000, "the first answers")
         three.nodes[1].kill()
 
-    killer = threading.Thread(target=disturb)
-    killer.start()
-    done, (send, stop, again) = split(three, file, tmp_path / "one")
-    killer.join()
+    with ThreadPoolExecutor(1) as pool:
+        killed = pool.submit(disturb)
+        done, (send, stop, again) = split(three, file, tmp_path / "one")
+        killed.result()
     assert done.returncode == 1 and stop == [f"{stopped}\tunsubscribe"] and not again, done
     assert len(send) == len(people) - 1
     three.nodes[1].run()

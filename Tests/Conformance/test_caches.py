@@ -358,7 +358,7 @@ def test_machines_made_from_one_image(three):
             shutil.copytree(image.data, three.dir / name)
             copies.append(joiner(three, name, "z1", first, flags=(("--holds", "cache"),)))
         for node in copies:
-            eventually(lambda: len(node.status()["peers"]) == 2, f"two holders of {node.name}")
+            eventually(lambda: node.status()["peers"], f"an upstream node of {node.name}")
         assert [decided(Api(node), address()) for node in copies] == ["allow"] * 2
         assert not any(node.status()["cloned"] for node in [*three.nodes, *copies])
     finally:

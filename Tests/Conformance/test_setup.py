@@ -176,6 +176,8 @@ def repository(tmp_path):
     """A small repository whose first commit, with files that no lint likes, is the release."""
     git(tmp_path, "init", "-q")
     (tmp_path / "Scripts").mkdir()
+    (tmp_path / ".git" / "info").mkdir(exist_ok=True)
+    (tmp_path / ".git" / "info" / "exclude").write_text("Scripts\n")
     (tmp_path / ".build").symlink_to(ROOT / ".build")
     for name, text in BAD.items():
         (tmp_path / name.replace("late", "old")).write_text(text + "# as it was\n" * 20)
@@ -191,7 +193,7 @@ def repository(tmp_path):
 def test_lint_leaves_older_files_alone(repository):
     """Only files added since the release are linted; one that was moved is none."""
     git(repository, "mv", "old.py", "moved.py")
-    git(repository, "add", "Scripts")
+    git(repository, "add", "--force", "Scripts")
     code, output, last = lint(repository)
     assert (code, last) == (0, "1 passed, 0 failed, 0 skipped"), output
 
@@ -200,7 +202,6 @@ def test_lint_leaves_older_files_alone(repository):
 def test_lint_finds(repository, name):
     """A file of each language that its tool finds fault with is a failed test, by name."""
     (repository / name).write_text(BAD[name])
-    git(repository, "add", name)
     code, output, last = lint(repository)
     assert (code, last) == (1, "0 passed, 1 failed, 0 skipped") and name in output, output
 

@@ -173,7 +173,7 @@ def test_no_request_fails(three, balanced, figure, full):
 
 @pytest.mark.integration
 def test_two_of_three_voters_stand_still(three, balanced, figure, full):
-    """Whoever clicks is answered by the one that is left, and soon enough for a mailbox provider.
+    """Whoever clicks is answered by the one that is left, long before a default timeout of 60 s.
 
     Two machines that hang are the worst for a balancer: they take connections and say nothing.
     """

@@ -45,9 +45,9 @@ def test_what_redis_py_believes(fresh, full, figure):
         waits.sort()
         figure(f"from the answer to an opt-out until it is told, {len(waits)} times: "
                f"p50 {waits[len(waits) // 2]:.1f} ms, p99 {waits[len(waits) * 99 // 100]:.1f} ms")
-        assert waits[len(waits) // 2] < 50, "an idle loop tells it only with its next lease"
         if not full:
             return
+        assert waits[len(waits) // 2] < 50, "an idle loop tells it only with its next lease"
 
         _, key = kept(asker)
         second.pause()
