@@ -53,17 +53,19 @@ part() {
 declare -A runners
 sums=()
 start() {
+    touch "$results/$1.out"
     "${@:2}" "$results/$1.xml" >"$results/$1.out" 2>&1 &
     runners[$1]=$!
 }
 
-# finish NAME...: waits for these runners and prints their output.
+# finish NAME...: shows the output of these runners, one after the other, until they end.
 finish() {
     local name status
     for name in "$@"; do
+        part tail --lines +1 --follow --sleep-interval 0.2 --pid "${runners[$name]}" \
+            "$results/$name.out"
         wait "${runners[$name]}"
         status=$?
-        cat "$results/$name.out"
         sums+=("$name:$status:$results/$name-swift-testing.xml,$results/$name.xml")
     done
 }
@@ -110,7 +112,7 @@ all_black_box() {
 
 alone() {
     say 'black-box tests that load the machine, one at a time'
-    start alone black_box -m "$1 and alone"
+    start alone black_box -m "$1 and alone" Tests/Live Tests/Conformance
     finish alone
 }
 
@@ -124,7 +126,7 @@ use_debug_build() {
 run_one() {
     if [[ $only == *.py* || $only == test_* ]]; then
         use_debug_build
-        local selection=(-k "$only")
+        local selection=(-k "$only" Tests/Live Tests/Conformance)
         if [[ $only == */* ]]; then selection=("$only"); fi
         start black-box black_box "${selection[@]}"
         finish black-box

@@ -30,7 +30,7 @@ ASKED = pytest.StashKey()
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_protocol(item):
     """Passes over a test whose file another run has."""
-    place = item.config.getoption("deal")
+    place = item.config.getoption("deal", None)
     if not place or item.get_closest_marker("each_run"):
         return None
     asked, name = item.config.stash[ASKED], item.nodeid.partition("::")[0]

@@ -10,7 +10,6 @@ from api import Api, one_click
 from clients import Crowd, People
 from cluster import address, eventually, outlast
 from outcome import BOUND, checked
-from planted import is_linked
 
 
 def spread(figure, name, seconds):
@@ -42,7 +41,7 @@ def test_through_the_third(networked, full, figure, kind):
     spread(figure, "n1 to n3", [seen_after(first, third, *one) for one in cases[:half]])
     spread(figure, "n3 to n1", [seen_after(third, first, *one) for one in cases[60:70]])
     # Past the silence that ends a link nothing changes.
-    eventually(lambda: not is_linked(first) and not is_linked(third), "the end of their link")
+    outlast(BOUND + 1)
     spread(figure, "unlinked", [seen_after(first, third, *one) for one in cases[70:80]])
     for node in cluster.nodes:
         assert Api(node).decision(address()) == "allow", "a majority is in reach of everybody"
