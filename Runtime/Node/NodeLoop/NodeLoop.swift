@@ -570,6 +570,8 @@ final class NodeLoop: Turn {
     }
 
     /// Begins to end: no new connections, what is in flight finishes.
+    ///
+    /// An orderly stop keeps the peer connections to the last, so that writes still get a quorum.
     func end(_ why: Ending) {
         guard ending == nil else { return }
         ending = why
@@ -577,12 +579,16 @@ final class NodeLoop: Turn {
         drainDeadlineNanos = Clock.bootNanoseconds() + Limits.drainNanos
         for door in doors { _ = door.mailbox.post(.drain) }
         admin?.drain()
-        peers.drain()
+        if why != .signal { peers.drain() }
     }
 
     private func finishIfDrained() {
         guard ending != nil, loop.turn != nil else { return }
-        if drained.count == doors.count, waiters.isEmpty, admin?.isDrained ?? true { finish() }
+        guard drained.count == doors.count, waiters.isEmpty, admin?.isDrained ?? true else {
+            return
+        }
+        // Writes that were answered `local` are handed over while a peer may still take them.
+        if ending != .signal || peers.peers.isEmpty || owedCount == 0 { finish() }
     }
 
     private func finish() {
