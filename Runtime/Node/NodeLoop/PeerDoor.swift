@@ -456,14 +456,15 @@ extension NodeLoop {
         let linked = Set(peers.peers.map(\.node))
         let slots = core.votersInForce.slots
         func known(_ node: NodeID, _ name: String, _ row: MemberRow?) -> KnownPeer {
-            KnownPeer(
+            let isGone = row?.state.isGone ?? false
+            return KnownPeer(
                 name: name,
                 node: node,
                 state: row?.state ?? .unreachable,
                 isLinked: linked.contains(node),
                 isCloned: peers.isCloned(node),
                 roundTripNanos: row?.roundTripNanos,
-                behind: progress.behind(node, held: held),
+                behind: isGone ? 0 : progress.behind(node, held: held),
                 lacking: lacking[node] ?? 0,
                 isClose: linked.contains(node) || slots.contains { $0.node == node }
             )
