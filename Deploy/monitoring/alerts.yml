@@ -507,9 +507,8 @@ groups:
           summary: '{{ $labels.instance }} differs from {{ $value }} of its peers'
           description: >-
             Background repair fixes the differences that it finds, so the peer is probably
-            unreachable or has damaged records. Above about 1,000 opt-outs per second, writes still
-            in flight also count as differences. First: `quell repair`, once the write load has
-            dropped.
+            unreachable or has damaged records. Until `quell upgrade finalize`, writes in flight also
+            count as differences. First: `quell repair`.
 
       - alert: QuellRepairFindsDifferences
         expr: increase(quell_repair_differences_total[1h]) > 0
@@ -518,9 +517,9 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} keeps finding differences between nodes'
           description: >-
-            Under write load, a comparison can report writes that are still in flight. Differences
-            that recur for hours without writes mean that something outside Quell is changing the
-            data. First: `quell repair --dry-run`.
+            Differences that recur for hours mean that something outside Quell is changing the data.
+            Until `quell upgrade finalize`, they may also be writes in flight. First:
+            `quell repair --dry-run`.
 
   - name: quell-members
     rules:

@@ -1,6 +1,6 @@
 // The numbers that tell two builds apart (DESIGN 15).
 //
-//     format N     on disk and between nodes, one number: N and N - 1 are spoken, N - 2 is read too
+//     format N     on disk and between nodes, one number: N to N - 2 are spoken, N - 3 is read too
 //     finalize     the register `format` says N; only then is N written to disks
 //
 // Until then a node writes what it found, so the version before can be started again, and each link
@@ -13,9 +13,9 @@ internal import Storage
 public enum Version {
     /// SemVer of the project.
     public static let number = "0.3.0"
-    /// Format of both environments on disk; N - 2 to N are read.
+    /// Format of both environments on disk; N - 3 to N are read.
     public static let disk = Int(Format.newest)
-    /// Frames between nodes; N and N - 1 are spoken.
+    /// Frames between nodes; N - 2 to N are spoken.
     public static let wire = Int(Message.newest)
     /// Functions' ABI.
     public static let abi = 1
@@ -49,6 +49,8 @@ public struct Release: Equatable, Sendable {
     ///
     /// - Parameter finalized: what the cluster's register `format` says; nil before the first.
     func speaks(in finalized: UInt16?) -> ClosedRange<UInt16> {
-        min(max(finalized ?? 1, 1, format - 1), format)...format
+        // Up to 0.2.0 a release spoke one older version; a process that plays one does the same.
+        let older: UInt16 = format > 3 ? 2 : 1
+        return min(max(finalized ?? 1, 1, format - older), format)...format
     }
 }

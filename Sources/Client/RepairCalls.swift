@@ -8,6 +8,8 @@ public struct RepairRow: Sendable {
     public let peer: String
     /// Keys that differed.
     public let differences: Int64
+    /// Keys that differed only by writes in flight; nil where the node cannot tell.
+    public let inFlight: Int64?
     /// Marks given to the peer.
     public let pushed: Int64
     /// Marks got from it.
@@ -28,6 +30,7 @@ public struct RepairRow: Sendable {
         else { return nil }
         self.peer = peer
         self.differences = differences
+        inFlight = json["in_flight"]?.integer
         pushed = json["pushed"]?.integer ?? 0
         pulled = json["pulled"]?.integer ?? 0
         bytes = (json["bytes_sent"]?.integer ?? 0) + (json["bytes_received"]?.integer ?? 0)

@@ -91,7 +91,8 @@ public struct Core: Sendable {
         let localSequence: UInt64
     }
 
-    let own: Origin
+    /// The present run of this node.
+    public let own: Origin
     var voters: VoterSet
     /// This directory may hold less than it once did; nothing that this life says is proof.
     public internal(set) var isDoubted: Bool

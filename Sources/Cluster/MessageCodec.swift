@@ -12,7 +12,7 @@ extension Message {
     static let version: UInt8 = 1
     /// The newest version of the protocol. Who speaks to a peer of an older one says less
     /// (`firstVersion`).
-    public static let newest: UInt16 = 3
+    public static let newest: UInt16 = 4
 
     /// Appends the whole message.
     ///
@@ -270,7 +270,7 @@ extension ByteCursor {
         return ranges
     }
 
-    fileprivate mutating func heldSet(_ bytes: Span<UInt8>) throws(DecodeError) -> HeldSet {
+    mutating func heldSet(_ bytes: Span<UInt8>) throws(DecodeError) -> HeldSet {
         let set = try HeldSet(bytes, at: &self)
         guard set.intervalCount <= Limits.heldMessageIntervalsCount else { throw .malformed }
         return set

@@ -47,6 +47,12 @@ public struct SeededBugs: Equatable, Sendable {
         case logSequenceFromOne
         /// Differences in the last partition of the recipients are not mended.
         case repairSkipsLastPartition
+        /// Repair takes its cut from the two compared nodes alone.
+        case cutOfTwo
+        /// Repair judges rows without waiting for the writes of the cut.
+        case cutNotAwaited
+        /// Repair skips a record that changed after the sketches were frozen.
+        case changedRecordsSkipped
         /// A damaged node, or one that joins, vouches as if it had its marks.
         case damagedVouches
         /// A damaged node, or one that joins, gives pages like any other.

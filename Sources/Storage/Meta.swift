@@ -84,10 +84,9 @@ enum MetaName: String {
 public enum Format {
     /// The newest one, N. Both files say which one they are written in, and what was found is
     /// written until `raise`, so that the version before can be started again.
-    public static let newest: UInt64 = 3
-    /// How many before the newest are read: the release before has not written its own one where
-    /// nobody finalized it.
-    static let olderCount: UInt64 = 2
+    public static let newest: UInt64 = 4
+    /// How many before the newest are read: all that a release has written.
+    static let olderCount: UInt64 = 3
     /// Since this one a log keeps merged states without the dots that their marks name.
     static let brief: UInt64 = 2
     /// Since this one the log may lie in segments, and a start moves it there.
@@ -96,8 +95,8 @@ public enum Format {
     public static let refs: UInt64 = 3
 
     /// In which one a directory begins: it may belong to a cluster that is not through with an
-    /// upgrade.
-    static func first(under newest: UInt64) -> UInt64 { max(1, newest - 1) }
+    /// upgrade, from 0.1.0 too.
+    static func first(under newest: UInt64) -> UInt64 { max(1, newest - (newest > 3 ? 2 : 1)) }
 
     /// Refuses what a newer version wrote, and what is too old.
     static func admit(_ found: UInt64, newest: UInt64) throws(StorageError) {

@@ -13,8 +13,8 @@ extension Limits {
     /// Tenants among which an id is looked for; each costs a seek an id.
     static let sketchTenantsCount = 4_096
     /// Marks that one id may stand for when its own has changed: all scopes and reasons of a
-    /// person, as a rule.
-    static let sketchNeighboursCount = 16
+    /// person, and the six strangers that share a prefix among 100 M marks.
+    static let sketchNeighboursCount = 64
 }
 
 /// A mark that an id led to.
@@ -25,6 +25,18 @@ public struct SketchedMark: Equatable, Sendable {
     public let key: MarkKey
     /// The whole mark.
     public let mark: Mark
+    /// Whether the mark has this id; otherwise it only shares the id's leading bits.
+    public var isExact = true
+}
+
+/// What a look-up by ids found, and what it could not look at.
+public struct SketchedMarks: Sendable {
+    /// In the order of the ids.
+    public var marks: [SketchedMark] = []
+    /// A limit on tenants or neighbours ended the search for an id that was not found.
+    public var isCapped = false
+    /// A mark that an id may stand for has a wrong checksum.
+    public var hasDamage = false
 }
 
 extension ReadTransaction {
@@ -55,12 +67,14 @@ extension ReadTransaction {
         withIDs ids: [UInt64],
         under sketchKey: SketchKey,
         orChanged: Bool = false
-    ) throws(StorageError) -> [SketchedMark] {
-        var found: [SketchedMark] = []
+    ) throws(StorageError) -> SketchedMarks {
+        var found = SketchedMarks()
         let tenants = try tenantsWithMarks()
         for id in ids.sorted() {
             var near: [SketchedMark] = []
             var isFound = false
+            var isCapped = orChanged && tenants.count == Limits.sketchTenantsCount
+            var hasDamage = false
             for tenant in tenants where !isFound {
                 var start: [UInt8] = []
                 start.append(bigEndian: tenant)
@@ -70,18 +84,27 @@ extension ReadTransaction {
                 try walkMarks(from: start) { key, value in
                     guard key.hasPrefix(start) else { return false }
                     isFound = sketchKey.id(key, value) == id
-                    guard isFound || orChanged && near.count < Limits.sketchNeighboursCount
-                    else { return true }
+                    guard isFound || orChanged else { return true }
+                    guard isFound || near.count < Limits.sketchNeighboursCount else {
+                        isCapped = true
+                        return true
+                    }
                     do {
                         let name = try MarkKey(decoding: key)
                         let mark = try Mark(unsealing: value, under: key)
                         if isFound { near = [] }
-                        near.append(SketchedMark(id: id, key: name, mark: mark))
-                    } catch { isFound = false }  // damaged: nobody is given it
+                        near.append(SketchedMark(id: id, key: name, mark: mark, isExact: isFound))
+                    } catch {
+                        isFound = false  // damaged: nobody is given it
+                        hasDamage = true
+                    }
                     return !isFound
                 }
             }
-            found.append(contentsOf: near)
+            found.marks.append(contentsOf: near)
+            if isFound { continue }
+            found.isCapped = found.isCapped || isCapped
+            found.hasDamage = found.hasDamage || hasDamage
         }
         return found
     }

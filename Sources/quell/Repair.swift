@@ -11,11 +11,11 @@ struct Repair: ParsableCommand {
         discussion: """
             Runs anti-entropy repair between the first reachable node and each of its peers. \
             Repair only copies writes that one side lacks; it never deletes data. Writes that are \
-            still replicating count as differences, so under heavy writes the result can be NOT \
-            EQUAL although nothing is lost. Run it again when the load is lower.
+            still replicating are reported as "in flight" and are not differences, so the result \
+            is valid under traffic. After an upgrade, that needs `quell upgrade finalize`.
 
             Exit code 1: the nodes still differ, a dry run found differences, or --deep found \
-            damaged records. 2: a peer was not reached.
+            damaged records. 2: a peer was not reached, or the comparison is incomplete.
 
             EXAMPLE
               quell repair --dry-run --json
@@ -86,6 +86,7 @@ struct Repair: ParsableCommand {
         return "\(row.peer)\t\(row.differences) differences\t\(row.pushed) pushed\t"
             + "\(row.pulled) pulled\t\(row.bytes) bytes\tratio \(ratio)\t"
             + "\(row.roundTrips) round trips\t\(String(format: "%.3f", row.seconds)) s"
+            + (row.inFlight.map { "\t\($0) in flight" } ?? "")
     }
 }
 

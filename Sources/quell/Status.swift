@@ -24,9 +24,10 @@ struct Status: ParsableCommand {
     func run() throws {
         let doors = try target.adminDoors()
         var seen = try Survey(doors)
-        // Digests are of what is checkpointed, a tenth of a second behind the writes, and the nodes
-        // are asked one after the other: only nodes that stay different are.
-        while seen.isReached, !seen.isEqual, seen.times < Survey.timesMost {
+        // Under traffic the digests always differ, and a dry run of repair decides. Where that has
+        // no verdict, nodes count as different if their digests stay so for a second.
+        if seen.isReached, seen.isReady, !seen.isEqual { seen.compare(doors) }
+        while seen.isReached, !seen.isEqual, seen.verdict == nil, seen.times < Survey.timesMost {
             Thread.sleep(forTimeInterval: Survey.pauseSeconds)
             try seen.ask(doors)
         }
@@ -74,12 +75,10 @@ struct Status: ParsableCommand {
             print("\(voter.name)\tNOT READY\t\(voter.state) voter")
         }
         if seen.isReached, seen.nodes.count > 1 {
-            print(
-                seen.isEqual
-                    ? "all equal"
-                    : "NOT EQUAL, asked \(seen.times) times in a second; "
-                        + "ask again when no writes are under way"
-            )
+            let why =
+                seen.verdict.map { "\($0) records differ; run `quell repair`" }
+                ?? "asked \(seen.times) times in a second; run `quell repair --dry-run` for details"
+            print(seen.isEqual ? "all equal" : "NOT EQUAL, \(why)")
         }
     }
 
@@ -105,6 +104,10 @@ struct Survey {
     /// Voters that did not answer their peers, whether they were asked here or not.
     private(set) var lostVoters: [MemberRow] = []
     private(set) var times: Int64 = 0
+    /// The records that differ, writes in flight aside; nil where no repair has counted them.
+    private(set) var verdict: Int64?
+    /// Admin addresses by node name.
+    private var addresses: [String: String] = [:]
 
     /// Asks for the first time.
     init(_ doors: Target.Doors) throws { try ask(doors) }
@@ -116,7 +119,28 @@ struct Survey {
     var isReady: Bool { nodes.allSatisfy(\.isReady) && lostVoters.isEmpty }
 
     /// Those that answered hold the same marks.
-    var isEqual: Bool { Set(nodes.map { "\($0.marksCount) \($0.digest ?? "")" }).count == 1 }
+    var isEqual: Bool {
+        verdict == 0 || Set(stores.map { "\($0.marksCount) \($0.digest ?? "")" }).count <= 1
+    }
+
+    /// Cache nodes store no records, so there is nothing to compare them with.
+    private var stores: [NodeStatus] { nodes.filter { !$0.isCache } }
+
+    /// Lets the first node compare its records with those of each other one, and change nothing.
+    mutating func compare(_ doors: Target.Doors) {
+        guard let first = stores.first, let address = addresses[first.name],
+            let client = try? QuellClient(address: address, key: doors.key, limits: .forRepair)
+        else { return }
+        var differences: Int64 = 0
+        for peer in stores.dropFirst() {
+            guard let outcome = try? client.repair(peer: peer.name, isDry: true, isDeep: false),
+                let row = outcome.peers.first, row.failure == nil, row.inFlight != nil,
+                outcome.isEqual || row.differences > 0
+            else { return }
+            differences += row.differences
+        }
+        verdict = differences
+    }
 
     /// What to say while a provider calls everybody unknown.
     var probation: String? {
@@ -143,6 +167,7 @@ struct Survey {
                 let client = try QuellClient(address: address, key: doors.key)
                 let node = try client.status()
                 nodes.append(node)
+                addresses[node.name] = address
                 // Who was ruled out hears of nobody any more, and a cache node is no member.
                 if members.isEmpty, !node.isEvicted, !node.isCache {
                     members = try client.members().rows

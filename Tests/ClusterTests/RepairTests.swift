@@ -42,7 +42,7 @@ private struct Pair {
             count += 1
             try #require(count < 200_000, "the machines talk for ever")
             var effects: [RepairEffect] = []
-            sides[at].machine.step(event, now: now, into: &effects)
+            sides[at].machine.step(event, in: .withoutCuts, now: now, into: &effects)
             for effect in effects { try carryOut(effect, at, &events) }
         }
     }
@@ -71,6 +71,7 @@ private struct Pair {
             events.append((1 - at, .received(theirs, message)))
         case .lookUp(let id, let ids, let orChanged):
             events.append((at, .found(id, sides[at].shelf.found(ids, orChanged: orChanged))))
+        case .read(let id, let keys): events.append((at, .read(id, sides[at].shelf.read(keys))))
         case .list(let id, let partition):
             events.append((at, .listed(id, sides[at].shelf.ids(of: partition))))
         case .merge(let id, let rows):

@@ -189,9 +189,8 @@ def test_snapshots_and_a_survivor(fresh, tmp_path):
 
 
 def test_a_hold_names_who_does_not_know_it(fresh):
-    """Nodes of the release before go on to allow, so whoever holds must stop them."""
-    newest = int(re.search(r"disk (\d+)", quell("--version").stdout).group(1))
-    two = fresh(nodes=2, release=newest - 1)
+    """Nodes of 0.1.0 go on to allow, so whoever holds must stop them."""
+    two = fresh(nodes=2, release=2)
     first = two.node
     first.stop()
     first.run()

@@ -35,7 +35,7 @@ def settings(cluster):
     return seen
 
 
-@pytest.mark.parametrize("versions", [(1, 2), (2, 3)])
+@pytest.mark.parametrize("versions", [(1, 2), (3, 4)])
 def test_extreme_values_of_a_member_end_no_node_and_are_not_believed(fresh, versions):
     """Each message with 0, 1, 2^63, 2^64 - 1 and the edges of our ranges in each of its numbers."""
     cluster = fresh("--staleness-bound", "5s", nodes=3, release=versions[1])

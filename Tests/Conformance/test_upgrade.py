@@ -154,9 +154,9 @@ def test_a_peer_outside_the_range_is_refused(older):
     become(node, far)
     first = older.nodes[0]
     refused = eventually(lambda: first.status()["format"]["refused"], "a refusal in status")
-    assert refused == [{"address": node.entry["peer"], "speaks": f"{far - 1} to {far}"}]
+    assert refused == [{"address": node.entry["peer"], "speaks": f"{far - 2} to {far}"}]
     eventually(
-        lambda: f"peer.speaks={far - 1} to {far}" in first.log.read_text(), "a line in the log")
+        lambda: f"peer.speaks={far - 2} to {far}" in first.log.read_text(), "a line in the log")
     line = next(
         line for line in first.log.read_text().splitlines() if "peer.speaks" in line)
     assert "no protocol version in common" in line
@@ -165,15 +165,15 @@ def test_a_peer_outside_the_range_is_refused(older):
     assert is_running(node.pid) and not node.is_ready()
 
 
-def test_data_three_formats_behind_are_refused(fresh):
-    """N reads N - 2 to N: older data need the release between, and the numbers are named."""
+def test_data_four_formats_behind_are_refused(fresh):
+    """N reads N - 3 to N: older data need the release between, and the numbers are named."""
     cluster = fresh()
     node = cluster.node
     node.stop()
-    become(node, NEWEST + 3)
+    become(node, NEWEST + 4)
     assert node.reap() == 78
     assert f"disk format {NEWEST}" in node.log_end()
-    assert f"reads {NEWEST + 1} to {NEWEST + 3}" in node.log_end()
+    assert f"reads {NEWEST + 1} to {NEWEST + 4}" in node.log_end()
 
 
 @pytest.fixture
@@ -227,7 +227,9 @@ def test_the_released_commit_links_with_this_one_until_finalized(released):
         run_as(node, BINARY)
     spreads(released)
     refused = upgrade(released, "finalize")
-    assert refused.returncode != 0 and "n3 runs 2" in refused.stderr
+    version = subprocess.check_output([RELEASED, "--version"], text=True)
+    older = re.search(r"disk (\d+)", version)[1]
+    assert refused.returncode != 0 and f"n3 runs {older}" in refused.stderr
     run_as(released.nodes[2], BINARY)
     late = joiner(released, "n5", "z5", *peers, run=False)
     run_as(late, RELEASED)

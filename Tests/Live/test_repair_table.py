@@ -21,7 +21,8 @@ from planted import (
 LOAD, LOADERS = 1_000, 64
 # Links a step; a load that goes on for more than 40 s begins again with the first of them.
 LOAD_PEOPLE = 40_000
-TRIPS = 4
+# Four to find and send the records, and one for the cut.
+TRIPS = 5
 # The sketch's key is random: with 13 of 3,000 keys ten differences took more, up to 9.
 TRIPS_OF_FEW = 16
 # Nothing but samples say how much differs on both sides, under a random key: 4 or 5 trips, and the
@@ -46,13 +47,13 @@ def told(row, wanted, count):
 
 
 @contextlib.contextmanager
-def written_to(nodes, tmp_path, name):
+def written_to(nodes, tmp_path, name, rate=LOAD):
     """Opt-outs at these nodes for the length of a block; the result is complete after it."""
     result = {}
     people = [address() for _ in range(LOAD_PEOPLE)]
     requests = [one_click_bytes(link["token"]) for link in Api(nodes[0]).links(people)]
     process = torrent.start(
-        tmp_path, name, nodes, requests, rate=LOAD, connections=LOADERS, window=16, seconds=600)
+        tmp_path, name, nodes, requests, rate=rate, connections=LOADERS, window=16, seconds=600)
     try:
         eventually(process.begun.exists, "the load has begun", 60)
         yield result
@@ -105,7 +106,7 @@ def test_table_under_load(fresh, full, figure, tmp_path):
             told(row, wanted, count) +
             f"; meanwhile {load['sent'] / load['sending']:,.0f} opt-outs/s, {load['outcomes']}")
         assert set(load["outcomes"]) == {"200"} and not load["broken"] and not load["unanswered"]
-        assert not row.get("failure") and row["pulled"] >= wanted, row
+        assert not row.get("failure") and row["pulled"] == wanted, row
         # The first guess is the difference of two counts, which says nothing of what is on its way.
         assert row["round_trips"] <= TRIPS_UNDER_LOAD, row
         trips.append(row["round_trips"])

@@ -50,13 +50,29 @@ public struct MarkShelf {
                 keys[id].map { [$0] }
                 ?? (orChanged ? keys.filter { $0.key >> 40 == id >> 40 }.map(\.value) : [])
             return near.compactMap { key in
-                marks[key].map { RepairFound(id: id, row: RepairRow(key: key, mark: $0)) }
+                marks[key].map {
+                    let row = RepairRow(key: key, mark: $0)
+                    return RepairFound(id: id, row: row, isExact: keys[id] != nil)
+                }
             }
         }
     }
+
+    /// The marks of these keys; an empty one where there is none.
+    public func read(_ keys: [MarkKey]) -> [Mark?] { keys.map { marks[$0] ?? Mark() } }
 
     /// The ids of a partition, in order.
     public func ids(of partition: Int) -> [UInt64] {
         keys.keys.filter { Sketch.partition(of: $0) == partition }.sorted()
     }
+}
+
+extension RepairContext {
+    /// A cluster that is not finalized, so that its nodes compare without cuts.
+    public static let withoutCuts = RepairContext(
+        own: Origin(node: NodeID(raw: 1), epoch: Epoch(raw: 1)),
+        held: HeldSet(),
+        others: [],
+        usesCuts: false
+    )
 }

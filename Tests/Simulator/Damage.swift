@@ -94,7 +94,10 @@ extension Disk {
                 keys = byID.filter { $0.key >> 40 == id >> 40 }.map(\.value).sorted()
             }
             return keys.compactMap { key in
-                truth.marks[key].map { RepairFound(id: id, row: RepairRow(key: key, mark: $0)) }
+                truth.marks[key].map {
+                    let row = RepairRow(key: key, mark: $0)
+                    return RepairFound(id: id, row: row, isExact: byID[id] != nil)
+                }
             }
         }
     }

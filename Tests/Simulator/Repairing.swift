@@ -53,11 +53,23 @@ extension World {
 
     /// Hands an event to the repair machine and carries out what follows.
     func repair(_ shell: Shell, _ event: RepairEvent) {
-        guard shell.isUp, shell.desk != nil else { return }
+        guard shell.isUp, shell.desk != nil, let core = shell.core else { return }
         var effects: [RepairEffect] = []
         let nanos = shell.instant(now).bootNanos
-        shell.desk?.machine.step(event, now: nanos, into: &effects)
+        let context = RepairContext(
+            own: core.own,
+            held: core.held,
+            others: others(of: shell),
+            usesCuts: swarm.usesCuts
+        )
+        shell.desk?.machine.step(event, in: context, now: nanos, into: &effects)
         for effect in effects where shell.isUp { carryOut(effect, shell) }
+    }
+
+    private func others(of shell: Shell) -> [(node: NodeID, isLinked: Bool)] {
+        shells.filter { $0 !== shell }.map { other in
+            (other.disk.node, shell.links[other.index]?.node == other.disk.node)
+        }
     }
 
     private func carryOut(_ effect: RepairEffect, _ shell: Shell) {
@@ -72,6 +84,8 @@ extension World {
         case .send(let id, let message): send(.repair(id.number, message), of: shell, to: id.peer)
         case .lookUp(let id, let ids, let orChanged):
             later(.found(id, shell.disk.found(ids, orChanged: orChanged)))
+        case .read(let id, let keys):
+            later(.read(id, keys.map { shell.disk.truth.marks[$0] ?? Mark() }))
         case .list(let id, let partition):
             later(.listed(id, shell.disk.ids(ofPartition: partition)))
         case .merge(let id, let rows):
@@ -142,6 +156,7 @@ extension World {
             shell.desk?.storing.removeFirst()
             repair(shell, .stored(first.id))
         }
+        if shell.desk?.machine.isCatchingUp == true { repair(shell, .turned) }
         mergeNext(shell)
     }
 
@@ -177,7 +192,7 @@ extension World {
             shell.desk?.trust.asks(next)
             let limits = Cluster.Limits.self
             let rounds = order.isForJoining ? limits.joinRoundsCount : limits.repairRoundsCount
-            repair(shell, .asked(peer: next, isDry: false, roundsCount: rounds))
+            repair(shell, .asked(peer: next, isDry: swarm.comparesOnly, roundsCount: rounds))
         }
     }
 
@@ -185,10 +200,8 @@ extension World {
         guard let order = shell.desk?.orders.first, order.current == report.peer else { return }
         shell.desk?.orders[0].current = nil
         if report.failure == .unreachable { reach(.comparisonCut) }
-        if order.isForJoining {
-            let isWhole = report.failure == nil && !report.isDoubted
-            compared(report.peer, isWhole: isWhole, shell)
-        }
+        checkVerdict(report, of: shell)
+        if order.isForJoining { compared(report.peer, isWhole: report.isWhole, shell) }
         goOnRepairing(shell)
     }
 
@@ -215,10 +228,7 @@ extension World {
             shell.desk?.joining.end()
             return joined(shell)
         }
-        let others = shells.filter { $0 !== shell }.map { other in
-            let isLinked = shell.links[other.index]?.node == other.disk.node
-            return (node: other.disk.node, isLinked: isLinked)
-        }
+        let others = others(of: shell)
         let nanos = shell.instant(now).bootNanos
         switch shell.desk?.joining.ticked(held: core.held, others: others, now: nanos) {
         case .compare(let node):
@@ -255,6 +265,14 @@ extension World {
             }
         default: break
         }
+    }
+
+    /// Where no disk loses anything, a dry run with a verdict finds no difference.
+    private func checkVerdict(_ report: RepairReport, of shell: Shell) {
+        if report.failure == .incomplete { reach(.verdictUnknown) }
+        if report.inFlight ?? 0 > 0, report.isEqual { reach(.cleanUnderWrites) }
+        guard swarm.comparesOnly, report.failure == nil, report.differences > 0 else { return }
+        ledger.fail("verdict: \(shell.name) calls \(report.differences) writes in flight lost")
     }
 
     /// What keeps the marks from being equal and trusted; nil when nothing does.

@@ -76,6 +76,19 @@ private func report(_ seed: UInt64, _ outcome: Outcome) {
         }
     }
 
+    @Test("repair with cuts breaks no promise, and is clean under writes")
+    func cuts() {
+        guard !isRerun, number("QUELL_SIM_SECONDS") == nil else { return }
+        var campaign = Campaign()
+        let seeds = (Swarm.firstSeedWithCuts...).lazy.filter { Swarm(seed: $0).usesCuts }
+        for seed in seeds.prefix(12) {
+            let outcome = simulate(seed: seed)
+            campaign.add(outcome)
+            report(seed, outcome)
+        }
+        #expect(campaign.reached[.cleanUnderWrites] != nil)
+    }
+
     @Test("the seed that QUELL_SEED names, with what the other variables leave out")
     func again() throws {
         guard let seed = number("QUELL_SEED") else { return }
@@ -125,6 +138,7 @@ private func report(_ seed: UInt64, _ outcome: Outcome) {
             // Their rules are not at work without any.
             let swarm = Swarm(seed: seed, Trim(), bug: bug)
             if SeededBugs.Bug.ofCaches.contains(bug), swarm.cachesCount == 0 { continue }
+            if SeededBugs.Bug.ofCuts.contains(bug), !swarm.comparesOnly { continue }
             let outcome = simulate(seed: seed, bug: bug)
             guard let violation = outcome.violation else { continue }
             print("\(bug.rawValue): seed \(seed), \(ContinuousClock.now - began)")

@@ -33,6 +33,10 @@ struct Swarm: CustomStringConvertible {
     var repairMillis: UInt64 = 0
     /// Between two damages; 0 for none.
     var damageMillis: UInt64 = 0
+    /// Whether comparisons judge against cuts, as in a cluster that is finalized at format 4.
+    var usesCuts = false
+    /// Whether they are dry runs among disks that lose nothing, so that each must be clean.
+    var comparesOnly = false
     /// When nodes that are no voters start for the first time.
     var lateMillis: UInt64 = 0
     /// Whether people press the page's button, and take that back.
@@ -82,6 +86,24 @@ struct Swarm: CustomStringConvertible {
         var undo = Dice(seed: seed ^ 0x756e_646f)
         undoes = undo.thousandths(400) && !Self.worldsBeforeUndo.contains(seed)
         drawCaches(seed)
+        drawCuts(seed)
+    }
+
+    /// Seeds below this one keep the worlds in which they find the seeded bugs of Seeds.txt.
+    static let firstSeedWithCuts: UInt64 = 1_000
+
+    /// Whether repair uses cuts, and whether its verdicts are checked.
+    private mutating func drawCuts(_ seed: UInt64) {
+        var dice = Dice(seed: seed ^ 0x6375_7473)
+        guard repairMillis > 0, seed >= Self.firstSeedWithCuts,
+            !Self.worldsBeforeUndo.contains(seed)
+        else { return }
+        usesCuts = dice.thousandths(850)
+        guard usesCuts, votersCount + edgesCount > 1, dice.thousandths(350) else { return }
+        comparesOnly = true
+        (repairMillis, damageMillis, lateMillis, writeMillis) = (100, 0, 0, 5)
+        faults.removeAll { [.wipe, .restore, .rollback, .siege, .diskFail].contains($0) }
+        commandMillis = 0
     }
 
     /// Whether there are cache nodes. Without writes they change nothing about the others.
@@ -172,6 +194,7 @@ struct Swarm: CustomStringConvertible {
         window \(bounds.pushWindowCount), page \(bounds.pageDotsCount), recent \
         \(bounds.recentChangesCount), a command every \(commandMillis) ms, \
         repair every \(repairMillis) ms, damage every \(damageMillis) ms, \
+        cuts \(usesCuts), dry \(comparesOnly), \
         late by \(lateMillis) ms, undo \(undoes), caches \(cachesCount), told \
         \(cacheBounds.interestNanos > 0), written at \(cacheWrites), \
         a fault every \(faultMillis) ms of \
@@ -194,6 +217,7 @@ enum Rare: String, CaseIterable {
     case cacheHit, cacheAllowed, linkFilled, newsMissed, partsRead
     case cacheLocal
     case damageFound, marksMended, trustedAgain, comparisonCut, joined, donorFailed
+    case cleanUnderWrites, verdictUnknown
 }
 
 /// What one run showed.

@@ -162,6 +162,9 @@ extension Swarm {
 }
 
 extension SeededBugs.Bug {
+    /// Rules by which repair tells lost records from writes in flight.
+    static let ofCuts: [Self] = [.cutOfTwo, .cutNotAwaited, .changedRecordsSkipped]
+
     /// Rules of cache nodes and of what holders do for them.
     static let ofCaches: [Self] = [
         .countedFromArrival, .stalenessLeftOut, .hedgeResetsTime, .clockOfTurnBefore,

@@ -53,16 +53,16 @@ import Testing
         try transaction.commit()
     }
 
-    @Test("a directory begins in the format before the newest, and stays there until it is raised")
+    @Test("a directory begins two formats before the newest, and stays there until it is raised")
     func first() throws {
         let scratch = try Scratch()
         for _ in 0..<3 {
             let opened = try open(scratch)
-            #expect(opened.format == Format.newest - 1)
+            #expect(opened.format == Format.newest - 2)
             _ = opened.store.close(deadlineMillis: 0)
         }
         let before = try open(scratch, as: Format.newest - 1)
-        #expect(before.format == Format.newest - 1)
+        #expect(before.format == Format.newest - 2)
         _ = before.store.close(deadlineMillis: 0)
     }
 
@@ -122,7 +122,7 @@ import Testing
             // A life that ended between the two files: raised once more by the next.
             let recorder = Recorder()
             let again = try open(scratch, recorder)
-            #expect(again.format == Format.newest - 1)
+            #expect(again.format == Format.newest - 2)
             again.store.raise(to: Format.newest)
             try #require(recorder.wait { $0 == .raised(file: .state, Format.newest) })
             try #require(recorder.wait { $0 == .raised(file: .log, Format.newest) })
@@ -144,19 +144,19 @@ import Testing
         _ = opened.store.close(deadlineMillis: 0)
     }
 
-    @Test("what is three behind is refused, and nothing is written")
+    @Test("what is four behind is refused, and nothing is written")
     func tooOld() throws {
         let scratch = try Scratch()
         let opened = try open(scratch)
         _ = opened.store.close(deadlineMillis: 0)
         let refusal = StorageError.olderFormat(
-            found: UInt32(Format.newest - 1),
+            found: UInt32(Format.newest - 2),
             supported: UInt32(Format.newest + 2)
         )
         #expect(throws: refusal) { try open(scratch, as: Format.newest + 2) }
-        #expect(refusal.description.contains("\(Format.newest - 1)"))
-        #expect(refusal.description.contains("\(Format.newest) to \(Format.newest + 2)"))
-        #expect(try open(scratch).format == Format.newest - 1)
+        #expect(refusal.description.contains("\(Format.newest - 2)"))
+        #expect(refusal.description.contains("\(Format.newest - 1) to \(Format.newest + 2)"))
+        #expect(try open(scratch).format == Format.newest - 2)
     }
 
     @Test("a directory that began empty joins until it is said to be whole")

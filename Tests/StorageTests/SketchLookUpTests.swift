@@ -60,18 +60,19 @@ import Testing
         #expect(try reader.tenantsWithMarks() == tenants)
         for one in changes {
             let wanted = id(one.markKey(0), one.mark(0))
-            let found = try reader.marks(withIDs: [wanted], under: sketchKey)
+            let found = try reader.marks(withIDs: [wanted], under: sketchKey).marks
             let expected = SketchedMark(id: wanted, key: one.markKey(0), mark: one.mark(0))
             #expect(found == [expected])
         }
         let ids = changes.map { id($0.markKey(0), $0.mark(0)) }
-        let all = try reader.marks(withIDs: ids + [42, .max], under: sketchKey, orChanged: false)
+        let all = try reader.marks(withIDs: ids + [42, .max], under: sketchKey).marks
         #expect(Set(all.map(\.id)) == Set(ids) && all.count == ids.count)
 
         // Another content under the first key: its old id stands for what it has become.
         let gone = id(changes[0].markKey(0), change(changes[0].markKey(0), dot(99)).mark(0))
-        #expect(try reader.marks(withIDs: [gone], under: sketchKey).isEmpty)
-        let become = try reader.marks(withIDs: [gone], under: sketchKey, orChanged: true)
+        #expect(try reader.marks(withIDs: [gone], under: sketchKey).marks.isEmpty)
+        let become = try reader.marks(withIDs: [gone], under: sketchKey, orChanged: true).marks
+        #expect(become.map(\.isExact) == [false])
         #expect(become.map(\.key) == [changes[0].markKey(0)])
         #expect(become.map(\.mark) == [changes[0].mark(0)])
 
@@ -104,7 +105,8 @@ import Testing
         let partition = Sketch.partition(of: id(one.markKey(0), one.mark(0)))
         let ids = try reader.ids(ofPartition: partition, under: sketchKey)
         #expect(ids.count == 1)
-        #expect(try reader.marks(withIDs: ids, under: sketchKey, orChanged: true).isEmpty)
+        let found = try reader.marks(withIDs: ids, under: sketchKey, orChanged: true)
+        #expect(found.marks.isEmpty && found.hasDamage)
         _ = again.store.close(deadlineMillis: 0)
     }
 }

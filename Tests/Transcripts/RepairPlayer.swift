@@ -151,7 +151,7 @@ struct RepairPlayer: Player {
         while !events.isEmpty {
             let (at, event) = events.removeFirst()
             var effects: [RepairEffect] = []
-            sides[at].machine.step(event, now: nanos, into: &effects)
+            sides[at].machine.step(event, in: .withoutCuts, now: nanos, into: &effects)
             for effect in effects { carryOut(effect, at, &events) }
         }
     }
@@ -178,6 +178,7 @@ struct RepairPlayer: Player {
             events.append((1 - at, .received(theirs, recoded(id.number, message))))
         case .lookUp(let id, let ids, let orChanged):
             events.append((at, .found(id, sides[at].shelf.found(ids, orChanged: orChanged))))
+        case .read(let id, let keys): events.append((at, .read(id, sides[at].shelf.read(keys))))
         case .list(let id, let partition):
             events.append((at, .listed(id, sides[at].shelf.ids(of: partition))))
         case .merge(let id, let rows):
@@ -232,6 +233,7 @@ struct RepairPlayer: Player {
             "done: \(counts.differences) differ, \(counts.given) given, \(counts.got) got, "
                 + "\(counts.roundTrips) round trips"
         case .refused(let why): "no: \(why)"
+        case .askHeld, .held, .unresolved, .shared, .verdict: "\(message)"
         }
     }
 

@@ -580,10 +580,11 @@ async function repair(isDry, result, source) {
   if (count > 0) say(`${count} records ${isDry ? "differ" : "differed and were repaired"}.`);
   else if (answer.equal) say("All nodes have the same records.");
   else complain("The comparison with some nodes did not complete.");
-  result.replaceChildren(table(["Node", "Differences", "Sent", "Fetched", "Time", "Failure"],
+  result.replaceChildren(table(
+    ["Node", "Differences", "In flight", "Sent", "Fetched", "Time", "Failure"],
     answer.peers.map((one) => [
-      one.peer, one.differences, one.pushed, one.pulled, `${one.seconds.toFixed(2)} s`,
-      one.failure ?? "none",
+      one.peer, one.differences, one.in_flight ?? "-", one.pushed, one.pulled,
+      `${one.seconds.toFixed(2)} s`, one.failure ?? "none",
     ])));
 }
 

@@ -100,7 +100,7 @@ extension NodeLoop {
     ///
     /// Nodes of an older release do not know what an era is and go on, so the answer names them.
     private func hold(by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
-        let older = releases.filter { ($0.format ?? .max) < config.release.format }
+        let older = releases.filter { ($0.format ?? .max) < Limits.erasFormat }
         let reply = AdminAnswer.object { json in
             json.field("closed", true)
             json.moment("whole_until", mayLackSinceMillis)

@@ -1,8 +1,10 @@
 // `POST /v1/repair`: compare with every peer, or with one, and mend unless it is a dry run.
 //
 //     {"peer":"n2","dry_run":true,"deep":true}     all optional; no body: all peers, and mend
-//     200 {"equal","peers":[{"peer","differences","pushed","pulled","bytes_sent","bytes_received",
-//                            "bytes_floor","ratio","round_trips","seconds"}]}
+//     200 {"equal","verdict","peers":[{"peer","differences","in_flight","pushed","pulled",
+//          "bytes_sent","bytes_received","bytes_floor","ratio","round_trips","seconds"}]}
+//
+// `verdict` is what the run found: clean, differs or unknown. `equal` is what holds after it.
 //
 // A deep one reads every own mark again first, verifies its checksum and compares the whole with
 // the sketch in memory: "deep":{"marks_damaged","memory_equal"} stands beside "peers".
@@ -93,15 +95,31 @@ extension JSONValue {
     }
 }
 
+extension RepairOrder {
+    /// What the run found, whether or not it was repaired.
+    fileprivate var verdict: String {
+        if reports.contains(where: { $0.report.failure != nil }) { return "unknown" }
+        let isWell = audit.map { $0.isEqual && $0.damagedCount == 0 } ?? true
+        let isClean = reports.allSatisfy { $0.report.isEqual && $0.report.differences == 0 }
+        return isWell && isClean ? "clean" : "differs"
+    }
+}
+
 extension HTTPAnswer {
     /// Section 10.5's shape.
-    mutating func repaired(_ order: RepairOrder) {
+    mutating func repaired(_ order: RepairOrder, among peers: [KnownPeer]) {
         json { json in
             json.beginObject()
             json.field("equal", order.reports.allSatisfy { $0.report.isEqual })
+            json.field("verdict", order.verdict)
             json.key("peers")
             json.beginArray()
-            for (name, report) in order.reports { json.report(report, of: name) }
+            for (name, report) in order.reports {
+                let missing = report.missing.map { id in
+                    peers.first { $0.node == id }?.name ?? "another node"
+                }
+                json.report(report, of: name, missing: missing)
+            }
             json.endArray()
             if let audit = order.audit {
                 json.key("deep")
@@ -116,10 +134,11 @@ extension HTTPAnswer {
 }
 
 extension JSONWriter {
-    fileprivate mutating func report(_ report: RepairReport, of name: String) {
+    fileprivate mutating func report(_ report: RepairReport, of name: String, missing: [String]) {
         beginObject()
         field("peer", name)
         field("differences", Int(clamping: report.differences))
+        if let inFlight = report.inFlight { field("in_flight", Int(clamping: inFlight)) }
         field("pushed", Int(clamping: report.pushed))
         field("pulled", Int(clamping: report.pulled))
         field("bytes_sent", Int(clamping: report.bytesSent))
@@ -136,7 +155,10 @@ extension JSONWriter {
         field("round_trips", Int(clamping: report.roundTrips))
         key("seconds")
         number(Double(report.nanoseconds / 1_000) / 1_000_000)
-        if let failure = report.failure { field("failure", failure.word) }
+        if let failure = report.failure {
+            let lacked = ": it lacked the writes of \(missing.joined(separator: ", "))"
+            field("failure", failure.word + (missing.isEmpty ? "" : lacked))
+        }
         endObject()
     }
 }

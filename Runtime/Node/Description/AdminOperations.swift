@@ -540,7 +540,7 @@ extension Shape {
     ])
     fileprivate static let repaired = object(
         [
-            "equal": flag,
+            "equal": flag, "verdict": text,
             "peers": list(
                 object(
                     [
@@ -548,7 +548,7 @@ extension Shape {
                         "bytes_sent": count, "bytes_received": count, "bytes_floor": count,
                         "ratio": number.orNull, "round_trips": count, "seconds": number,
                     ],
-                    optional: ["failure": text]
+                    optional: ["in_flight": count, "failure": text]
                 )
             ),
         ],

@@ -61,8 +61,8 @@ extension NodeLoop {
 
     /// A comparison has ended; a peer that was lost meanwhile gives a report too.
     func compared(_ report: RepairReport) {
-        let isWhole = report.failure == nil && !report.isDoubted
-        joining.compared(report.peer, isWhole ? .whole : .failed, now: Clock.bootNanoseconds())
+        let now = Clock.bootNanoseconds()
+        joining.compared(report.peer, report.isWhole ? .whole : .failed, now: now)
     }
 
     private func reportJoining(now: UInt64) {

@@ -86,16 +86,27 @@ final class RepairDoor {
         var effects: [RepairEffect] = []
         swap(&effects, &self.effects)
         effects.removeAll(keepingCapacity: true)
-        machine.step(event, now: Clock.bootNanoseconds(), into: &effects)
+        machine.step(event, in: context, now: Clock.bootNanoseconds(), into: &effects)
         for effect in effects { execute(effect) }
         swap(&effects, &self.effects)
+    }
+
+    private var context: RepairContext {
+        // Listing the members has a cost, and only a conversation needs them.
+        let others = machine.conversationsCount > 0 ? node.repairPeers : []
+        return RepairContext(
+            own: node.core.own,
+            held: node.core.held,
+            others: others.map { ($0.node, $0.isLinked) },
+            usesCuts: node.catalog.format ?? 0 >= Message.cutsVersion
+        )
     }
 
     private func execute(_ effect: RepairEffect) {
         switch effect {
         case .freeze: node.store.freeze()
         case .send(let id, let message): node.peers.send(.repair(id.number, message), to: id.peer)
-        case .lookUp, .list: reads.append(effect)
+        case .lookUp, .list, .read: reads.append(effect)
         case .merge(let id, let rows): merges.append((id, rows))
         case .again:
             isPeeling = true
@@ -113,7 +124,7 @@ final class RepairDoor {
             storing.removeFirst()
             step(.stored(first.id))
         }
-        if isPeeling {
+        if isPeeling || machine.isCatchingUp {
             isPeeling = false
             step(.turned)
         }
@@ -127,8 +138,10 @@ final class RepairDoor {
         do {
             switch effect {
             case .lookUp(let id, let ids, let orChanged):
-                let found = try node.view.marks(withIDs: ids, under: key, orChanged: orChanged)
-                step(.found(id, found))
+                let read = try node.view.marks(withIDs: ids, under: key, orChanged: orChanged)
+                step(.found(id, read.found, read.gaps))
+            case .read(let id, let keys):
+                step(.read(id, try keys.map { try node.view.storedMark($0) }))
             case .list(let id, let partition):
                 step(.listed(id, try node.view.ids(ofPartition: partition, under: key)))
             default: break
@@ -251,7 +264,8 @@ final class RepairDoor {
         if order.isForJoining { return order.reports.forEach { node.compared($0.report) } }
         node.metrics.repairUnequal.set(order.reports.count { !$0.report.isEqual })
         guard let exchange = order.exchange else { return }
-        _ = node.admin?.complete(exchange) { $0.repaired(order) }
+        let peers = node.repairPeers
+        _ = node.admin?.complete(exchange) { $0.repaired(order, among: peers) }
     }
 
     /// Layer 3 has ended; nil when it could not begin yet, and the next tick asks again.
@@ -317,6 +331,7 @@ extension RepairReport {
     fileprivate mutating func join(_ next: RepairReport) {
         isEqual = next.isEqual
         failure = next.failure
+        missing = next.missing
         differences += next.differences
         pushed += next.pushed
         pulled += next.pulled

@@ -153,10 +153,25 @@ struct View: Judge, ~Copyable {
         withIDs ids: [UInt64],
         under key: SketchKey,
         orChanged: Bool
-    ) throws(StorageError) -> [RepairFound] {
+    ) throws(StorageError) -> (found: [RepairFound], gaps: RepairGaps) {
         try renew()
-        return try reader.marks(withIDs: ids, under: key, orChanged: orChanged).map {
-            RepairFound(id: $0.id, row: RepairRow(key: $0.key, mark: $0.mark))
+        let read = try reader.marks(withIDs: ids, under: key, orChanged: orChanged)
+        var gaps = RepairGaps()
+        gaps.isCapped = read.isCapped
+        gaps.hasDamage = read.hasDamage
+        let found = read.marks.map {
+            RepairFound(id: $0.id, row: RepairRow(key: $0.key, mark: $0.mark), isExact: $0.isExact)
+        }
+        return (found, gaps)
+    }
+
+    /// The mark of one key as the state has it; empty when there is none, nil when it is damaged.
+    mutating func storedMark(_ key: MarkKey) throws(StorageError) -> Mark? {
+        try renew()
+        return switch try reader.mark(key) {
+        case .absent: Mark()
+        case .present(let mark): mark
+        case .damaged: nil
         }
     }
 

@@ -45,6 +45,16 @@ extension Limits {
     /// Nanoseconds without a word after which a conversation is given up: a run of the checkpointer
     /// among 10 M marks takes seconds, and the frozen sketch waits for it.
     public static let repairSilenceNanos: UInt64 = 30_000_000_000
+    /// Rows of a peer that wait for a cut before the peer must pause: about 4 MB.
+    public static let repairUnjudgedCount = 32_768
+    /// Nanoseconds to wait for a node to report its held set: as long as a write waits for a voter.
+    public static let repairCutNanos: UInt64 = acknowledgeDeadlineNanos
+    /// Nanoseconds in which some write of a cut must arrive: a pull may expire and be repeated.
+    public static let repairStallNanos: UInt64 = pageDeadlineNanos + 1_000_000_000
+    /// Nanoseconds to wait for all of them: a third of the silence after which the peer gives up.
+    public static let repairCatchUpNanos: UInt64 = 10_000_000_000
+    /// Nodes that a verdict names as missing.
+    public static let repairMissingCount = 16
     /// Nanoseconds before the next conversation with a peer whose difference was not settled:
     /// pushes and checkpoints that are under way finish first.
     public static let repairPauseNanos: UInt64 = 300_000_000

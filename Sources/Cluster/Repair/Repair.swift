@@ -6,8 +6,8 @@
 // A pure value beside the Core: it decides what is compared and what is sent; the Core's log takes
 // what comes (CoreRepair.swift), so a mark that repair brings is committed, shown and checkpointed
 // as any other. Layer 1, held sets and pulls, never stops and is not part of this: a run begins
-// from a sketch that shows all that was committed, compares once more after each mending, and
-// leaves it to the next round to settle what was under way meanwhile (DESIGN 7).
+// from a sketch that shows all that was committed, and compares once more after each mending.
+// RepairJudge.swift tells lost records from writes in flight (DESIGN 7).
 //
 // Both sides freeze a copy first, because live cells do not decode. Everything is bounded: guests,
 // windows, bulk messages a tick, differences a conversation, rounds a run, and how long anybody is
@@ -36,6 +36,7 @@ public struct Repair: Sendable {
     private var sessions: [RepairSession] = []
     private var isFreezing = false
     private var nextNumber: UInt32 = 0
+    private var nonces: UInt64 = 0
     private var budget = Limits.repairMessagesPerTickCount
     private let bugs: SeededBugs
 
@@ -64,9 +65,13 @@ public struct Repair: Sendable {
         return peeling.progress
     }
 
+    /// Whether a conversation waits for the own log to commit the writes of a cut.
+    public var isCatchingUp: Bool { sessions.contains { $0.judge?.phase == .catchingUp } }
+
     /// Takes one event and appends what must be done.
     public mutating func step(
         _ event: RepairEvent,
+        in context: RepairContext,
         now: UInt64,
         into effects: inout [RepairEffect]
     ) {
@@ -74,12 +79,25 @@ public struct Repair: Sendable {
         case .asked(let peer, let isDry, let rounds): begin(peer, isDry, rounds, now: now)
         case .frozen(let sketch, let marksCount):
             isFreezing = false
-            for at in sessions.indices where sessions[at].phase == .freezing {
-                frozen(at, sketch, marksCount, now: now, &effects)
+            for at in sessions.indices {
+                let isJudging = sessions[at].judge?.phase == .checkpointing
+                if sessions[at].phase == .freezing || isJudging && sketch == nil {
+                    frozen(at, sketch, marksCount, now: now, &effects)
+                }
+                sessions[at].judge?.checkpointed()
             }
+        case .received(let id, .askHeld(let nonce)):
+            // As a donor does: in doubt, only the writes of this run are known to be whole.
+            let held = isDamaged || isJoining ? context.held.only(context.own) : context.held
+            let told = held.prefix(intervals: Limits.heldMessageIntervalsCount)
+            effects.append(.send(id, .held(nonce, told)))
+        case .received(let id, .held(let nonce, let held)):
+            for at in sessions.indices { sessions[at].judge?.told(held, by: id.peer, nonce: nonce) }
         case .received(let id, let message): received(id, message, now: now, &effects)
-        case .found(let id, let found):
-            with(id) { $0.found(found, now: now, &effects) }
+        case .found(let id, let found, let gaps):
+            with(id) { $0.found(found, gaps, now: now, &effects) }
+        case .read(let id, let ours):
+            with(id) { $0.read(ours, now: now, &effects) }
         case .listed(let id, let ids):
             with(id) { $0.listed(ids, now: now, &effects) }
         case .stored(let id):
@@ -97,9 +115,12 @@ public struct Repair: Sendable {
             budget = Limits.repairMessagesPerTickCount
             giveUpSilent(now)
         }
-        for at in sessions.indices { sessions[at].pump(&budget, &effects) }
+        for at in sessions.indices {
+            sessions[at].judgeOn(context, nonces: &nonces, now: now, &effects)
+            sessions[at].pump(&budget, &effects)
+        }
         settleEnded(now, &effects)
-        goOn(now)
+        goOn(now, usesCuts: context.usesCuts)
         freezeIfNeeded(&effects)
     }
 
@@ -123,21 +144,32 @@ public struct Repair: Sendable {
     }
 
     /// The next conversation of the run, when it is time.
-    private mutating func goOn(_ now: UInt64) {
+    private mutating func goOn(_ now: UInt64, usesCuts: Bool) {
         guard let current = run, current.id == nil, now >= current.nextNanos else { return }
         nextNumber += 1
         let peer = current.report.peer
         let id = RepairID(peer: peer, number: nextNumber * 2 + (own < peer ? 0 : 1))
         sessions.append(
-            RepairSession(id, isInitiator: true, isDry: current.isDry, now: now, bugs: bugs)
+            RepairSession(
+                id,
+                isInitiator: true,
+                isDry: current.isDry,
+                usesCuts: usesCuts,
+                now: now,
+                bugs: bugs
+            )
         )
         run?.id = id
         run?.roundsCount += 1
     }
 
     private mutating func freezeIfNeeded(_ effects: inout [RepairEffect]) {
-        guard !isFreezing, sessions.contains(where: { $0.phase == .freezing }) else { return }
+        let isNeeded = sessions.contains {
+            $0.phase == .freezing || $0.judge?.phase == .needsCheckpoint
+        }
+        guard !isFreezing, isNeeded else { return }
         isFreezing = true
+        for at in sessions.indices { sessions[at].judge?.checkpointOrdered() }
         effects.append(.freeze)
     }
 
@@ -149,9 +181,10 @@ public struct Repair: Sendable {
         _ effects: inout [RepairEffect]
     ) {
         guard let sketch else {
+            let isAwaited = !sessions[at].isInitiator || sessions[at].phase != .freezing
             sessions[at].failure = .notReady
             sessions[at].phase = .ended
-            if !sessions[at].isInitiator { sessions[at].send(.refused(.notReady), &effects) }
+            if isAwaited { sessions[at].send(.refused(.notReady), &effects) }
             return
         }
         sessions[at].heardNanos = now
@@ -160,7 +193,8 @@ public struct Repair: Sendable {
             digest: sketch.digest,
             marksCount: marksCount,
             isDamaged: isDamaged || isJoining,
-            isDry: sessions[at].isDry
+            isDry: sessions[at].isDry,
+            usesCuts: sessions[at].judge != nil
         )
         if sessions[at].isInitiator {
             sessions[at].phase = .opening
@@ -214,7 +248,14 @@ public struct Repair: Sendable {
         // A guest that begins anew has given up what it began before.
         sessions.removeAll { !$0.isInitiator && $0.id.peer == id.peer }
         let isTheirs = (id.number % 2 == 0) == (id.peer < own)
-        var guest = RepairSession(id, isInitiator: false, isDry: state.isDry, now: now, bugs: bugs)
+        var guest = RepairSession(
+            id,
+            isInitiator: false,
+            isDry: state.isDry,
+            usesCuts: state.usesCuts,
+            now: now,
+            bugs: bugs
+        )
         guest.heard(.open(state), now: now)
         // All that is not here yet would count as a difference, and be pushed a second time.
         guard !isJoining || !isTheirs else { return guest.send(.refused(.busy), &effects) }
@@ -277,16 +318,21 @@ public struct Repair: Sendable {
             run = current
             return
         }
-        let isProof = session.isEqual && current.roundsCount > 1
+        let gaps = session.counts?.gaps ?? RepairGaps()
+        // A dry run changes nothing, so its next round counts the same differences again.
+        if current.isDry { current.report = RepairReport(peer: current.report.peer) }
+        let isProof = session.isEqual && current.roundsCount > 1 && !current.isDry
         if !isProof { current.report.add(session) }
+        current.report.missing = gaps.missing
         current.report.isEqual = session.isEqual && session.failure == nil
         current.report.isDoubted = session.theirs?.isDamaged ?? false
         current.nextNanos = now + (current.roundsCount > 1 ? Limits.repairPauseNanos : 0)
         run = current
+        let mayFindMore = gaps.isCapped && current.report.differences == 0
         let isOver =
-            session.failure != nil || session.isEqual || current.isDry
+            session.failure != nil || session.isEqual || current.isDry && !mayFindMore
             || current.roundsCount >= current.roundsMost
-        if isOver { finish(session.failure, now, &effects) }
+        if isOver { finish(session.failure ?? (gaps.isExact ? nil : .incomplete), now, &effects) }
     }
 
     private mutating func finish(
@@ -306,6 +352,7 @@ extension RepairReport {
     fileprivate mutating func add(_ session: RepairSession) {
         bytesSent += session.bytesSent
         bytesReceived += session.bytesReceived
+        if session.judge != nil { inFlight = (inFlight ?? 0) + (session.counts?.inFlight ?? 0) }
         guard let counts = session.counts else {
             // Equal: one question, one answer.
             if session.isEqual { roundTrips += 1 }

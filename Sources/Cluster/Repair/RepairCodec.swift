@@ -1,4 +1,4 @@
-// A message of repair as bytes (Docs/formats.md, Peer messages): kinds 32 to 42.
+// A message of repair as bytes (Docs/formats.md, Peer messages): kinds 32 to 47.
 //
 //     version u8 | kind u8 | conversation u32 | body
 //
@@ -8,7 +8,7 @@
 import Suppression
 
 extension RepairMessage {
-    static let kinds: ClosedRange<UInt8> = 32...42
+    static let kinds: ClosedRange<UInt8> = 32...47
 
     private var kind: UInt8 {
         switch self {
@@ -23,6 +23,11 @@ extension RepairMessage {
         case .took: 40
         case .done: 41
         case .refused: 42
+        case .askHeld: 43
+        case .held: 44
+        case .unresolved: 45
+        case .shared: 46
+        case .verdict: 47
         }
     }
 
@@ -46,7 +51,8 @@ extension RepairMessage {
             scope.encode(into: &out)
             out.append(bigEndian: first)
             out.append(bigEndian: count)
-        case .want(let ids): for id in ids { out.append(bigEndian: id) }
+        case .want(let ids), .unresolved(let ids), .shared(let ids):
+            for id in ids { out.append(bigEndian: id) }
         case .marks(let rows, let isLast):
             out.append(isLast ? 1 : 0)
             for row in rows {
@@ -59,12 +65,16 @@ extension RepairMessage {
             out.append(isLast ? 1 : 0)
             for id in ids { out.append(bigEndian: id) }
         case .took: break
-        case .done(let counts):
-            out.append(bigEndian: counts.differences)
-            out.append(bigEndian: counts.given)
-            out.append(bigEndian: counts.got)
-            out.append(bigEndian: counts.floorBytes)
-            out.append(bigEndian: counts.roundTrips)
+        case .done(let counts): counts.encode(into: &out)
+        case .askHeld(let nonce): out.append(bigEndian: nonce)
+        case .held(let nonce, let held):
+            out.append(bigEndian: nonce)
+            held.encode(into: &out)
+        case .verdict(let counts):
+            counts.encode(into: &out)
+            out.append(bigEndian: counts.inFlight)
+            out.append((counts.gaps.isCapped ? 1 : 0) | (counts.gaps.hasDamage ? 2 : 0))
+            for node in counts.gaps.missing { out.append(bigEndian: node.raw) }
         case .refused(let cause): out.append(cause.rawValue)
         }
     }
@@ -76,7 +86,10 @@ extension RepairMessage {
         case .opened(_, let samples): 6 + RepairState.encodedBytes + 2 * samples.count
         case .cells(let scope, _, let cells): 6 + scope.encodedBytes + 2 + 10 * cells.count
         case .more(let scope, _, _): 6 + scope.encodedBytes + 4
-        case .want(let ids): 6 + 8 * ids.count
+        case .want(let ids), .unresolved(let ids), .shared(let ids): 6 + 8 * ids.count
+        case .askHeld: 14
+        case .held(_, let held): 14 + held.encodedBytes
+        case .verdict(let counts): 49 + 8 * counts.gaps.missing.count
         case .marks(let rows, _): 7 + rows.reduce(0) { $0 + $1.encodedBytes }
         case .list: 8
         case .ids(_, let ids, _): 9 + 8 * ids.count
@@ -123,18 +136,27 @@ extension RepairMessage {
             let isLast = try cursor.bit(bytes)
             self = .ids(partition: partition, try cursor.ids(bytes), isLast: isLast)
         case 40: self = .took
-        case 41:
-            var counts = RepairCounts()
-            counts.differences = try cursor.sequence(bytes)
-            counts.given = try cursor.sequence(bytes)
-            counts.got = try cursor.sequence(bytes)
-            counts.floorBytes = try cursor.sequence(bytes)
-            counts.roundTrips = try cursor.u16(bytes)
-            self = .done(counts)
+        case 41: self = .done(try RepairCounts(bytes, at: &cursor))
         case 42:
             guard let cause = RepairRefusal(rawValue: try cursor.u8(bytes))
             else { throw .malformed }
             self = .refused(cause)
+        case 43: self = .askHeld(try cursor.u64(bytes))
+        case 44:
+            let nonce = try cursor.u64(bytes)
+            self = .held(nonce, try cursor.heldSet(bytes))
+        case 45: self = .unresolved(try cursor.ids(bytes))
+        case 46: self = .shared(try cursor.ids(bytes))
+        case 47:
+            var counts = try RepairCounts(bytes, at: &cursor)
+            counts.inFlight = try cursor.sequence(bytes)
+            let flags = try cursor.u8(bytes)
+            let missing = try cursor.ids(bytes)
+            guard flags < 4, missing.count <= Limits.repairMissingCount else { throw .malformed }
+            counts.gaps.isCapped = flags & 1 != 0
+            counts.gaps.hasDamage = flags & 2 != 0
+            counts.gaps.missing = missing.map { NodeID(raw: $0) }
+            self = .verdict(counts)
         default: throw .malformed
         }
     }
@@ -158,6 +180,33 @@ extension RepairMessage {
     }
 }
 
+extension RepairCounts {
+    fileprivate func encode(into out: inout [UInt8]) {
+        out.append(bigEndian: differences)
+        out.append(bigEndian: given)
+        out.append(bigEndian: got)
+        out.append(bigEndian: floorBytes)
+        out.append(bigEndian: roundTrips)
+    }
+
+    fileprivate init(_ bytes: Span<UInt8>, at cursor: inout ByteCursor) throws(DecodeError) {
+        self.init()
+        differences = try cursor.sequence(bytes)
+        given = try cursor.sequence(bytes)
+        got = try cursor.sequence(bytes)
+        floorBytes = try cursor.sequence(bytes)
+        roundTrips = try cursor.u16(bytes)
+    }
+}
+
+extension HeldSet {
+    fileprivate var encodedBytes: Int {
+        var bytes: [UInt8] = []
+        encode(into: &bytes)
+        return bytes.count
+    }
+}
+
 extension RepairState {
     static let encodedBytes = 19
 
@@ -165,7 +214,7 @@ extension RepairState {
         out.append(bigEndian: digest.sum)
         out.append(bigEndian: digest.check)
         out.append(bigEndian: marksCount)
-        out.append((isDamaged ? 1 : 0) | (isDry ? 2 : 0))
+        out.append((isDamaged ? 1 : 0) | (isDry ? 2 : 0) | (usesCuts ? 4 : 0))
     }
 
     init(_ bytes: Span<UInt8>, at cursor: inout ByteCursor) throws(DecodeError) {
@@ -173,7 +222,8 @@ extension RepairState {
         digest = MarkDigest(sum: sum, check: try cursor.u16(bytes))
         marksCount = try cursor.sequence(bytes)
         let flags = try cursor.u8(bytes)
-        guard flags < 4 else { throw .malformed }
+        guard flags < 8 else { throw .malformed }
+        usesCuts = flags & 4 != 0
         isDamaged = flags & 1 != 0
         isDry = flags & 2 != 0
     }

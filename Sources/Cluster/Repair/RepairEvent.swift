@@ -22,9 +22,12 @@ public struct RepairFound: Equatable, Sendable {
     public let id: UInt64
     /// The mark as it is now.
     public let row: RepairRow
+    /// Whether the mark has this id; otherwise it only shares the id's prefix.
+    public let isExact: Bool
 
-    /// Pairs the two.
-    public init(id: UInt64, row: RepairRow) {
+    /// Puts the three together.
+    public init(id: UInt64, row: RepairRow, isExact: Bool = true) {
+        self.isExact = isExact
         self.id = id
         self.row = row
     }
@@ -42,6 +45,8 @@ public enum RepairFailure: UInt8, Sendable {
     case busy
     /// The peer said what makes no sense.
     case confused
+    /// Some records could not be compared, or could not be told from writes in flight.
+    case incomplete
 
     /// The word for people.
     public var word: String {
@@ -50,6 +55,7 @@ public enum RepairFailure: UInt8, Sendable {
         case .silent: "did not answer in time"
         case .notReady: "still verifying its records; try again in a moment"
         case .busy: "busy with other comparisons; try again in a moment"
+        case .incomplete: "the comparison is incomplete"
         case .confused: "sent an invalid message; check its version"
         }
     }
@@ -67,6 +73,10 @@ public struct RepairReport: Equatable, Sendable {
     public var isDoubted = false
     /// Keys that differed.
     public var differences: UInt64 = 0
+    /// Keys that differed only by writes in flight; nil in a comparison without cuts.
+    public var inFlight: UInt64?
+    /// The nodes whose writes an incomplete comparison lacked.
+    public var missing: [NodeID] = []
     /// Marks given to the peer.
     public var pushed: UInt64 = 0
     /// Marks got from it.
@@ -82,6 +92,9 @@ public struct RepairReport: Equatable, Sendable {
     /// From the first word to the last, the proof included.
     public var nanoseconds: UInt64 = 0
 
+    /// Whether a joining node has got the records of a trustworthy peer. That needs no exact count.
+    public var isWhole: Bool { (failure == nil || failure == .incomplete) && !isDoubted }
+
     /// Nothing compared yet.
     public init(peer: NodeID) { self.peer = peer }
 }
@@ -95,7 +108,9 @@ public enum RepairEvent: Equatable, Sendable {
     /// A peer said something.
     case received(RepairID, RepairMessage)
     /// The answer to `lookUp`: those that are there.
-    case found(RepairID, [RepairFound])
+    case found(RepairID, [RepairFound], RepairGaps = RepairGaps())
+    /// The answer to `read`: an empty mark where there is none, nil where it is damaged.
+    case read(RepairID, [Mark?])
     /// The answer to `list`: all ids of the partition.
     case listed(RepairID, [UInt64])
     /// The rows of one `merge` are committed, and the state keeps up.
@@ -104,7 +119,7 @@ public enum RepairEvent: Equatable, Sendable {
     case unlinked(NodeID)
     /// This node's marks are what they should be, or no longer.
     case damaged(Bool)
-    /// The answer to `again`.
+    /// The answer to `again`; or the own log has committed more while the machine `isCatchingUp`.
     case turned
     /// This node joins: peers that would compare with it are told to wait.
     case joining(Bool)
@@ -121,6 +136,8 @@ public enum RepairEffect: Equatable, Sendable {
     /// Read the marks with these ids, in a turn that has time for it; answer with `found`. With
     /// `orChanged`, an id that leads to none stands for the marks that share its leading bits.
     case lookUp(RepairID, [UInt64], orChanged: Bool)
+    /// Read the marks of these keys from the state, likewise; answer with `read`.
+    case read(RepairID, [MarkKey])
     /// Read the ids of a partition's marks, likewise; answer with `listed`.
     case list(RepairID, partition: Int)
     /// Merge whole marks through the own log; answer with `stored`.

@@ -11,6 +11,9 @@
 //        marks    ──────────────────────►
 //                 ◄──────────────────────  done
 //
+// From format 4 on, `open` asks for cuts: each side judges the rows that it receives before it
+// merges them (RepairJudge.swift), and the conversation ends in a verdict (RepairVerdict.swift).
+//
 // `took` answers each bulk message, so that at most a window of them is under way. A conversation
 // is named by a number that its initiator chose: even for the smaller node id of the two, odd for
 // the larger, so both may open one.
@@ -68,9 +71,18 @@ public struct RepairState: Equatable, Sendable {
     public let isDamaged: Bool
     /// Nothing shall be changed.
     public let isDry: Bool
+    /// Rows are judged against a cut, so that writes in flight are no differences.
+    public let usesCuts: Bool
 
     /// Puts a state together.
-    public init(digest: MarkDigest, marksCount: UInt64, isDamaged: Bool, isDry: Bool) {
+    public init(
+        digest: MarkDigest,
+        marksCount: UInt64,
+        isDamaged: Bool,
+        isDry: Bool,
+        usesCuts: Bool = false
+    ) {
+        self.usesCuts = usesCuts
         self.digest = digest
         self.marksCount = marksCount
         self.isDamaged = isDamaged
@@ -90,6 +102,10 @@ public struct RepairCounts: Equatable, Sendable {
     public var floorBytes: UInt64 = 0
     /// How often one side waited for the other.
     public var roundTrips: UInt16 = 0
+    /// Keys that differed only by writes in flight; in a verdict only.
+    public var inFlight: UInt64 = 0
+    /// What was not compared or not certain; in a verdict only.
+    public var gaps = RepairGaps()
 
     /// Nothing yet.
     public init() {}
@@ -129,11 +145,30 @@ public enum RepairMessage: Equatable, Sendable {
     case done(RepairCounts)
     /// Not now.
     case refused(RepairRefusal)
+    /// Report what you hold; sent to every node, not only to the peer of the conversation.
+    case askHeld(UInt64)
+    /// The answer, with the same nonce.
+    case held(UInt64, HeldSet)
+    /// These wanted ids lead to no record here: send your records that share their prefix.
+    case unresolved([UInt64])
+    /// Digests of keys that the sender lacked something of, and also sent a row for.
+    case shared([UInt64])
+    /// What the sender's judge found, or the sum of both.
+    case verdict(RepairCounts)
+
+    /// The first version of the protocol that has it.
+    var firstVersion: UInt16 {
+        switch self {
+        case .open(let state), .opened(let state, _): state.usesCuts ? Message.cutsVersion : 1
+        case .askHeld, .held, .unresolved, .shared, .verdict: Message.cutsVersion
+        default: 1
+        }
+    }
 
     /// Whether it counts against the window until the other side has taken it in.
     var isBulk: Bool {
         switch self {
-        case .cells, .marks, .ids, .want: true
+        case .cells, .marks, .ids, .want, .shared: true
         default: false
         }
     }

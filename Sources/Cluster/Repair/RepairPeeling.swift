@@ -28,6 +28,8 @@ struct RepairPeeling: Sendable {
     private var decoder = SketchDecoder()
     private var lists: [UInt16: Lists] = [:]
     private var decodedCount = 0
+    /// More differences were decoded than one conversation takes.
+    private(set) var isCapped = false
     private var isFirst = true
     private var samples = DifferenceEstimate()
     /// All cells that were asked for are here, and not yet peeled to the end.
@@ -185,6 +187,7 @@ struct RepairPeeling: Sendable {
         let room = Limits.repairDifferencesCount - decodedCount
         let taken = ids.prefix(max(0, room))
         decodedCount += taken.count
+        if taken.count < ids.count { isCapped = true }
         return Step(decoded: Array(taken))
     }
 
@@ -252,7 +255,7 @@ struct RepairPeeling: Sendable {
 
 extension MarkKey {
     /// Tells keys apart within one conversation.
-    fileprivate var digest: UInt64 {
+    var digest: UInt64 {
         var bytes: [UInt8] = []
         encode(into: &bytes)
         return SipHash.checksum.hash(bytes.span)

@@ -14,6 +14,9 @@ enum RepairItem: Equatable, Sendable {
     case cells(RepairScope, first: Int, count: Int)
     /// Marks for these ids; `isAnswer` when the peer asked for them.
     case rows([UInt64], isAnswer: Bool, isLast: Bool)
+    /// All marks that share a prefix with these ids, which lead to no mark on either side.
+    case near([UInt64])
+    case shared([UInt64])
     case ids(partition: UInt16)
     case want([UInt64])
 }
@@ -31,6 +34,9 @@ struct RepairSession: Sendable {
     var mine = RepairState(digest: MarkDigest(), marksCount: 0, isDamaged: false, isDry: false)
     var theirs: RepairState?
     var peeling: RepairPeeling?
+    /// Nil in a conversation without cuts.
+    var judge: RepairJudge?
+    var tally = RepairTally()
     var counts: RepairCounts?
     var failure: RepairFailure?
     var bytesSent: UInt64 = 0
@@ -42,12 +48,22 @@ struct RepairSession: Sendable {
     private(set) var reading: RepairItem?
     private var storing = 0
     private var hasPushed = false
+    /// Messages of rows that the judge had no room behind; the peer waits for their `took`.
+    private var untaken = 0
     /// How many answers led to the present one, and to those that are asked for, in their order.
     private var depth: UInt16 = 0
     private var askedDepths: [UInt16] = []
     private var deepest: UInt16 = 0
 
-    init(_ id: RepairID, isInitiator: Bool, isDry: Bool, now: UInt64, bugs: SeededBugs) {
+    init(
+        _ id: RepairID,
+        isInitiator: Bool,
+        isDry: Bool,
+        usesCuts: Bool,
+        now: UInt64,
+        bugs: SeededBugs
+    ) {
+        judge = usesCuts ? RepairJudge(bugs: bugs) : nil
         self.id = id
         self.bugs = bugs
         self.isInitiator = isInitiator
@@ -55,11 +71,19 @@ struct RepairSession: Sendable {
         heardNanos = now
     }
 
-    /// Whether both sketches are those of equal sets.
-    var isEqual: Bool { theirs.map { $0.digest == mine.digest } ?? false }
+    /// Whether both sides have the same marks, writes in flight aside.
+    var isEqual: Bool {
+        if theirs?.digest == mine.digest { return true }
+        guard judge != nil, let counts else { return false }
+        return counts.differences == 0 && counts.gaps == RepairGaps()
+    }
+
+    /// Opening; each answer that had to be waited for; and the push that is taken, or, when the
+    /// peer opened, what it got for the cells that it gave.
+    var roundTrips: UInt16 { 1 + deepest + (hasPushed || !isInitiator ? 1 : 0) }
 
     /// Whether nothing of ours is under way any more.
-    private var isQuiet: Bool {
+    var isQuiet: Bool {
         outboxStart == outbox.count && inFlight == 0 && reading == nil && storing == 0
     }
 
@@ -97,13 +121,35 @@ struct RepairSession: Sendable {
                 reading = item
                 // What the peer wants may have been merged with what it pushed just before.
                 effects.append(.lookUp(id, ids, orChanged: isAnswer))
+            case .near(let ids):
+                reading = item
+                effects.append(.lookUp(id, ids, orChanged: true))
+            case .shared(let keys): send(.shared(keys), &effects)
             case .ids(let partition):
                 reading = item
                 effects.append(.list(id, partition: Int(partition)))
             case .want(let ids): send(.want(ids), &effects)
             }
         }
-        finishIfSettled(&effects)
+        if peeling == nil { tellVerdict(&effects) } else { finishIfSettled(&effects) }
+    }
+
+    /// Lets the judge go on, and takes more rows when it has room again.
+    mutating func judgeOn(
+        _ context: RepairContext,
+        nonces: inout UInt64,
+        now: UInt64,
+        _ effects: inout [RepairEffect]
+    ) {
+        guard phase == .comparing else { return }
+        judge?.advance(id, context, nonces: &nonces, now: now, &effects)
+        while untaken > 0, judge?.hasRoom == true {
+            untaken -= 1
+            send(.took, &effects)
+        }
+        if storing < Limits.repairWindowCount, let keys = judge?.nextKeys() {
+            effects.append(.read(id, keys))
+        }
     }
 
     // MARK: in
@@ -183,8 +229,17 @@ struct RepairSession: Sendable {
             carryOut(step, &effects)
         case .done(let counts):
             guard peeling == nil else { return end(.confused, &effects) }
+            guard judge == nil else { return tally.isClosing = true }
             self.counts = counts
             phase = .ended
+        case .unresolved(let ids):
+            guard peeling != nil, judge != nil else { return end(.confused, &effects) }
+            if !bugs.has(.changedRecordsSkipped) { queue(.near(ids)) }
+        case .shared(let keys):
+            send(.took, &effects)
+            guard tally.sharedKeys.count < Limits.repairDifferencesCount else { return }
+            tally.sharedKeys.formUnion(keys)
+        case .verdict(let counts): take(verdict: counts, &effects)
         case .refused(let cause):
             failure =
                 switch cause {
@@ -194,7 +249,7 @@ struct RepairSession: Sendable {
                 }
             phase = .ended
         case .open, .opened: end(.confused, &effects)
-        case .took: break
+        case .took, .askHeld, .held: break
         }
     }
 
@@ -210,12 +265,29 @@ struct RepairSession: Sendable {
         _ effects: inout [RepairEffect]
     ) {
         if peeling != nil { peeling?.got(rows, isLast: isLast) }
+        if judge != nil {
+            judge?.add(rows)
+            untaken += 1
+        } else if !merge(rows, &effects) {
+            send(.took, &effects)
+        }
+    }
+
+    /// - Returns: whether anything is merged.
+    private mutating func merge(_ rows: [RepairRow], _ effects: inout [RepairEffect]) -> Bool {
         // Whose marks are in doubt may add a reason not to write to somebody, and lift none.
         let isDoubted = theirs?.isDamaged ?? true
         let trusted = isDoubted ? rows.compactMap(\.suppressing) : rows
-        guard !isDry, !trusted.isEmpty else { return send(.took, &effects) }
+        guard !isDry, !trusted.isEmpty else { return false }
         storing += 1
         effects.append(.merge(id, trusted))
+        return true
+    }
+
+    /// This node's marks for the keys that the judge asked for were read.
+    mutating func read(_ ours: [Mark?], now: UInt64, _ effects: inout [RepairEffect]) {
+        heardNanos = now
+        _ = merge(judge?.judge(against: ours) ?? [], &effects)
     }
 
     /// What was merged is committed.
@@ -223,7 +295,7 @@ struct RepairSession: Sendable {
         guard storing > 0 else { return }
         heardNanos = now
         storing -= 1
-        send(.took, &effects)
+        if judge == nil { send(.took, &effects) }
     }
 
     // MARK: reads
@@ -238,16 +310,37 @@ struct RepairSession: Sendable {
     }
 
     /// The look-up under way has ended.
-    mutating func found(_ found: [RepairFound], now: UInt64, _ effects: inout [RepairEffect]) {
-        guard case .rows(let ids, let isAnswer, let isLast)? = reading else { return }
+    mutating func found(
+        _ found: [RepairFound],
+        _ gaps: RepairGaps,
+        now: UInt64,
+        _ effects: inout [RepairEffect]
+    ) {
+        let rows = found.map(\.row)
+        let here = Set(found.filter(\.isExact).map(\.id))
+        switch reading {
+        case .rows(let ids, true, let isLast):
+            if judge != nil {
+                tally.sentKeys.formUnion(rows.map(\.key.digest))
+                let unresolved = ids.filter { !here.contains($0) }
+                if !unresolved.isEmpty { send(.unresolved(unresolved), &effects) }
+            }
+            give(rows, isLast: isLast, &effects)
+        case .rows(let ids, false, _):
+            peeling?.missing.append(contentsOf: ids.filter { !here.contains($0) })
+            push(rows, &effects)
+        case .near: push(rows, &effects)
+        default: return
+        }
         reading = nil
         heardNanos = now
-        let rows = found.map(\.row)
-        if isAnswer { return give(rows, isLast: isLast, &effects) }
-        let here = Set(found.map(\.id))
+        judge?.gaps.formUnion(gaps)
+    }
+
+    private mutating func push(_ rows: [RepairRow], _ effects: inout [RepairEffect]) {
         peeling?.given(rows)
-        peeling?.missing.append(contentsOf: ids.filter { !here.contains($0) })
-        if !isDry, !rows.isEmpty {
+        // With cuts only the peer can tell whether it lacks them, in a dry run too.
+        if !isDry || judge != nil, !rows.isEmpty {
             hasPushed = true
             give(rows, isLast: false, &effects)
         }
@@ -333,10 +426,9 @@ struct RepairSession: Sendable {
             return pump(&budget, &effects)
         }
         guard peeling.wantsCount == 0 else { return }
+        guard judge == nil else { return close(peeling, &effects) }
         var counts = peeling.counts
-        // Opening; each answer that had to be waited for; and the push that is taken, or, when the
-        // peer opened, what it got for the cells that it gave.
-        counts.roundTrips = 1 + deepest + (hasPushed || !isInitiator ? 1 : 0)
+        counts.roundTrips = roundTrips
         self.counts = counts
         send(.done(counts), &effects)
         phase = .ended

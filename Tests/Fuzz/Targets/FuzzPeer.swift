@@ -136,24 +136,26 @@ enum FuzzPeer {
         var rollout = Rollout(own: own.node, voters: voters)
         var (asked, said): ([RepairEffect], [RolloutEffect]) = ([], [])
         let peer = NodeID(raw: 2)
+        let near = RepairContext(own: own, held: HeldSet(), others: [(peer, true)], usesCuts: true)
         var now = 10 * second
         rollout.step(.linked(peer), now: now, into: &said)
-        repair.step(.asked(peer: peer, isDry: false), now: now, into: &asked)
+        repair.step(.asked(peer: peer, isDry: false), in: near, now: now, into: &asked)
         for _ in 0..<3 {
-            repair.step(.frozen(Sketch(), marksCount: 9), now: now, into: &asked)
+            repair.step(.frozen(Sketch(), marksCount: 9), in: near, now: now, into: &asked)
             for message in messages {
                 if case .repair(let number, let message) = message {
                     let id = RepairID(peer: peer, number: number)
-                    repair.step(.received(id, message), now: now, into: &asked)
-                    repair.step(.frozen(Sketch(), marksCount: 9), now: now, into: &asked)
-                    repair.step(.stored(id), now: now, into: &asked)
+                    repair.step(.received(id, message), in: near, now: now, into: &asked)
+                    repair.step(.frozen(Sketch(), marksCount: 9), in: near, now: now, into: &asked)
+                    repair.step(.read(id, [Mark(), nil]), in: near, now: now, into: &asked)
+                    repair.step(.stored(id), in: near, now: now, into: &asked)
                 }
                 if case .rollout(let message) = message {
                     rollout.step(.received(peer, message), now: now, into: &said)
                 }
             }
             now += second
-            repair.step(.ticked, now: now, into: &asked)
+            repair.step(.ticked, in: near, now: now, into: &asked)
             rollout.step(.ticked, now: now, into: &said)
         }
         // Whoever names an equal digest counts as equal, and for itself alone.
