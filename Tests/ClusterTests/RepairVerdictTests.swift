@@ -219,6 +219,9 @@ private struct Trio {
         trio.apply(Write(101, at: 2), at: 1)
         let report = try trio.run()
         #expect(report.failure == .incomplete && report.missing == [NodeID(raw: 2)])
+        #expect(report.nanoseconds >= Limits.repairStallNanos)
+        let again = try trio.run()
+        #expect(again.failure == .incomplete && again.nanoseconds == 0, "it waits for them once")
     }
 
     @Test("a consent that only a damaged node has is never clean, and removes nothing")

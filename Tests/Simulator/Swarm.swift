@@ -103,7 +103,7 @@ struct Swarm: CustomStringConvertible {
         comparesOnly = true
         (repairMillis, damageMillis, lateMillis, writeMillis) = (100, 0, 0, 5)
         faults.removeAll { [.wipe, .restore, .rollback, .siege, .diskFail].contains($0) }
-        commandMillis = 0
+        (commandMillis, holderFaults) = (0, [])
     }
 
     /// Whether there are cache nodes. Without writes they change nothing about the others.

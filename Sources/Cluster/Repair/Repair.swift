@@ -36,7 +36,7 @@ public struct Repair: Sendable {
     private var sessions: [RepairSession] = []
     private var isFreezing = false
     private var nextNumber: UInt32 = 0
-    private var nonces: UInt64 = 0
+    private var cuts = RepairCuts()
     private var budget = Limits.repairMessagesPerTickCount
     private let bugs: SeededBugs
 
@@ -87,8 +87,8 @@ public struct Repair: Sendable {
                 sessions[at].judge?.checkpointed()
             }
         case .received(let id, .askHeld(let nonce)):
-            // As a donor does: in doubt, only the writes of this run are known to be whole.
-            let held = isDamaged || isJoining ? context.held.only(context.own) : context.held
+            // Of a damaged state, only the writes of this run are known to be whole.
+            let held = isDamaged ? context.held.only(context.own) : context.held
             let told = held.prefix(intervals: Limits.heldMessageIntervalsCount)
             effects.append(.send(id, .held(nonce, told)))
         case .received(let id, .held(let nonce, let held)):
@@ -116,7 +116,7 @@ public struct Repair: Sendable {
             giveUpSilent(now)
         }
         for at in sessions.indices {
-            sessions[at].judgeOn(context, nonces: &nonces, now: now, &effects)
+            sessions[at].judgeOn(context, cuts: &cuts, now: now, &effects)
             sessions[at].pump(&budget, &effects)
         }
         settleEnded(now, &effects)

@@ -61,6 +61,15 @@ public struct RepairGaps: Equatable, Sendable {
     }
 }
 
+/// What the judges of one node share.
+struct RepairCuts: Sendable {
+    /// The number of the last question for held sets.
+    var nonce: UInt64 = 0
+    /// The writes that the last failed cut lacked. A node that is joining holds writes that it
+    /// gives to no other, and waiting for them again would delay every repair.
+    var overdue = HeldSet()
+}
+
 /// The receiving side's judgment of the rows of one conversation.
 struct RepairJudge: Sendable {
     enum Phase: Equatable { case idle, asking, catchingUp, needsCheckpoint, checkpointing, reading }
@@ -109,13 +118,13 @@ struct RepairJudge: Sendable {
     mutating func advance(
         _ id: RepairID,
         _ context: RepairContext,
-        nonces: inout UInt64,
+        cuts: inout RepairCuts,
         now: UInt64,
         _ effects: inout [RepairEffect]
     ) {
         if phase == .idle, !arrived.isEmpty {
-            nonces += 1
-            ask(id, context, nonce: nonces, now: now, &effects)
+            cuts.nonce += 1
+            ask(id, context, nonce: cuts.nonce, now: now, &effects)
         }
         if phase == .asking, unanswered.isEmpty || now >= deadlineNanos {
             missing.formUnion(unanswered)
@@ -129,7 +138,10 @@ struct RepairJudge: Sendable {
             let count = cut.reduce(UInt64(0)) { $0 &+ $1.held.count }
             if count < progress.count { progress = (count, now) }
             let isLate = now >= min(deadlineNanos, progress.nanos + Limits.repairStallNanos)
-            guard cut.isEmpty || isLate else { return }
+            if !cut.allSatisfy({ cuts.overdue.isSuperset(of: $0.held) }) {
+                guard isLate else { return }
+                cuts.overdue = cut.reduce(into: HeldSet()) { $0.formUnion($1.held) }
+            }
             missing.formUnion(cut.map(\.node))
             phase = .needsCheckpoint
         }

@@ -137,12 +137,12 @@ struct RepairSession: Sendable {
     /// Lets the judge go on, and takes more rows when it has room again.
     mutating func judgeOn(
         _ context: RepairContext,
-        nonces: inout UInt64,
+        cuts: inout RepairCuts,
         now: UInt64,
         _ effects: inout [RepairEffect]
     ) {
         guard phase == .comparing else { return }
-        judge?.advance(id, context, nonces: &nonces, now: now, &effects)
+        judge?.advance(id, context, cuts: &cuts, now: now, &effects)
         while untaken > 0, judge?.hasRoom == true {
             untaken -= 1
             send(.took, &effects)
