@@ -81,7 +81,10 @@ struct Repair: ParsableCommand {
     }
 
     private func line(_ row: RepairRow) -> String {
-        if let failure = row.failure { return "\(row.peer)\t\(failure)" }
+        if let failure = row.failure {
+            let count = row.differences > 0 ? "\t\(row.differences) possible differences" : ""
+            return "\(row.peer)\t\(failure)\(count)"
+        }
         let ratio = row.ratio.map { String(format: "%.2f", $0) } ?? "-"
         return "\(row.peer)\t\(row.differences) differences\t\(row.pushed) pushed\t"
             + "\(row.pulled) pulled\t\(row.bytes) bytes\tratio \(ratio)\t"

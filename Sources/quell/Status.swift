@@ -26,8 +26,13 @@ struct Status: ParsableCommand {
         var seen = try Survey(doors)
         // Under traffic the digests always differ, and a dry run of repair decides. Where that has
         // no verdict, nodes count as different if their digests stay so for a second.
-        if seen.isReached, seen.isReady, !seen.isEqual { seen.compare(doors) }
-        while seen.isReached, !seen.isEqual, seen.verdict == nil, seen.times < Survey.timesMost {
+        var isCompared = false
+        while seen.isReached, !seen.isEqual {
+            if seen.isReady, !isCompared {
+                isCompared = true
+                seen.compare(doors)
+            }
+            guard seen.verdict == nil, seen.times < Survey.timesMost else { break }
             Thread.sleep(forTimeInterval: Survey.pauseSeconds)
             try seen.ask(doors)
         }
@@ -76,7 +81,7 @@ struct Status: ParsableCommand {
         }
         if seen.isReached, seen.nodes.count > 1 {
             let why =
-                seen.verdict.map { "\($0) records differ; run `quell repair`" }
+                seen.verdict.map { "at least \($0) records differ; run `quell repair`" }
                 ?? "asked \(seen.times) times in a second; run `quell repair --dry-run` for details"
             print(seen.isEqual ? "all equal" : "NOT EQUAL, \(why)")
         }
@@ -104,7 +109,7 @@ struct Survey {
     /// Voters that did not answer their peers, whether they were asked here or not.
     private(set) var lostVoters: [MemberRow] = []
     private(set) var times: Int64 = 0
-    /// The records that differ, writes in flight aside; nil where no repair has counted them.
+    /// The most records by which a node differs from the first; nil where no repair has counted.
     private(set) var verdict: Int64?
     /// Admin addresses by node name.
     private var addresses: [String: String] = [:]
@@ -129,7 +134,7 @@ struct Survey {
     /// Lets the first node compare its records with those of each other one, and change nothing.
     mutating func compare(_ doors: Target.Doors) {
         guard let first = stores.first, let address = addresses[first.name],
-            let client = try? QuellClient(address: address, key: doors.key, limits: .forRepair)
+            let client = try? QuellClient(address: address, key: doors.key)
         else { return }
         var differences: Int64 = 0
         for peer in stores.dropFirst() {
@@ -137,7 +142,7 @@ struct Survey {
                 let row = outcome.peers.first, row.failure == nil, row.inFlight != nil,
                 outcome.isEqual || row.differences > 0
             else { return }
-            differences += row.differences
+            differences = max(differences, row.differences)
         }
         verdict = differences
     }
