@@ -223,7 +223,7 @@ enum Limits {
     ///
     /// From nothing it grew four times, a twentieth of what a check costs (callgrind).
     static let jsonAnswerBytes = 256
-    /// The first format whose nodes obey `quell recover hold` and know restore generations.
+    /// The first format whose nodes obey `quell recover hold`.
     static let erasFormat: UInt16 = 3
     /// Nanoseconds for connections to finish after SIGTERM; with the checkpoint it must stay below
     /// the 10 s of DESIGN 10.1.

@@ -78,7 +78,7 @@ private struct Pair {
             for row in rows { sides[at].merge(row) }
             events.append((at, .stored(id)))
         case .again: events.append((at, .turned))
-        case .proved(let node): sides[at].proved.append(node)
+        case .proved(let node, _): sides[at].proved.append(node)
         case .report(let report): sides[at].reports.append(report)
         }
     }

@@ -94,7 +94,8 @@ private struct Story {
         var story = Story()
         for raw in three {
             story.told(set(5), by: raw)
-            story.trust.proved(node(raw))
+            story.trust.asks(node(raw))
+            story.trust.proved(node(raw), isAsked: false)
         }
         #expect(!story.isOver() && !story.trust.hasAnswered(node(4)))
         story.compared(with: 4)

@@ -125,7 +125,9 @@ private struct Trio {
             for row in rows { members[at].shelf.merge(row.key, row.mark) }
             return [(at, .stored(id))]
         case .again: return [(at, .turned)]
-        case .proved(let node): members[at].proved.append(node)
+        case .proved(let node, let isAsked):
+            #expect(isAsked == (at == 0))
+            members[at].proved.append(node)
         case .report(let report): reports.append(report)
         }
         return []
@@ -232,6 +234,35 @@ private struct Trio {
         #expect(try !trio.run(isDry: false).isEqual)
         #expect(trio.members[0].proved.isEmpty)
         #expect(trio.members[1].shelf.marks == trio.members[2].shelf.marks)
+    }
+
+    @Test("a comparison that began before damage was found proves nothing")
+    func outdated() throws {
+        var trio = Trio()
+        let late = Write(101, at: 2)
+        trio.apply(late, at: 1)
+        trio.atTick = {
+            var effects: [RepairEffect] = []
+            $0.members[0].machine.step(.damaged(true), in: .withoutCuts, now: 0, into: &effects)
+            $0.apply(late, at: 0)
+        }
+        #expect(try trio.run().isEqual && trio.members[0].proved.isEmpty)
+    }
+
+    @Test("a conversation does not take a sketch that was frozen before it began")
+    func earlyFreeze() {
+        var machine = Repair(own: NodeID(raw: 1), isDamaged: false)
+        var effects: [RepairEffect] = []
+        let state = RepairState(digest: MarkDigest(), marksCount: 0, isDamaged: true, isDry: false)
+        let guest = RepairID(peer: NodeID(raw: 3), number: 1)
+        for event: RepairEvent in [
+            .asked(peer: NodeID(raw: 2), isDry: false), .received(guest, .open(state)),
+            .frozen(Sketch(), marksCount: 0),
+        ] {
+            machine.step(event, in: .withoutCuts, now: 1, into: &effects)
+        }
+        #expect(effects.count { $0 == .freeze } == 2)
+        #expect(!effects.contains { if case .send(guest, _) = $0 { true } else { false } })
     }
 
     @Test("a record that cannot be read, or a limit, is never clean", arguments: [true, false])

@@ -123,6 +123,8 @@ extension World {
             let bound =
                 rounds * idleBytes + Self.healingCopies * (ledger.contentBytes + pagesBytes)
                 + repairBytes(rounds)
+            // Ten dry runs a second, each with the held sets of all nodes, are no cost of healing.
+            if swarm.comparesOnly { break }
             outcome.healingBytes = max(outcome.healingBytes, bytes)
             outcome.healingBytesShare = max(outcome.healingBytesShare, 100 * bytes / bound)
             if bytes > bound {

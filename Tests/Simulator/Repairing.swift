@@ -92,7 +92,7 @@ extension World {
             shell.desk?.merges.append((id, rows))
             mergeNext(shell)
         case .again: later(.turned)
-        case .proved(let node): proved(node, shell)
+        case .proved(let node, let isAsked): proved(node, isAsked: isAsked, shell)
         case .report(let report): reported(report, shell)
         }
     }
@@ -207,8 +207,8 @@ extension World {
 
     // MARK: trust
 
-    private func proved(_ node: NodeID, _ shell: Shell) {
-        shell.desk?.trust.proved(node)
+    private func proved(_ node: NodeID, isAsked: Bool, _ shell: Shell) {
+        shell.desk?.trust.proved(node, isAsked: isAsked)
         let others = shells.filter { $0 !== shell }.map(\.disk.node)
         guard let core = shell.core, core.isDamaged,
             shell.desk?.trust.isOver(core.votersInForce, own: core.own.node, others: others)

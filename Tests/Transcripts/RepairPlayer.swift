@@ -186,7 +186,7 @@ struct RepairPlayer: Player {
             for row in rows { sides[at].shelf.merge(row.key, row.mark) }
             events.append((at, .stored(id)))
         case .again: events.append((at, .turned))
-        case .proved(let node): lines.append("\(name) has proof: equal to n\(node.raw)")
+        case .proved(let node, _): lines.append("\(name) has proof: equal to n\(node.raw)")
         case .report(let report):
             sides[at].report = report
             lines.append("\(name) REPORTS \(line(report))")

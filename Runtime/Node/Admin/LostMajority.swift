@@ -119,7 +119,7 @@ extension NodeLoop {
         if core.votersInForce.slot(of: identity.nodeID) == nil {
             return "This node is not a voter; send the request to a voter."
         }
-        let older = releases.filter { ($0.format ?? .max) < Limits.erasFormat }
+        let older = releases.filter { ($0.format ?? .max) < config.release.format }
             .map { $0.name }
         return older.isEmpty
             ? nil

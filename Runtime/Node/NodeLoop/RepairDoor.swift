@@ -111,7 +111,7 @@ final class RepairDoor {
         case .again:
             isPeeling = true
             node.loop.again()
-        case .proved(let peer): proved(equal: peer)
+        case .proved(let peer, let isAsked): proved(equal: peer, isAsked: isAsked)
         case .report(let report): reported(report)
         }
     }
@@ -262,7 +262,10 @@ final class RepairDoor {
 
     private func finish(_ order: RepairOrder) {
         if order.isForJoining { return order.reports.forEach { node.compared($0.report) } }
-        node.metrics.repairUnequal.set(order.reports.count { !$0.report.isEqual })
+        // A run with some of the peers says nothing about the others.
+        if order.all.count >= node.repairPeers.count {
+            node.metrics.repairUnequal.set(order.reports.count { !$0.report.isEqual })
+        }
         guard let exchange = order.exchange else { return }
         let peers = node.repairPeers
         _ = node.admin?.complete(exchange) { $0.repaired(order, among: peers) }
@@ -302,8 +305,8 @@ final class RepairDoor {
 
     // MARK: trust
 
-    private func proved(equal peer: NodeID) {
-        trust.proved(peer)
+    private func proved(equal peer: NodeID, isAsked: Bool) {
+        trust.proved(peer, isAsked: isAsked)
         let isOfMarks = !node.identity.damage.isOfState || node.identity.damage.isOfMarks
         guard isDamaged, isOfMarks else { return }
         let (voters, others) = (node.core.votersInForce, node.repairPeers.map(\.node))
@@ -332,6 +335,7 @@ extension RepairReport {
         isEqual = next.isEqual
         failure = next.failure
         missing = next.missing
+        if let more = next.inFlight { inFlight = (inFlight ?? 0) + more }
         differences += next.differences
         pushed += next.pushed
         pulled += next.pulled

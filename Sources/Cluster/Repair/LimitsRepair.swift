@@ -47,6 +47,9 @@ extension Limits {
     public static let repairSilenceNanos: UInt64 = 30_000_000_000
     /// Rows of a peer that wait for a cut before the peer must pause: about 4 MB.
     public static let repairUnjudgedCount = 32_768
+    /// Messages of rows that a peer may send while it must pause: its window, and the messages
+    /// that one look-up of very large marks is split into.
+    public static let repairUntakenCount = repairWindowCount + repairLookUpsCount
     /// Nanoseconds to wait for a node to report its held set: as long as a write waits for a voter.
     public static let repairCutNanos: UInt64 = acknowledgeDeadlineNanos
     /// Nanoseconds in which some write of a cut must arrive: a pull may expire and be repeated.

@@ -81,7 +81,8 @@ public struct Repair: Sendable {
             isFreezing = false
             for at in sessions.indices {
                 let isJudging = sessions[at].judge?.phase == .checkpointing
-                if sessions[at].phase == .freezing || isJudging && sketch == nil {
+                let isAwaited = sessions[at].phase == .freezing && sessions[at].isFreezeOrdered
+                if isAwaited || isJudging && sketch == nil {
                     frozen(at, sketch, marksCount, now: now, &effects)
                 }
                 sessions[at].judge?.checkpointed()
@@ -91,6 +92,7 @@ public struct Repair: Sendable {
             let held = isDamaged ? context.held.only(context.own) : context.held
             let told = held.prefix(intervals: Limits.heldMessageIntervalsCount)
             effects.append(.send(id, .held(nonce, told)))
+            with(id) { $0.heardNanos = now }
         case .received(let id, .held(let nonce, let held)):
             for at in sessions.indices { sessions[at].judge?.told(held, by: id.peer, nonce: nonce) }
         case .received(let id, let message): received(id, message, now: now, &effects)
@@ -108,7 +110,9 @@ public struct Repair: Sendable {
                 sessions[at].phase = .ended
             }
             if run?.id == nil, run?.report.peer == node { finish(.unreachable, now, &effects) }
-        case .damaged(let isDamaged): self.isDamaged = isDamaged
+        case .damaged(let isDamaged):
+            self.isDamaged = isDamaged
+            for at in sessions.indices where isDamaged { sessions[at].isOutdated = true }
         case .turned: for at in sessions.indices { sessions[at].peel(&effects) }
         case .joining(let isJoining): self.isJoining = isJoining
         case .ticked:
@@ -169,7 +173,10 @@ public struct Repair: Sendable {
         }
         guard !isFreezing, isNeeded else { return }
         isFreezing = true
-        for at in sessions.indices { sessions[at].judge?.checkpointOrdered() }
+        for at in sessions.indices {
+            sessions[at].isFreezeOrdered = true
+            sessions[at].judge?.checkpointOrdered()
+        }
         effects.append(.freeze)
     }
 
@@ -297,8 +304,9 @@ public struct Repair: Sendable {
         guard !ended.isEmpty else { return }
         sessions.removeAll { $0.phase == .ended }
         for session in ended {
-            if session.failure == nil, session.isEqual, session.theirs?.isDamaged == false {
-                effects.append(.proved(session.id.peer))
+            let isSound = session.theirs?.isDamaged == false && !session.isOutdated
+            if session.failure == nil, session.isEqual, isSound {
+                effects.append(.proved(session.id.peer, isAsked: session.isInitiator))
             }
             if session.id == run?.id { settle(session, now, &effects) }
         }

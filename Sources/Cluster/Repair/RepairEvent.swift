@@ -144,8 +144,8 @@ public enum RepairEffect: Equatable, Sendable {
     case merge(RepairID, [RepairRow])
     /// There is more to peel: answer with `turned`, after a turn that serves others.
     case again
-    /// The marks of a trustworthy node are equal to ours.
-    case proved(NodeID)
+    /// The marks of a trustworthy node are equal to ours; `isAsked` when this node began it.
+    case proved(NodeID, isAsked: Bool)
     /// A run ended.
     case report(RepairReport)
 }

@@ -65,8 +65,10 @@ public struct RepairGaps: Equatable, Sendable {
 struct RepairCuts: Sendable {
     /// The number of the last question for held sets.
     var nonce: UInt64 = 0
-    /// The writes that the last failed cut lacked. A node that is joining holds writes that it
-    /// gives to no other, and waiting for them again would delay every repair.
+    /// The writes that the last failed cut lacked.
+    ///
+    /// A node that is joining holds writes that it gives to no other, and waiting for them again
+    /// would delay every repair. They are replaced when another cut fails.
     var overdue = HeldSet()
 }
 

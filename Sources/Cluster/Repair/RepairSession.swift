@@ -29,6 +29,10 @@ struct RepairSession: Sendable {
     let isInitiator: Bool
     let isDry: Bool
     var phase = Phase.freezing
+    /// The freeze under way was ordered after this conversation began.
+    var isFreezeOrdered = false
+    /// Damage was found here after it began, so its result proves nothing.
+    var isOutdated = false
     var heardNanos: UInt64
     var ours: Sketch?
     var mine = RepairState(digest: MarkDigest(), marksCount: 0, isDamaged: false, isDry: false)
@@ -233,7 +237,9 @@ struct RepairSession: Sendable {
             self.counts = counts
             phase = .ended
         case .unresolved(let ids):
-            guard peeling != nil, judge != nil else { return end(.confused, &effects) }
+            guard peeling != nil, judge != nil, ids.count <= Limits.repairLookUpsCount else {
+                return end(.confused, &effects)
+            }
             if !bugs.has(.changedRecordsSkipped) { queue(.near(ids)) }
         case .shared(let keys):
             send(.took, &effects)
@@ -266,6 +272,7 @@ struct RepairSession: Sendable {
     ) {
         if peeling != nil { peeling?.got(rows, isLast: isLast) }
         if judge != nil {
+            guard untaken < Limits.repairUntakenCount else { return end(.confused, &effects) }
             judge?.add(rows)
             untaken += 1
         } else if !merge(rows, &effects) {

@@ -53,9 +53,12 @@ public struct RepairTrust: Sendable {
     public mutating func asks(_ node: NodeID) { asked = (node, told[node] ?? HeldSet()) }
 
     /// The marks of a trustworthy node are equal to those here.
-    public mutating func proved(_ node: NodeID) {
+    ///
+    /// - Parameter isAsked: this node began the comparison. One that the peer began may have been
+    ///   frozen before the peer held what it last told.
+    public mutating func proved(_ node: NodeID, isAsked: Bool = true) {
         var known = equal[node] ?? HeldSet()
-        if let asked, asked.node == node {
+        if isAsked, let asked, asked.node == node {
             known.formUnion(asked.held)
             answered.insert(node)
         }

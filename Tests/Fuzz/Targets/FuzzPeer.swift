@@ -160,7 +160,7 @@ enum FuzzPeer {
         }
         // Whoever names an equal digest counts as equal, and for itself alone.
         var trust = RepairTrust(held: HeldSet())
-        for case .proved(let node) in asked {
+        for case .proved(let node, _) in asked {
             if node != peer { return "one voter speaks for another's marks" }
             trust.proved(node)
         }
