@@ -228,7 +228,7 @@ def test_the_released_commit_links_with_this_one_until_finalized(released):
     spreads(released)
     refused = upgrade(released, "finalize")
     version = subprocess.check_output([RELEASED, "--version"], text=True)
-    older = re.search(r"disk (\d+)", version)[1]
+    older = int(re.search(r"disk (\d+)", version)[1])
     assert refused.returncode != 0 and f"n3 runs {older}" in refused.stderr
     run_as(released.nodes[2], BINARY)
     late = joiner(released, "n5", "z5", *peers, run=False)
@@ -245,6 +245,6 @@ def test_the_released_commit_links_with_this_one_until_finalized(released):
     released.node_pids.add(later.pid)
     first = released.nodes[0]
     found = eventually(lambda: first.status()["format"]["refused"], "a refusal in status")
-    assert found == [{"address": later.entry["peer"], "speaks": "1 to 2"}]
+    assert found == [{"address": later.entry["peer"], "speaks": f"{older - 1} to {older}"}]
     eventually(lambda: "node.speaks=3" in first.log.read_text(), "a line in the log")
     assert not later.is_ready()
