@@ -246,5 +246,5 @@ def test_the_released_commit_links_with_this_one_until_finalized(released):
     first = released.nodes[0]
     found = eventually(lambda: first.status()["format"]["refused"], "a refusal in status")
     assert found == [{"address": later.entry["peer"], "speaks": f"{older - 1} to {older}"}]
-    eventually(lambda: "node.speaks=3" in first.log.read_text(), "a line in the log")
+    eventually(lambda: f"node.speaks={NEWEST}" in first.log.read_text(), "a line in the log")
     assert not later.is_ready()
