@@ -17,9 +17,15 @@ public enum BackupFolder {
     }
 
     /// `quell-2026-12-22T03-30-00Z.qbk`, `quell-2026-12-22T04-30-00.123Z-increment.qbk`.
-    public static func name(of head: BackupHead) -> String {
+    ///
+    /// A second full backup within one second has milliseconds too, or it would replace the first,
+    /// which increments may build on.
+    public static func name(of head: BackupHead, in folder: String) -> String {
         let time = head.madeText.replacingOccurrences(of: ":", with: "-")
-        return head.parent == nil ? "quell-\(time.prefix(19))Z.qbk" : "quell-\(time)-increment.qbk"
+        guard head.parent == nil else { return "quell-\(time)-increment.qbk" }
+        let name: String = "quell-\(time.prefix(19))Z.qbk"
+        let isTaken: Bool = FileManager.default.fileExists(atPath: "\(folder)/\(name)")
+        return isTaken ? "quell-\(time).qbk" : name
     }
 
     /// Backups of a cluster or of all, the newest first; and what looks like one and is none.

@@ -118,7 +118,7 @@ package struct BackupPlace: Sendable {
             _ = posix_fadvise(file.fileDescriptor, 0, 0, POSIX_FADV_DONTNEED)
             try file.close()
             let head = try BackupFile.check(beside)
-            let name = "\(folder)/\(BackupFolder.name(of: head))"
+            let name = "\(folder)/\(BackupFolder.name(of: head, in: folder))"
             guard unsafe rename(beside, name) == 0 else { throw unwritable }
             let all = try BackupFolder.backups(in: folder, of: head.clusterID).found
             for old in BackupChains(all).expired(keeping: keepCount) {

@@ -148,7 +148,7 @@ struct Backup: ParsableCommand {
             }
             throw error
         }
-        let name = isFolder ? "\(path)/\(BackupFolder.name(of: head))" : path
+        let name = isFolder ? "\(path)/\(BackupFolder.name(of: head, in: path))" : path
         guard unsafe rename(beside, name) == 0 else {
             unsafe unlink(beside)
             throw Failure(.configuration, "\(name): cannot be written; check the directory")

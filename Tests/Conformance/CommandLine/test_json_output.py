@@ -74,6 +74,18 @@ def test_backup_and_restore(fresh, tmp_path):
     assert len(damaged["faults"]) == 1 and str(last) in damaged["faults"][0]
 
 
+def test_a_backup_does_not_replace_one_of_the_same_second(one, tmp_path):
+    """Every name of the next minutes is taken, and each of those files stays as it is."""
+    now = datetime.datetime.now(datetime.UTC)
+    taken = [tmp_path / f"quell-{now + datetime.timedelta(seconds=second):%Y-%m-%dT%H-%M-%S}Z.qbk"
+             for second in range(-5, 300)]
+    for path in taken:
+        path.write_bytes(b"earlier")
+    made = result("backup", "--to", tmp_path, "--cluster", one.file)["path"]
+    assert {path.read_bytes() for path in taken} == {b"earlier"}
+    assert result("backup", "--check", made)["faults"] == []
+
+
 def test_a_backup_on_standard_output_takes_no_json(one):
     """JSON after the backup's bytes would damage the backup."""
     done = quell("backup", "--to", "-", "--json", "--cluster", one.file)
