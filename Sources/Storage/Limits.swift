@@ -96,10 +96,12 @@ extension Limits {
     /// Bytes of address space for the state: 10^9 marks of about 250 bytes with their index
     /// entries, and twice that. The file grows only as far as it is used.
     public static let stateMapBytes = 512 << 30
-    /// Readers of one environment: loops and the checkpointer; a machine of 250 cores fits.
-    public static let readersCount: UInt32 = 254
+    /// Readers of one environment: 256 worker threads, and nearly as many for everything else.
+    public static let readersCount: UInt32 = 510
     /// Bytes of LMDB's lock file: a line of 64 for each of those readers, and two before them.
-    static let lockFileBytes = 16_384
+    static let lockFileBytes = 32_768
+    /// Bytes of a page that LMDB before 0.9.30 can fail to split (ITS#9806).
+    static let unsplittablePageBytes: UInt32 = 32_768
     /// Nanoseconds between two tries to open a file again on a full disk: every check would try.
     static let reopenNanos: UInt64 = 100_000_000
 

@@ -53,8 +53,15 @@ final class Mapping: Sendable {
                 throw StorageError.unsupported(
                     "\(path) was written by another version of LMDB: use the one that wrote it"
                 )
+            case ENOMEM:
+                throw StorageError.unsupported(
+                    "\(path) needs \(max(mapBytes >> 30, 1)) GiB of address space, which is not "
+                        + "memory in use: allow the process 2 TiB (`ulimit -v`, `LimitAS=`), on a "
+                        + "kernel with 48-bit addresses"
+                )
             default: try check(code, "mdb_env_open")
             }
+            try unsafe Mapping.checkPageSize(raw, path)
             var dead: Int32 = 0
             try check(unsafe mdb_reader_check(raw, &dead), "mdb_reader_check")
         } catch {
@@ -63,6 +70,21 @@ final class Mapping: Sendable {
         }
         address = UInt(bitPattern: raw)
         self.owner = owner
+    }
+
+    /// Refuses pages on which this LMDB would one day fail, on every node and at every restart.
+    private static func checkPageSize(_ raw: OpaquePointer, _ path: String) throws(StorageError) {
+        var about = MDB_stat()
+        try check(unsafe mdb_env_stat(raw, &about), "mdb_env_stat")
+        var (major, minor, patch): (Int32, Int32, Int32) = (0, 0, 0)
+        _ = unsafe mdb_version(&major, &minor, &patch)
+        guard about.ms_psize >= Limits.unsplittablePageBytes, (major, minor, patch) < (0, 9, 30)
+        else { return }
+        throw .unsupported(
+            "\(path) has pages of \(about.ms_psize >> 10) KiB, on which LMDB \(major).\(minor)."
+                + "\(patch) can fail permanently: use LMDB 0.9.30 or later, as in Debian 13, or "
+                + "an empty data directory on a kernel with pages of 4 or 16 KiB"
+        )
     }
 
     deinit { unsafe mdb_env_close(raw) }
