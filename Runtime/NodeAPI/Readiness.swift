@@ -2,6 +2,7 @@
 //
 //     /readyz                   an `allow` may be answered here, now
 //     /readyz?for=unsubscribe   an opt-out that comes now gets on to the disk here
+//     /readyz?for=voter         the first, and this node counts toward a majority
 //
 // The node loop finds the first cause against it ten times a second and publishes its number; each
 // listener says it in words. A node loop that stands still publishes nothing, so the serving loops
@@ -16,7 +17,7 @@ package enum Unready: Int {
         damaged, damagedAlone, damagedSettings, learner
     case joining, closed, held, accused
     case noLease, stale, functions, evicted
-    case noHolder, unlinked
+    case noHolder, unlinked, notVoter
 
     /// For the operator; after "not ready: ".
     package var words: String {
@@ -47,6 +48,8 @@ package enum Unready: Int {
         case .stale: "the lease is older than the staleness bound"
         case .noHolder: "no node in --join is reachable and has a lease; see the log"
         case .unlinked: "no tenant yet, and no connection to a node in --join; see the log"
+        case .notVoter:
+            "this node does not count as a voter; if it lost its disk, run `quell voters replace`"
         case .functions: "the active `check` function has not arrived yet; see `quell fn status`"
         }
     }

@@ -11,7 +11,11 @@ package import Wire
 extension AdminService {
     func ready(_ call: Call, into answer: inout HTTPAnswer) {
         let forOptOuts = call.parameter("for") == Array("unsubscribe".utf8)
-        answer.readiness(monitor.publishedUnready(forOptOuts: forOptOuts))
+        var cause: Unready? = monitor.publishedUnready(forOptOuts: forOptOuts)
+        if cause == nil, call.parameter("for") == Array("voter".utf8), monitor.role != "voter" {
+            cause = .notVoter
+        }
+        answer.readiness(cause)
     }
 
     func members(into answer: inout HTTPAnswer) {

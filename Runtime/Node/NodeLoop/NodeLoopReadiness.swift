@@ -68,6 +68,7 @@ extension NodeLoop {
 
     /// Tells the serving loops; once a tick, and whenever an answer turns.
     func publishReadiness() {
+        metrics.readiness.isVoter = role == "voter"
         metrics.readiness.set(unready, now: Clock.bootNanoseconds())
         metrics.writability.set(unwritable, now: Clock.bootNanoseconds())
     }

@@ -140,7 +140,12 @@ extension Operation {
     static let ready = Operation(
         "Test whether this node can return `allow`. If not, returns 503 with the cause.",
         query: [
-            Parameter("for", .text, "With `unsubscribe`, test whether the node can store opt-outs.")
+            Parameter(
+                "for",
+                .text,
+                "With `unsubscribe`, test whether the node can store opt-outs. With `voter`, also "
+                    + "test whether it counts toward a majority."
+            )
         ],
         as: "text/plain"
     ).with { $0.pages = [(503, "text/plain", "Not ready. The body gives the cause.")] }

@@ -398,6 +398,9 @@ final class PublicService: HTTPService {
         if cause == nil, !forOptOuts, !(worker.cache?.mayAllow(now) ?? worker.view.mayAllow(now)) {
             cause = worker.cache == nil ? .noLease : .noHolder
         }
+        if cause == nil, call.parameter("for") == Array("voter".utf8), !worker.readiness.isVoter {
+            cause = .notVoter
+        }
         answer.readiness(cause)
     }
 }
