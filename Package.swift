@@ -333,8 +333,8 @@ let package = Package(
         .target(
             name: "Backups",
             dependencies: [
-                "Cluster", "EventLoop", "FunctionHost", "NodeCatalog", "NodeConfig", "Storage",
-                "Suppression", "Token", "Wire",
+                "ChildProcess", "Cluster", "EventLoop", "FunctionHost", "NodeCatalog", "NodeConfig",
+                "Storage", "Suppression", "Token", "Wire",
             ],
             path: "Runtime/Backups",
             swiftSettings: strict

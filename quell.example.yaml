@@ -118,6 +118,11 @@ backup_every: 24h
 backup_increment_every: 1h
 # Number of full backups to keep, with their increments.
 backup_keep: 14
+# Shell command that copies each backup file off-site: %p is its path and %f its name. The node
+# repeats the command until it exits with 0. Default: no uploads.
+# backup_upload_command: rclone --config /etc/quell/rclone.conf copyto "%p" offsite:my-bucket/%f
+# Time that the command may take, plus a second for each 100 kB of the file.
+backup_upload_timeout: 60s
 # File on another disk, with which the node detects that its own disk was restored from a snapshot.
 # witness: /mnt/other/quell
 

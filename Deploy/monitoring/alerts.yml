@@ -370,6 +370,19 @@ groups:
             the scheduled backup fails, or schedule one (Docs/operating/backup.md). First: `quell
             backup --to DIR`.
 
+      - alert: QuellBackupUploadFailing
+        expr: >-
+          quell_backup_upload_pending_files > 0
+          and increase(quell_backup_upload_failures_total[1h]) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} cannot upload {{ $value }} backup files'
+          description: >-
+            The upload command fails, so recent opt-outs exist only at the cluster's own site. The
+            node's log has the last line of the command's output. First: `journalctl -u quell -g
+            upload`.
+
       - alert: QuellRestoreWaits
         expr: quell_recovery_closed_state == 1
         labels: {severity: page}

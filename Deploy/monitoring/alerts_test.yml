@@ -376,6 +376,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuellBackupOld"}', value: 1}
 
+  - name: uploads that keep failing, and one that is only slow
+    interval: 1m
+    input_series:
+      - {series: 'quell_backup_upload_pending_files{instance="n1"}', values: '1+1x15'}
+      - {series: 'quell_backup_upload_failures_total{instance="n1"}', values: '0+4x15'}
+      - {series: 'quell_backup_upload_pending_files{instance="n2"}', values: '1+1x15'}
+      - {series: 'quell_backup_upload_failures_total{instance="n2"}', values: '3x15'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 13m
+        exp_samples:
+          - {labels: '{alertname="QuellBackupUploadFailing", instance="n1"}', value: 1}
+
   - name: a restored cluster that waits for its operator
     interval: 1m
     input_series:

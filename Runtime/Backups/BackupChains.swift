@@ -30,12 +30,20 @@ public struct BackupChains {
         let names = links.enumerated().map { ($1.head.identity, $0) }
         let places = Dictionary(names) { first, _ in first }
         // Clocks of nodes differ, so a parent may be the younger one. Digests make no circles.
+        // Each link is visited once: a day of increments is a chain of 1,440.
+        var known: [Int: Int?] = [:]
         func root(_ start: Int) -> Int? {
-            var at = start
-            while let parent = links[at].head.parent {
-                guard let next = places[parent.identity] else { return nil }
-                at = next
+            var (at, visited): (Int?, [Int]) = (start, [])
+            while let here: Int = at {
+                if let found: Int? = known[here] {
+                    at = found
+                    break
+                }
+                visited.append(here)
+                guard let parent = links[here].head.parent else { break }
+                at = places[parent.identity]
             }
+            for each in visited { known[each] = .some(at) }
             return at
         }
         self.links = links
@@ -50,6 +58,9 @@ public struct BackupChains {
 
     /// The newest that has no hole before it: what the next increment adds to.
     public var newestWhole: Link? { links.indices.last { roots[$0] != nil }.map { links[$0] } }
+
+    /// Those that have no hole before them.
+    var wholeLinks: [Link] { links.indices.filter { roots[$0] != nil }.map { links[$0] } }
 
     /// Everything acknowledged before this moment is in them; 0 for not known.
     public var wholeMillis: UInt64 {

@@ -19,13 +19,20 @@ public enum BackupFolder {
     /// `quell-2026-12-22T03-30-00Z.qbk`, `quell-2026-12-22T04-30-00.123Z-increment.qbk`.
     ///
     /// A second full backup within one second has milliseconds too, or it would replace the first,
-    /// which increments may build on.
-    public static func name(of head: BackupHead, in folder: String) -> String {
+    /// which increments may build on. Where several nodes may upload to one place, the time has
+    /// milliseconds and the node's name follows it.
+    public static func name(of head: BackupHead, in folder: String, node: String? = nil) -> String {
         let time = head.madeText.replacingOccurrences(of: ":", with: "-")
-        guard head.parent == nil else { return "quell-\(time)-increment.qbk" }
+        let long: String = "quell-" + time + (node.map { "-" + $0 } ?? "")
+        guard head.parent == nil else { return long + "-increment.qbk" }
         let name: String = "quell-\(time.prefix(19))Z.qbk"
         let isTaken: Bool = FileManager.default.fileExists(atPath: "\(folder)/\(name)")
-        return isTaken ? "quell-\(time).qbk" : name
+        return isTaken || node != nil ? long + ".qbk" : name
+    }
+
+    /// The last component of a path.
+    static func fileName(_ path: String) -> String {
+        path.utf8.lastIndex(of: UInt8(ascii: "/")).map { String(path[$0...].dropFirst()) } ?? path
     }
 
     /// Backups of a cluster or of all, the newest first; and what looks like one and is none.
@@ -34,7 +41,8 @@ public enum BackupFolder {
     public static func backups(
         in folder: String,
         of clusterID: UInt64?,
-        trustsClock: Bool = true
+        trustsClock: Bool = true,
+        read: ((String) throws(BackupFault) -> BackupHead)? = nil
     ) throws -> (found: [BackupChains.Link], strange: [Strange]) {
         let names = try FileManager.default.contentsOfDirectory(atPath: folder)
         var found: [(path: String, head: BackupHead)] = []
@@ -43,7 +51,8 @@ public enum BackupFolder {
         for name in names where name.hasPrefix("quell-") && name.hasSuffix(".qbk") {
             let path = "\(folder)/\(name)"
             do throws(BackupFault) {
-                let head = try BackupFile(path).head
+                let head: BackupHead
+                if let read { head = try read(path) } else { head = try BackupFile(path).head }
                 guard head.clusterID == clusterID ?? head.clusterID else { continue }
                 guard max(head.madeMillis, head.wholeMillis) <= latest else { throw .future }
                 found.append((path, head))

@@ -41,9 +41,11 @@ public struct BackupHead: Equatable, Sendable {
     /// Nil for a full backup.
     public let parent: Parent?
     /// Sealed testimony, for nodes alone.
-    package let witness: [UInt8]
+    package private(set) var witness: [UInt8]
     /// The key of the chunks, as only the recovery key opens it.
     public let sealedKey: [UInt8]
+    /// Names it among all backups: the SHA-256 of the head.
+    package private(set) var identity: [UInt8] = []
 
     init(
         clusterID: UInt64,
@@ -61,6 +63,7 @@ public struct BackupHead: Equatable, Sendable {
         self.parent = parent
         self.witness = witness
         self.sealedKey = sealedKey
+        identity = digest
     }
 
     /// All of it.
@@ -79,8 +82,14 @@ public struct BackupHead: Equatable, Sendable {
         return out
     }
 
-    /// Names it among all backups.
-    package var identity: [UInt8] {
+    /// A small copy with the same identity, which cannot be encoded or built on.
+    var withoutWitness: BackupHead {
+        var copy: BackupHead = self
+        copy.witness = []
+        return copy
+    }
+
+    private var digest: [UInt8] {
         var digest = FileDigest()
         digest.update(encoded)
         return digest.bytes
@@ -133,6 +142,7 @@ public struct BackupHead: Equatable, Sendable {
         guard max(madeMillis, wholeMillis, parent?.madeMillis ?? 0) < Limits.backupMillisEnd else {
             throw .damaged
         }
+        identity = digest
     }
 }
 

@@ -224,16 +224,23 @@ package final class BackupRun: Sendable {
             proof
         )
         try hand(writer.headBytes)
+        var repeated = RepeatedRows(
+            after: order.place?.memory.repeated.withLock { $0 },
+            parent: addition == nil ? nil : parent,
+            nowMillis: Clock.wallMilliseconds()
+        )
         var chunk = BackupChunk()
         let (none, secret) = ([UInt8](), order.secret.bytes)
         chunk.add(BackupKind.secret, none.span, secret.span)
         for (name, bytes) in FunctionShelf(folder: order.directory + "/functions").copied() {
+            guard repeated.needs(file: name, bytes) else { continue }
             let key = Array(name.utf8)
             chunk.add(BackupKind.file, key.span, bytes.span)
             if chunk.isFull { try hand(writer.seal(chunk.take())) }
         }
         if let addition {
             try reader.forEachRow(of: addition) { table, key, value in
+                guard repeated.needs(table, key, value) else { return }
                 chunk.add(table.rawValue, key.span, value.span)
                 if chunk.isFull { try hand(writer.seal(chunk.take())) }
             }
@@ -259,6 +266,8 @@ package final class BackupRun: Sendable {
             digest: addition?.digest ?? digest
         )
         try hand(writer.finish(end, order.sketchKey))
+        repeated.identity = writer.identity
+        order.place?.memory.repeated.withLock { [repeated] in $0 = repeated }
     }
 
     /// Gives a piece away once the one before was taken.
@@ -272,6 +281,7 @@ package final class BackupRun: Sendable {
 /// Seals chunks, and restores them at once.
 private struct BackupWriter {
     let headBytes: [UInt8]
+    let identity: [UInt8]
     private let cipher: FileCipher
     private var digest = FileDigest()
     private var nextNumber: UInt64 = 0
@@ -300,6 +310,7 @@ private struct BackupWriter {
             sealedKey: try order.lock.seal(key)
         )
         headBytes = head.encoded
+        identity = head.identity
         cipher = FileCipher(fileKey: key, head: headBytes)
         digest.update(headBytes)
         self.proof = proof

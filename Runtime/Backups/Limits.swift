@@ -19,6 +19,20 @@ enum Limits {
     static let incrementKeysCount = 1_000_000
     /// Bytes that a mark of an increment takes in its proof, with index, evidence and history.
     static let incrementMarkBytes: UInt64 = 1_024
+    /// Milliseconds after which an increment repeats all settings and functions: just under the
+    /// default interval, so that each hourly increment has them.
+    static let backupRepeatMillis: UInt64 = 3_500_000
+    /// Milliseconds before a failed upload is repeated, doubling: at most 15 s, so that an outage
+    /// of the storage adds little to the 150 s that a disaster may lose.
+    static let uploadRetryMillis: ClosedRange<Int> = 1_000...15_000
+    /// Milliseconds between two looks for files that another program wrote into the directory.
+    static let uploadIdleMillis: Int = 300_000
+    /// Nanoseconds that an upload may take for each byte, beyond its timeout: 100 kB a second.
+    static let uploadNanosPerByte: UInt64 = 10_000
+    /// Microseconds between two looks at a running upload command.
+    static let uploadPollMicros: UInt32 = 20_000
+    /// Bytes at the end of a failed command's output that are searched for its last line.
+    static let uploadOutputBytes: UInt64 = 500
     /// Backups whose heads a start hears, the newest: a drill may have left some of its own.
     static let witnessBackupsCount = 16
     /// Intervals of a held set that the head of a backup takes, 36 bytes each at most: with the

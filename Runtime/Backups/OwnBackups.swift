@@ -13,6 +13,7 @@ import Foundation
 import Glibc
 package import NodeConfig
 import Storage
+import Synchronization
 
 /// When the next one is due.
 package struct BackupSchedule {
@@ -53,10 +54,16 @@ package struct BackupSchedule {
         dueMillis = revoked.shown > revoked.kept ? 0 : made + everyMillis
     }
 
-    /// It did not work.
+    /// It did not work; the next attempt comes well before the next regular backup would.
     package mutating func failed(nowMillis: UInt64) {
-        dueMillis = nowMillis + min(everyMillis, Limits.backupRetryMillis)
+        dueMillis = nowMillis + min(everyMillis / 6, Limits.backupRetryMillis)
     }
+}
+
+/// What one scheduled backup leaves for the next.
+final class BackupMemory: Sendable {
+    let heads = HeadCache()
+    let repeated: Mutex<RepeatedRows?> = Mutex(nil)
 }
 
 /// Where a node's own backups go, and how many stay.
@@ -76,15 +83,31 @@ package struct BackupPlace: Sendable {
     let nodeName: String
     /// A key was revoked since the last one.
     package var isUrgent = false
+    /// The files are uploaded, so the directory need not be a mounted volume and may be created.
+    var isUploaded: Bool = false
+    let memory = BackupMemory()
+
+    /// The directory's backups; their heads have no witness.
+    func backups(
+        of clusterID: UInt64
+    ) throws -> (found: [BackupChains.Link], strange: [BackupFolder.Strange]) {
+        let all = try BackupFolder.backups(in: folder, of: clusterID, read: memory.heads.head)
+        memory.heads.keep(only: all.found)
+        return all
+    }
 
     /// Looks at the directory, and warns of what it passes over.
     func due(of clusterID: UInt64, nowMillis: UInt64, warn: (String) -> Void) throws -> Due {
+        if isUploaded { unsafe mkdir(folder, 0o700) }
         guard BackupFolder.isFolder(folder) else { throw unwritable }
-        let (found, strange) = try BackupFolder.backups(in: folder, of: clusterID)
+        let (found, strange) = try backups(of: clusterID)
         if let (path, fault) = strange.first {
             warn("\(path) \(fault) (1 of \(strange.count))")
         }
-        return due(after: BackupChains(found), nowMillis: nowMillis)
+        let chains = BackupChains(found)
+        let next: Due = due(after: chains, nowMillis: nowMillis)
+        guard case .increment = next, let path = chains.newestWhole?.path else { return next }
+        return .increment(try BackupFile(path).head)
     }
 
     /// What follows these.
@@ -118,9 +141,10 @@ package struct BackupPlace: Sendable {
             _ = posix_fadvise(file.fileDescriptor, 0, 0, POSIX_FADV_DONTNEED)
             try file.close()
             let head = try BackupFile.check(beside)
-            let name = "\(folder)/\(BackupFolder.name(of: head, in: folder))"
+            let node: String? = isUploaded ? nodeName : nil
+            let name = "\(folder)/\(BackupFolder.name(of: head, in: folder, node: node))"
             guard unsafe rename(beside, name) == 0 else { throw unwritable }
-            let all = try BackupFolder.backups(in: folder, of: head.clusterID).found
+            let all = try backups(of: head.clusterID).found
             for old in BackupChains(all).expired(keeping: keepCount) {
                 try FileManager.default.removeItem(atPath: old)
             }
@@ -139,7 +163,8 @@ extension Config {
             keepCount: backupKeepCount,
             everyMillis: backupEveryNanos / 1_000_000,
             incrementMillis: backupIncrementNanos / 1_000_000,
-            nodeName: name
+            nodeName: name,
+            isUploaded: !backupUploadCommand.isEmpty
         )
     }
 }

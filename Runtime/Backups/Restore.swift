@@ -42,6 +42,8 @@ public struct RestoreOrder: Sendable {
     public let zone: String
     /// Whether the admin keys of the backup end for ever.
     public let endsAdminKeys: Bool
+    /// Backups made after this time are left out.
+    let untilMillis: UInt64?
 
     /// Puts an order together.
     public init(
@@ -53,7 +55,8 @@ public struct RestoreOrder: Sendable {
         adminKey: AdminKey,
         name: String,
         zone: String,
-        endsAdminKeys: Bool
+        endsAdminKeys: Bool,
+        untilMillis: UInt64? = nil
     ) {
         self.sources = sources
         self.directory = directory
@@ -64,6 +67,7 @@ public struct RestoreOrder: Sendable {
         self.name = name
         self.zone = zone
         self.endsAdminKeys = endsAdminKeys
+        self.untilMillis = untilMillis
     }
 }
 
@@ -88,11 +92,16 @@ public struct Restored: Sendable {
 }
 
 extension RestoreOrder {
+    /// Reads an RFC 3339 time; one in whole seconds, as in a file's name, includes that second.
+    package static func untilMillis(_ text: String) -> UInt64? {
+        Timestamp.parse(text).map { text.contains(".") ? $0 : $0 + 999 }
+    }
+
     /// Fills the directory.
     ///
     /// - Throws: after removing what was written.
     public func run() throws(RestoreFailure) -> Restored {
-        let found = try RestoreSources(sources) { opened($0.sealedKey) != nil }
+        let found = try RestoreSources(sources, until: untilMillis) { opened($0.sealedKey) != nil }
         var at = ""
         var isBegun = false
         do {

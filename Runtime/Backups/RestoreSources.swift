@@ -4,8 +4,11 @@
 //     a directory with state.mdb  the data of a node
 //     any other directory         its newest full backup, the one that is whole the longest, and
 //                                 all since
+//
+// With `--until`, backups made after that time are left out before any of this is chosen.
 
 import Foundation
+import Wire
 
 /// The sources of one restore.
 struct RestoreSources {
@@ -19,16 +22,25 @@ struct RestoreSources {
     let isComplete: Bool
 
     /// Reads all backups; `opens` says whether the recovery key is that of a head.
-    init(_ paths: [String], opens: (BackupHead) -> Bool) throws(RestoreFailure) {
+    init(_ paths: [String], until: UInt64?, opens: (BackupHead) -> Bool) throws(RestoreFailure) {
+        var cutoff = Cutoff(millis: until ?? .max)
         var (files, directories) = ([String](), [String]())
         var skipped: [BackupFolder.Strange] = []
         for path in paths {
             if !BackupFolder.isFolder(path) {
-                files.append(path)
+                // A file that cannot be read is reported below.
+                let head: BackupHead? = try? BackupFile(path).head
+                if head.map({ cutoff.admits($0) }) ?? true { files.append(path) }
             } else if FileManager.default.fileExists(atPath: path + "/state.mdb") {
+                guard until == nil else {
+                    throw RestoreFailure(
+                        isOfBackup: false,
+                        description: "\(path) is a data directory; --until works only with backups"
+                    )
+                }
                 directories.append(path)
             } else {
-                files += try RestoreSources.latest(in: path, &skipped)
+                files += try RestoreSources.latest(in: path, &cutoff, &skipped)
             }
         }
         var links: [BackupChains.Link] = []
@@ -40,6 +52,14 @@ struct RestoreSources {
             } catch { throw RestoreFailure(error, path) }
         }
         let chains = BackupChains(links)
+        if links.isEmpty, let first: UInt64 = cutoff.later.map(\.madeMillis).min() {
+            throw RestoreFailure(
+                isOfBackup: false,
+                description:
+                    "--until: the oldest backup was made at \(Timestamp.text(millis: first))"
+                    + "; choose a later time"
+            )
+        }
         guard chains.newestFull != nil || !directories.isEmpty else {
             let why = chains.holes.first ?? "there is no backup"
             throw RestoreFailure(
@@ -49,12 +69,17 @@ struct RestoreSources {
         }
         backups = chains
         self.directories = directories
-        remarks = skipped.map { "\($0.path) \($0.fault)" } + chains.holes
-        isComplete = !chains.hasOpenGap && skipped.allSatisfy { $0.fault == .future }
+        let missing: [String] = cutoff.missing(after: chains)
+        remarks =
+            skipped.map { "\($0.path) \($0.fault)" } + chains.holes + missing
+            + cutoff.remarks(about: chains)
+        isComplete =
+            !chains.hasOpenGap && missing.isEmpty && skipped.allSatisfy { $0.fault == .future }
     }
 
     private static func latest(
         in folder: String,
+        _ cutoff: inout Cutoff,
         _ skipped: inout [BackupFolder.Strange]
     ) throws(RestoreFailure) -> [String] {
         let all: (found: [BackupChains.Link], strange: [BackupFolder.Strange])
@@ -72,6 +97,34 @@ struct RestoreSources {
             throw RestoreFailure(isOfBackup: false, description: "\(folder) \(why)")
         }
         skipped += all.strange
-        return BackupChains(all.found).latest.links.map(\.path)
+        return BackupChains(all.found.filter { cutoff.admits($0.head) }).latest.links.map(\.path)
+    }
+}
+
+/// The time of `--until`, and the backups that it leaves out.
+private struct Cutoff {
+    let millis: UInt64
+    var later: [BackupHead] = []
+
+    mutating func admits(_ head: BackupHead) -> Bool {
+        if head.madeMillis > millis { later.append(head.withoutWitness) }
+        return head.madeMillis <= millis
+    }
+
+    /// Backups from just before the time, which only the later files still name.
+    func missing(after chains: BackupChains) -> [String] {
+        let newest: UInt64 = chains.links.last?.head.madeMillis ?? 0
+        let times: [UInt64] = later.compactMap(\.parent?.madeMillis)
+        return Set(times.filter { $0 > newest && $0 <= millis }).sorted().map {
+            "the backup of \(Timestamp.text(millis: $0)) is missing"
+        }
+    }
+
+    func remarks(about chains: BackupChains) -> [String] {
+        guard !later.isEmpty, let last: BackupHead = chains.links.last?.head else { return [] }
+        return [
+            "--until: restoring the state of \(last.madeText); the opt-outs in later backups "
+                + "(\(later.count)) are not restored"
+        ]
     }
 }

@@ -70,6 +70,10 @@ public struct Config: Sendable {
     public var backupKeepCount: Int
     /// Between two increments.
     public var backupIncrementNanos: UInt64
+    /// The shell command that uploads a backup file; empty for none.
+    public var backupUploadCommand: String
+    /// Nanoseconds that the command may take for a small file.
+    public var backupUploadTimeoutNanos: UInt64
     /// Where the node notes what was durable; empty for nowhere.
     public var witnessFile: String
     /// People of one domain who bounce within ten minutes before it is on probation; 0 for never.
@@ -189,7 +193,8 @@ public struct Config: Sendable {
             default: Limits.cacheMemoryBytes,
             in: Limits.cacheMemoryRange
         )
-        loops = try reader.number(.loops, default: Cores.usable, in: 1...Limits.loopsCount)
+        let cores: Int = min(Cores.usable, Limits.loopsCount)
+        loops = try reader.number(.loops, default: cores, in: 1...Limits.loopsCount)
         busyWaitMicros = try reader.number(
             .busyWait,
             default: Cores.areSeveralOwn ? Limits.busyWaitMicros : 0,
@@ -225,6 +230,12 @@ public struct Config: Sendable {
             .backupIncrementEvery,
             default: "1h",
             in: Limits.backupEveryNanos
+        )
+        backupUploadCommand = try reader.uploadCommand(hasFolder: !backups.isEmpty)
+        backupUploadTimeoutNanos = try reader.duration(
+            .backupUploadTimeout,
+            default: "60s",
+            in: Limits.uploadTimeoutNanos
         )
         let witness = reader.text(.witness, default: "")
         witnessFile = witness.isEmpty ? "" : absolute(witness)
@@ -370,6 +381,25 @@ public struct Config: Sendable {
         if Set(ports).count != ports.count {
             throw ConfigError("two listeners share a port; give each of the *_port keys its own")
         }
+    }
+}
+
+extension ConfigReader {
+    /// `backup_upload_command`; one that never sees a file would report false uploads.
+    fileprivate func uploadCommand(hasFolder: Bool) throws(ConfigError) -> String {
+        let command: String = text(.backupUploadCommand, default: "")
+        guard !command.isEmpty else { return command }
+        guard hasFolder else {
+            throw ConfigError(
+                "\(place(.backupUploadCommand)): also set `backup`, the directory for the files"
+            )
+        }
+        guard command.replacingOccurrences(of: "%%", with: "").contains("%p") else {
+            throw ConfigError(
+                "\(place(.backupUploadCommand)): must contain %p, the path of the file to upload"
+            )
+        }
+        return command
     }
 }
 

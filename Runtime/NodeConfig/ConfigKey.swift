@@ -76,6 +76,10 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case witness = "witness"
     /// How many backups stay.
     case backupKeep = "backup_keep"
+    /// The shell command that copies a backup file off-site.
+    case backupUploadCommand = "backup_upload_command"
+    /// How long that command may take for a small file.
+    case backupUploadTimeout = "backup_upload_timeout"
     /// People of one domain who bounce within ten minutes before it is on probation.
     case massBounces = "mass_bounces"
     /// How often the background repair runs.

@@ -6,6 +6,8 @@ package enum Limits {
     /// Nanoseconds between two backups of the schedule: a minute at least, which one of a million
     /// marks takes, and a week at most.
     package static let backupEveryNanos: ClosedRange<UInt64> = 60_000_000_000...604_800_000_000_000
+    /// Nanoseconds that an upload command may take, as an operator may set it: a day at most.
+    static let uploadTimeoutNanos: ClosedRange<UInt64> = 1_000_000_000...86_400_000_000_000
     /// Backups that stay: hourly ones of six weeks at most.
     static let backupKeepCounts = 1...1_000
     /// Nanoseconds after the last note from which on a node was off for long, as an operator may
@@ -22,7 +24,8 @@ package enum Limits {
     static let cacheMemoryRange: ClosedRange<UInt64> = 16 << 20...64 << 30
     /// Bytes that functions may keep on a node, as an operator may set it.
     static let stateMemoryRange: ClosedRange<UInt64> = (1 << 20)...(64 << 30)
-    /// Serving loops: their stacks alone are 1 GiB of address space.
+    /// Serving loops: their stacks alone are 1 GiB of address space, and each is a reader of LMDB,
+    /// so this must stay well below `Storage.Limits.readersCount`.
     package static let loopsCount = 256
     /// A thread stays awake for a slow flush of a local disk; with slower ones a wake-up is a
     /// small part of the wait.

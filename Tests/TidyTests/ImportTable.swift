@@ -55,8 +55,9 @@ enum ImportTable {
             "Wire", "Yams", "CommandSupport", "Glibc",
         ],
         "Runtime/Backups": [
-            "Cluster", "EventLoop", "Foundation", "FunctionHost", "Glibc", "NodeCatalog",
-            "NodeConfig", "Storage", "Suppression", "Synchronization", "Token", "Wire",
+            "ChildProcess", "Cluster", "EventLoop", "Foundation", "FunctionHost", "Glibc",
+            "NodeCatalog", "NodeConfig", "Storage", "Suppression", "Synchronization", "Token",
+            "Wire",
         ],
         "Runtime/AdminAPI": [
             "Address", "Backups", "CConsole", "Cluster", "EventLoop", "FunctionHost", "FunctionKit",

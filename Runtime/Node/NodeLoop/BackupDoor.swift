@@ -49,6 +49,9 @@ final class BackupDoor: BackupControl {
     private var heardNanos: UInt64 = 0
     /// Nil where the configuration names no directory.
     private(set) var schedule: BackupSchedule?
+    private let place: BackupPlace
+    /// Nil without an upload command, and until the node knows its cluster.
+    private(set) var uploader: BackupUploader?
     private var isOwn = false
     /// What the one that is asked for adds to.
     private var parent: BackupHead?
@@ -57,12 +60,16 @@ final class BackupDoor: BackupControl {
 
     init(on node: NodeLoop) {
         self.node = node
+        place = node.config.backupPlace
         guard !node.config.backupFolder.isEmpty, !node.config.isCache else { return }
         schedule = BackupSchedule(
             everyNanos: min(node.config.backupEveryNanos, node.config.backupIncrementNanos),
             nowMillis: Clock.wallMilliseconds()
         )
     }
+
+    /// Whether only uploaded files count as backups.
+    var uploads: Bool { schedule != nil && !node.config.backupUploadCommand.isEmpty }
 
     // MARK: beginning
 
@@ -113,6 +120,10 @@ final class BackupDoor: BackupControl {
 
     /// Once a tick.
     func tick(now: UInt64) {
+        if uploader == nil, uploads, node.catalog.sketchKey != nil {
+            let cluster: UInt64 = node.catalog.clusterID
+            uploader = BackupUploader(node.config, place: place, clusterID: cluster, log: node.log)
+        }
         switch phase {
         case .idle: beginOwn(now: now)
         case .asked(let exchange, let nanos):
@@ -185,6 +196,7 @@ final class BackupDoor: BackupControl {
         case .young(let millis): schedule?.made(atMillis: millis)
         case .failed(let why): ownFailed(why)
         }
+        uploader?.wake()
         phase = .idle
     }
 
@@ -195,7 +207,7 @@ final class BackupDoor: BackupControl {
         do {
             // The lease that was waited for may have upheld an accusation.
             if let why = obstacle { throw Refused(.conflict, why) }
-            var place = node.config.backupPlace
+            var place: BackupPlace = place
             place.isUrgent = isUrgent
             guard let lock = node.catalog.recoveryLocks.first, let key = node.catalog.sketchKey,
                 let seal = node.witnesses.witnessSeal
@@ -348,5 +360,6 @@ final class BackupDoor: BackupControl {
     /// The node ends.
     func close() {
         if case .running(let run, _) = phase { run.abandon() }
+        uploader?.close()
     }
 }

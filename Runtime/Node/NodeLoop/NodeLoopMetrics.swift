@@ -12,7 +12,8 @@ import Suppression
 extension NodeLoop {
     /// When the last backup of the cluster was made; nil for never.
     var backupMillis: UInt64? {
-        [catalog.backupMillis, backups.schedule?.madeMillis].compactMap { $0 }.max()
+        guard !backups.uploads else { return backups.uploader?.progress.madeMillis }
+        return [catalog.backupMillis, backups.schedule?.madeMillis].compactMap { $0 }.max()
     }
 
     /// The numbers that are worked out when somebody asks.
@@ -30,6 +31,10 @@ extension NodeLoop {
         let wall = now().wallMillis
         let age = backupMillis.map { Int((wall - min(wall, $0)) / 1_000) }
         metrics.backupSeconds.set(age ?? -1)
+        if let progress: BackupUploader.Progress = backups.uploader?.progress {
+            metrics.uploadsPending.set(progress.pendingCount)
+            metrics.uploadFailures.set(Int(clamping: progress.failuresCount))
+        }
         // For a day: later nobody asks why.
         let isFresh = now().wallMillis < life.beganMillis + 86_400_000
         let off = life.last == nil ? -1 : Int(clamping: life.offMillis / 1_000)

@@ -81,6 +81,8 @@ package final class NodeMetrics: Sendable {
     package let startSeconds = Gauge()
     /// -1 without a backup.
     package let backupSeconds = Gauge()
+    package let uploadsPending = Gauge()
+    package let uploadFailures = Gauge()
     package let owed = Gauge()
     package let localCount = Gauge()
     /// -1 if the node has never acknowledged a write as `local`.
@@ -220,6 +222,8 @@ extension MetricsPage {
         // Infinitely old, so that a rule about old ones finds a cluster that has none.
         let age = node.backupSeconds.now
         page.sample(.backupAge, age < 0 ? "+Inf" : "\(age)")
+        page.gauge(.uploadsPending, node.uploadsPending)
+        page.sum(.uploadFailures, "counter", [UInt64(node.uploadFailures.now)])
         page.functions(node.functions.withLock { $0 })
         page.state(node.state)
         page.head(.build, "gauge")

@@ -99,6 +99,8 @@ enum MetricName: String, CaseIterable {
     case off = "quell_node_off_seconds"
     case start = "quell_node_start_seconds"
     case backupAge = "quell_backup_age_seconds"
+    case uploadsPending = "quell_backup_upload_pending_files"
+    case uploadFailures = "quell_backup_upload_failures_total"
     case build = "quell_node_build_labels"
 
     /// The text of the `# HELP` line.
@@ -270,7 +272,10 @@ enum MetricName: String, CaseIterable {
                 + "for one day; +Inf for a new node."
         case .start: "Start time of the node, in seconds since the Unix epoch."
         case .backupAge:
-            "Age of the newest verified backup that this node knows of. +Inf if there is none."
+            "Age of the newest verified backup that this node knows of. With an upload command, "
+                + "only uploaded backups count. +Inf if there is none."
+        case .uploadsPending: "Backup files that the upload command has not uploaded yet."
+        case .uploadFailures: "Attempts to upload a backup file that failed."
         case .build: "Always 1. The labels give the node's name and version."
         }
     }

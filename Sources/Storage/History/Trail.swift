@@ -17,7 +17,7 @@ public struct Act: Equatable, Sendable {
     /// The write ID; nil if the row's key has no valid one.
     public let dot: Dot?
 
-    static let prefix: [UInt8] = [UInt8](repeating: 0, count: MarkKey.encodedBytes)
+    package static let prefix: [UInt8] = [UInt8](repeating: 0, count: MarkKey.encodedBytes)
     /// Registers whose values are kept: a secret that was replaced must not stay for ever.
     fileprivate static let plain: [[UInt8]] = [
         "key/", "admin/", "deployer/", "voters", "function/", "ban/", "stream/", "topic/",

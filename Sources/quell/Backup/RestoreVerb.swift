@@ -15,7 +15,8 @@ struct RestoreVerb: ParsableCommand {
         discussion: """
             A source is a backup file, a directory of backups, or the data directory of a stopped \
             node. From a directory of backups, the newest full backup and its increments are used. \
-            All sources are merged.
+            All sources are merged. When root restores, the files get the owner of the data \
+            directory, so that the service can open them.
 
             Links, API keys and functions are preserved. The restored cluster gets a new cluster \
             key and a new admin key, so old nodes cannot connect to it. It may lack recent \
@@ -53,6 +54,16 @@ struct RestoreVerb: ParsableCommand {
     var name = "n1"
     @Option(name: .long, help: "Failure domain of the restored node.")
     var zone = "z1"
+    @Option(
+        name: .long,
+        help: "Use only backups made up to this time, such as 2026-12-22T14:30:00Z."
+    )
+    var until: String?
+    @Option(
+        name: .long,
+        help: "User, or UID:GID, that runs the node. (default: the owner of the data directory)"
+    )
+    var owner: String?
     @Flag(
         name: .long,
         help: "Permanently revoke all admin keys in the backup; use this if one has leaked."
@@ -66,6 +77,20 @@ struct RestoreVerb: ParsableCommand {
     }
 
     func run() throws {
+        let untilMillis: UInt64? = try until.map { (text: String) throws(Failure) -> UInt64 in
+            guard let millis: UInt64 = RestoreOrder.untilMillis(text) else {
+                throw Failure(
+                    .usage,
+                    "--until: `\(text)` is not a time with a zone; write 2026-12-22T14:30:00Z or "
+                        + "2026-12-22T15:30:00+01:00"
+                )
+            }
+            return millis
+        }
+        let named: RestoredOwner.IDs? = try owner.map(RestoredOwner.ids)
+        let ofDirectory = RestoredOwner(of: directory, named: named)
+        // An existing directory decides for itself: /etc/quell/keys stays root's.
+        let ofKeys = RestoredOwner(of: keys, named: BackupFolder.isFolder(keys) ? nil : named)
         let recoveryKey = try self.recoveryKey.map { file throws(Failure) in
             try RecoveryKey(file: file, in: "--recovery-key")
         }
@@ -93,40 +118,48 @@ struct RestoreVerb: ParsableCommand {
             adminKey: adminKey,
             name: name,
             zone: zone,
-            endsAdminKeys: endAdminKeys
+            endsAdminKeys: endAdminKeys,
+            untilMillis: untilMillis
         )
-        do throws(RestoreFailure) {
-            let done = try order.run()
-            for remark in done.remarks { note("quell: \(remark)") }
-            defer {
-                if !done.isComplete {
-                    note(
-                        "quell: the restore is incomplete: restore again with the backups named "
-                            + "above, or import their opt-outs from another source"
-                    )
-                    finish(.unknown)
-                }
-            }
-            if json {
-                let members: [(String, JSONText.Value)] = [
-                    ("data", .text(directory)), ("marks", .count(done.marksCount)),
-                    ("whole_until", .time(done.wholeText)), ("name", .text(name)),
-                    ("zone", .text(zone)), ("cluster_key_file", .text(keys + "/cluster.key")),
-                    ("admin_key_file", .text(keys + "/admin.key")),
-                    ("warnings", .texts(done.remarks)), ("complete", .flag(done.isComplete)),
-                ]
-                return print(JSONText.object(members))
-            }
-            print("restored \(done.marksCount) marks to \(directory)")
-            print("opt-outs from \(done.wholeText) on may be missing: nobody is allowed yet")
-            print(
-                "start it with: quell serve --name \(name) --zone \(zone) --data \(directory) "
-                    + "--cluster-key \(keys)/cluster.key"
-            )
-            print("then, once all is merged that still knows more: quell recover accept")
-        } catch {
+        let done: Restored
+        do throws(RestoreFailure) { done = try order.run() } catch {
             for (file, _) in files { unsafe unlink("\(keys)/\(file)") }
             throw Failure(error.isOfBackup ? .rejectedRows : .configuration, error.description)
         }
+        for remark in done.remarks { note("quell: \(remark)") }
+        try ofKeys.apply()
+        try ofDirectory.apply()
+        report(done, user: ofDirectory.ids?.user)
+        guard !done.isComplete else { return }
+        note(
+            "quell: the restore is incomplete: restore again with the backups named above, or "
+                + "import their opt-outs from another source"
+        )
+        finish(.unknown)
+    }
+
+    private func report(_ done: Restored, user: uid_t?) {
+        if json {
+            let members: [(String, JSONText.Value)] = [
+                ("data", .text(directory)), ("marks", .count(done.marksCount)),
+                ("whole_until", .time(done.wholeText)), ("name", .text(name)),
+                ("zone", .text(zone)), ("cluster_key_file", .text(keys + "/cluster.key")),
+                ("admin_key_file", .text(keys + "/admin.key")),
+                ("warnings", .texts(done.remarks)), ("complete", .flag(done.isComplete)),
+            ]
+            return print(JSONText.object(members))
+        }
+        print("restored \(done.marksCount) marks to \(directory)")
+        print("opt-outs from \(done.wholeText) on may be missing: nobody is allowed yet")
+        if let user {
+            print("the files belong to user \(user): run the node as that user")
+        } else if geteuid() == 0 {
+            print("the files belong to root: for another user, run chown -R USER: \(directory)")
+        }
+        print(
+            "start it with: quell serve --name \(name) --zone \(zone) --data \(directory) "
+                + "--cluster-key \(keys)/cluster.key"
+        )
+        print("then, once all is merged that still knows more: quell recover accept")
     }
 }

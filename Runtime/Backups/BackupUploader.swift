@@ -1,0 +1,178 @@
+// Uploads the files of the backup directory with the operator's command, on a thread of its own.
+//
+//     woken, or a pause is over ──► list ──► verify a file ──► run the command ──► marker
+//
+// An empty file `DIR/.uploaded-HASH/NAME` marks each success, so a restart goes on where the node
+// stopped. HASH is that of the command: a new destination gets every file again, since increments
+// are of no use there without their full backup. For the same reason a file counts toward the age
+// of the last backup only when all files that it builds on are uploaded too.
+
+import EventLoop
+import Foundation
+import Glibc
+package import NodeConfig
+import Suppression
+import Synchronization
+import Token
+
+/// The thread that uploads, and what the node loop reads of it.
+package final class BackupUploader: Sendable {
+    /// The values of the metrics.
+    package struct Progress: Sendable {
+        /// When the newest backup that can be restored from the uploaded files was made.
+        package var madeMillis: UInt64?
+        package var pendingCount: Int = 0
+        package var failuresCount: UInt64 = 0
+    }
+
+    private struct State {
+        var progress = Progress()
+        var isWoken: Bool = false
+        var isClosed: Bool = false
+        /// The process group of the running command.
+        var group: Int32?
+    }
+
+    private let state: Mutex<State> = Mutex(State())
+    private let work = DispatchSemaphore(value: 0)
+    private let place: BackupPlace
+    private let command: UploadCommand
+    private let markers: String
+    private let clusterID: UInt64
+    private let log: NodeLog
+
+    /// Starts the thread.
+    package init(_ config: Config, place: BackupPlace, clusterID: UInt64, log: NodeLog) {
+        self.place = place
+        self.clusterID = clusterID
+        self.log = log
+        command = UploadCommand(
+            template: config.backupUploadCommand,
+            timeoutNanos: config.backupUploadTimeoutNanos,
+            outputPath: config.dataDirectory + "/backup-upload.log"
+        )
+        var digest = FileDigest()
+        digest.update(Array(config.backupUploadCommand.utf8))
+        markers = place.folder + "/.uploaded-" + hexText(Array(digest.bytes.prefix(8)))
+        Thread { [self] in
+            nameThread("upload")
+            run()
+        }.start()
+    }
+
+    package var progress: Progress { state.withLock { $0.progress } }
+
+    /// Tells the thread that there may be a new file.
+    package func wake() {
+        let wasWoken: Bool = state.withLock { state in
+            defer { state.isWoken = true }
+            return state.isWoken
+        }
+        if !wasWoken { work.signal() }
+    }
+
+    /// Stops the thread and the running command; the next start uploads that file again.
+    package func close() {
+        state.withLock { state in
+            state.isClosed = true
+            if let group: Int32 = state.group { kill(-group, SIGKILL) }
+        }
+        work.signal()
+    }
+
+    private func run() {
+        var retryMillis: Int = Limits.uploadRetryMillis.lowerBound
+        while !state.withLock({ $0.isClosed }) {
+            state.withLock { $0.isWoken = false }
+            var pauseMillis: Int = Limits.uploadIdleMillis
+            do {
+                try uploadPending()
+                retryMillis = Limits.uploadRetryMillis.lowerBound
+            } catch {
+                guard !state.withLock({ $0.isClosed }) else { return }
+                state.withLock { $0.progress.failuresCount += 1 }
+                log.warning("a backup upload failed and will be retried", ["cause": "\(error)"])
+                pauseMillis = retryMillis
+                retryMillis = min(2 * retryMillis, Limits.uploadRetryMillis.upperBound)
+            }
+            _ = work.wait(timeout: .now() + .milliseconds(pauseMillis))
+        }
+    }
+
+    /// Uploads files until none is left, one fails, or a newer one should go first.
+    private func uploadPending() throws {
+        // The schedule creates the directory, or reports why it cannot.
+        guard BackupFolder.isFolder(place.folder) else { return }
+        let chains = BackupChains(try place.backups(of: clusterID).found)
+        let done: Set<String> = try uploadedNames(among: chains)
+        func isDone(_ link: BackupChains.Link) -> Bool {
+            done.contains(BackupFolder.fileName(link.path))
+        }
+        let (sent, pending) = (chains.links.filter(isDone), chains.links.filter { !isDone($0) })
+        var restorable: Set<[UInt8]> = Set(BackupChains(sent).wholeLinks.map(\.head.identity))
+        let newest: UInt64? = sent.last { restorable.contains($0.head.identity) }?.head.madeMillis
+        publish(madeMillis: newest, pendingCount: pending.count)
+        guard !pending.isEmpty else { return }
+        // What a restore would use goes first; a backlog of older chains must not delay it.
+        let current: Set<String> = Set(chains.latest.links.map(\.path))
+        let order: [BackupChains.Link] =
+            pending.filter { current.contains($0.path) }
+            + pending.filter { !current.contains($0.path) }
+        for (index, link) in order.enumerated() {
+            if state.withLock({ $0.isClosed || $0.isWoken && index > 0 }) { return }
+            try upload(link.path)
+            let counts: Bool = link.head.parent.map { restorable.contains($0.identity) } ?? true
+            if counts { restorable.insert(link.head.identity) }
+            publish(
+                madeMillis: counts ? link.head.madeMillis : nil,
+                pendingCount: order.count - index - 1
+            )
+        }
+    }
+
+    private func publish(madeMillis: UInt64?, pendingCount: Int) {
+        state.withLock { state in
+            state.progress.pendingCount = pendingCount
+            guard let madeMillis else { return }
+            state.progress.madeMillis = max(state.progress.madeMillis ?? 0, madeMillis)
+        }
+    }
+
+    /// Reads the markers, and deletes those of files that are gone.
+    private func uploadedNames(among chains: BackupChains) throws -> Set<String> {
+        unsafe mkdir(markers, 0o700)
+        let names: Set<String> = Set(try FileManager.default.contentsOfDirectory(atPath: markers))
+        for name in names.subtracting(chains.links.map { BackupFolder.fileName($0.path) })
+        where unsafe access(place.folder + "/" + name, F_OK) != 0 {
+            unsafe unlink(markers + "/" + name)
+        }
+        return names
+    }
+
+    private func upload(_ path: String) throws(UploadFailure) {
+        do throws(BackupFault) { _ = try BackupFile.check(path) } catch {
+            // Without this file, the next scheduled backup builds on the one before it.
+            let isAside: Bool = unsafe error == .damaged && rename(path, path + ".damaged") == 0
+            throw UploadFailure(
+                description: isAside
+                    ? "\(path) is damaged and was renamed to *.damaged" : "\(path) \(error)"
+            )
+        }
+        defer { state.withLock { $0.group = nil } }
+        do throws(UploadFailure) {
+            try command.run(path: path) { (group: Int32) in
+                state.withLock { state in
+                    state.group = group
+                    if state.isClosed { kill(-group, SIGKILL) }
+                }
+            }
+        } catch { throw UploadFailure(description: "\(path): \(error)") }
+        let marker: String = markers + "/" + BackupFolder.fileName(path)
+        let descriptor: Int32 = unsafe open(marker, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else {
+            throw UploadFailure(description: "\(marker) cannot be written; check the directory")
+        }
+        Glibc.close(descriptor)
+        log.notice("a backup was uploaded", ["file": BackupFolder.fileName(path)])
+    }
+}

@@ -1,0 +1,42 @@
+// The heads of the files in a node's backup directory, so that each file is opened only once.
+//
+// Two weeks of increments, one a minute, are 20,000 files, and every scheduled backup and every
+// upload looks at all of them. A file is read again when its inode, size or time has changed.
+
+import Glibc
+import Synchronization
+
+/// Remembers heads without their witness, which is the only part that can be large.
+final class HeadCache: Sendable {
+    private struct Entry {
+        let stamp: [Int]
+        let head: BackupHead
+    }
+
+    private let entries: Mutex<[String: Entry]> = Mutex([:])
+
+    /// The head of a file; its `witness` is empty.
+    func head(of path: String) throws(BackupFault) -> BackupHead {
+        var about = stat()
+        guard unsafe stat(path, &about) == 0 else { throw .unreadable }
+        let stamp: [Int] = [
+            Int(truncatingIfNeeded: about.st_ino), about.st_size, about.st_mtim.tv_sec,
+            about.st_mtim.tv_nsec,
+        ]
+        if let known: Entry = entries.withLock({ $0[path] }), known.stamp == stamp {
+            return known.head
+        }
+        let head: BackupHead = try BackupFile(path).head.withoutWitness
+        entries.withLock { $0[path] = Entry(stamp: stamp, head: head) }
+        return head
+    }
+
+    /// Forgets the files that are gone.
+    func keep(only links: [BackupChains.Link]) {
+        entries.withLock { entries in
+            guard entries.count > links.count else { return }
+            let paths: Set<String> = Set(links.map(\.path))
+            entries = entries.filter { paths.contains($0.key) }
+        }
+    }
+}
