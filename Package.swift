@@ -61,6 +61,7 @@ let package = Package(
         shim("CZlib", packages: ["zlib1g-dev"]),
         shim("CUnpack", packages: ["libzip-dev", "libexpat1-dev"]),
         .target(name: "CGMime", path: "Sources/CShims/CGMime"),
+        .target(name: "CPortable", path: "Sources/CShims/CPortable"),
         .target(name: "CKafka", path: "Sources/CShims/CKafka"),
         .target(name: "CLLHTTP", path: "Runtime/CLLHTTP", linkerSettings: llhttp),
         .target(name: "CConsole", path: "Runtime/CConsole", exclude: ["page"]),
@@ -291,6 +292,7 @@ let package = Package(
                 "Backups", "BulkLists", "CCommit", "ChildProcess", "Client", "CommandSupport",
                 "Forwarding", "FunctionProjects", "Node", "NodeCatalog", "NodeConfig", "Serving",
                 "Suppression", "Token",
+                "CPortable",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: strict

@@ -1,12 +1,13 @@
 #!/bin/bash
-# Packs what `make build` made into .build/packages: a package for Debian 12, and a tarball that
-# runs anywhere below such a system without being installed.
+# Packs what `make build` made into .build/packages: a Debian package, and a tarball that runs
+# without being installed. Built on Debian 12, the package installs on Debian 12 and 13, and the
+# tarball needs glibc 2.34 (Docs/decisions/0049-one-package-for-several-systems.md).
 #
 #     Scripts/package.sh [quick]      quick: not compressed, for tests
 #
-# Both hold the same program, functions, engine and kit (Scripts/install.sh says where). Debian's
-# libraries are named as dependencies of the one, which Debian then keeps up to date, and lie in
-# lib/quell of the other, where the program looks first.
+# Both hold the same program, functions, engine and kit (Scripts/install.sh says where). Most of
+# Debian's libraries are dependencies of the package, which Debian then keeps up to date. The
+# tarball has them in lib/quell, where the program looks first.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -41,6 +42,21 @@ papers() {
     done
 }
 
+# Copies the program's libraries that match $1 and not $2 to the folder $3, their licences to $4.
+bundle() {
+    ldd "$program" | awk '$2 == "=>" { print $1, $3 }' | while read -r soname path; do
+        [[ $soname =~ $1 && ! $soname =~ $2 ]] || continue
+        file=$(readlink -f "$path")
+        cp "$file" "$3/$soname"
+        # By its name alone: packages know it below /lib, which is /usr/lib by now.
+        owner=$(dpkg -S "*/${file##*/}" | cut -d: -f1 | sort -u | head -1)
+        cp "/usr/share/doc/$owner/copyright" "$4/copyright.$owner"
+    done
+}
+# Debian 13 has libzip and libunistring under other names; libidn2 must match libunistring.
+private='^lib(zip|unistring|idn2)\.'
+everywhere='^lib(c|m|pthread|dl|rt|gcc_s|stdc\+\+)\.'
+
 # --- Debian ------------------------------------------------------------------------------------
 root=$work/deb
 Scripts/install.sh "$root/usr" >/dev/null
@@ -51,6 +67,7 @@ mv "$root/usr/share/zsh/site-functions" "$root/usr/share/zsh/vendor-completions"
 strip --strip-unneeded "$root/usr/bin/quell"
 papers "$root/usr/share/doc/quell"
 cp LICENSE "$root/usr/share/doc/quell/copyright"
+bundle "$private" "$everywhere" "$root/usr/lib/quell" "$root/usr/share/doc/quell"
 install -D -m 0644 -t "$root/lib/systemd/system" Deploy/systemd/*.service
 mkdir -p "$root/etc/quell" "$root/DEBIAN" "$work/debian"
 # There before `quell init`, since a node that joins needs the cluster key in it first.
@@ -59,6 +76,8 @@ install -m 0755 Deploy/debian/* "$root/DEBIAN/"
 # dpkg-shlibdeps reads which packages the libraries come from, and asks for this file to exist.
 printf 'Source: quell\n\nPackage: quell\nArchitecture: any\n' >"$work/debian/control"
 programs=("$root/usr/bin/quell" "$root"/usr/lib/quell/wasmtime/*.so)
+programs+=("$root"/usr/lib/quell/lib*.so.*)
+programs+=("-l$root/usr/lib/quell" -xlibzip4 -xlibzip5 -xlibunistring2 -xlibunistring5 -xlibidn2-0)
 depends=$(cd "$work" && dpkg-shlibdeps -O "${programs[@]}" 2>"$work/shlibdeps.log" |
     sed -n 's/^shlibs:Depends=//p') || cat "$work/shlibdeps.log" >&2
 [[ -n $depends ]] || fail 'dpkg-shlibdeps names no dependency, see above'
@@ -90,17 +109,11 @@ cp -R "$root/usr/bin" "$root/usr/lib" "$root/usr/share" "$folder/"
 mv "$folder/share/doc/quell" "$folder/doc"
 rmdir "$folder/share/doc"
 mv "$folder/share/zsh/vendor-completions" "$folder/share/zsh/site-functions"
-# Whatever is not in every Debian, with its licence.
-ldd "$program" | awk '$2 == "=>" { print $1, $3 }' | while read -r soname path; do
-    case $soname in libc.* | libm.* | libpthread.* | libdl.* | librt.* | libgcc_s.* | libstdc++.*)
-        continue ;;
-    esac
-    file=$(readlink -f "$path")
-    cp "$file" "$folder/lib/quell/$soname"
-    # By its name alone: packages know it below /lib, which is /usr/lib by now.
-    owner=$(dpkg -S "*/${file##*/}" | cut -d: -f1 | sort -u | head -1)
-    cp "/usr/share/doc/$owner/copyright" "$folder/doc/copyright.$owner"
-done
+bundle . "$everywhere" "$folder/lib/quell" "$folder/doc"
+# Debian's shared Expat needs glibc 2.36, so the same code is linked again without that need.
+clang -O2 -fPIC -shared -s -o "$folder/lib/quell/libexpat.so.1" Scripts/expat_random.c \
+    -Wl,-soname,libexpat.so.1,-Bsymbolic,-z,defs,-z,relro,-z,now \
+    -Wl,--whole-archive "$(clang -print-file-name=libexpat.a)" -Wl,--no-whole-archive
 tar --owner=0 --group=0 --sort=name --use-compress-program "$squeeze" -C "$work" \
     -cf "$out/$name.tar.gz.part" "$name"
 mv "$out/$name.tar.gz.part" "$out/$name.tar.gz"

@@ -155,9 +155,27 @@ install_wheels() {
     done
 }
 
+# What Debian lacks comes from conda-forge. Without it, the tests that need it are skipped.
+install_from_conda() {
+    local pins=Tests/conda.txt folder=.build/conda names
+    if ! is_wanted integration || cmp -s $pins $folder/pins.txt; then return 0; fi
+    mapfile -t names < <(grep -v '^#' $pins)
+    if ! command -v micromamba >/dev/null || [[ $(uname -m) != x86_64 ]]; then
+        echo "setup: without micromamba on x86-64, tests that need these are skipped: ${names[*]}"
+        return 0
+    fi
+    echo "setup: installing from conda-forge into $folder: ${names[*]}"
+    rm -rf $folder
+    micromamba create --quiet --yes --no-deps --prefix "$PWD/$folder" --override-channels \
+        --channel conda-forge "${names[@]}" </dev/null || fail "micromamba failed; see above"
+    cp $pins $folder/pins.txt
+    did_install=yes
+}
+
 case $system in
 debian-12 | debian-13) install_on_debian ;;
 *) check_other_system ;;
 esac
 install_wheels
+install_from_conda
 if [[ -n $did_install ]]; then echo 'setup: done'; else echo 'setup: nothing to do'; fi

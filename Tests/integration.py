@@ -12,7 +12,8 @@ import pytest
 PROGRAMS = {
     "amtool", "chromedriver", "debootstrap", "docker", "go", "haproxy", "java", "javac", "kcat",
     "nats-server", "nginx", "node", "opendkim", "php", "postfix", "prometheus", "promtool",
-    "redis-server", "rustc", "swaks", "systemd-analyze"}
+    "redis-server", "rustc", "swaks", "systemd-analyze",
+    "helm", "rclone", "weed"}
 MODULES = {"botocore", "dkim", "selenium"}
 
 is_allowed = False

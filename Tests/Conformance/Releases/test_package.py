@@ -5,11 +5,14 @@ Tests/Live/test_debian.py installs the package on a Debian of its own; this is t
 
 import os
 import re
+import shutil
 import subprocess
 
 import pytest
 
+from chroot import use_every_library
 from cluster import ROOT, Cluster, call, eventually, free_block
+from conda import from_conda
 
 UNIT = ROOT / "Deploy" / "systemd" / "quell.service"
 
@@ -60,6 +63,23 @@ def test_the_package_has_all_of_it(packages):
         ["dpkg-deb", "-f", packages[0], "Depends"], capture_output=True, text=True,
         check=True).stdout
     assert {"adduser", "libuv1", "liblmdb0", "libssl3"} <= set(re.findall(r"[\w-]+", depends))
+    assert not re.search("libzip|libunistring", depends), "Debian 13 has other names for them"
+    assert {"/usr/lib/quell/libzip.so", "/usr/lib/quell/libunistring.so"} <= {
+        path.rstrip(".0123456789") for path in modes}
+
+
+@pytest.mark.integration
+def test_the_tarball_on_glibc_2_34(packages, tmp_path):
+    """In a root that has nothing but RHEL 9's versions of the C and C++ libraries."""
+    if os.confstr("CS_GNU_LIBC_VERSION") != "glibc 2.36" or os.geteuid() != 0:
+        pytest.skip("needs root, and a build on Debian 12")
+    shutil.copytree(from_conda("x86_64-conda-linux-gnu/sysroot/lib64"), tmp_path / "lib64")
+    for name in ("libstdc++.so.6", "libgcc_s.so.1"):
+        shutil.copy(from_conda(f"lib/{name}"), tmp_path / "lib64")
+    for name in ("proc", "dev", "srv", "tmp", "var", "var/tmp"):
+        (tmp_path / name).mkdir()
+    shutil.copytree(packages[1], tmp_path / "opt", copy_function=os.link)
+    use_every_library(tmp_path, "/opt/bin/quell")
 
 
 @pytest.mark.integration

@@ -1,0 +1,1 @@
+/* Declares nothing: the linker uses this target's symbols (portable.c). */
