@@ -61,6 +61,10 @@ package final class AdminService: HTTPService {
     let backups: any BackupControl
     var unsaidKeys: UnsaidKeys = UnsaidKeys()
     var pendingKeyChanges: [PendingKeyChange] = []
+    /// Requests for a new recovery key whose claim waits for a majority.
+    var claimingRequests: [Exchange: RecoveryKeyRequest] = [:]
+    /// The configuration of this node, then those of its connected peers.
+    package var profiles: [NodeProfile] = []
     /// Link secrets that were there when the present backup was asked for.
     var linkSecretsInBackup: [UInt64] = []
 
@@ -113,6 +117,9 @@ package final class AdminService: HTTPService {
     ) -> Disposition {
         do {
             let (route, asker) = try admitted(head, bytes)
+            if asker != nil, let refusal = apiKey(keyText(head, bytes))?.refusal(at: now()) {
+                throw refusal.refused
+            }
             if config.isCache, route.needsMember {
                 throw Refused(
                     .unavailable,
@@ -214,6 +221,13 @@ package final class AdminService: HTTPService {
         case .keys: try keys(call, into: &answer)
         case .addKey: return try addKey(call, by: admin, exchange)
         case .endKey: return try endKey(call, by: admin, exchange)
+        case .setKeyLimits: return try setKeyLimits(call, by: admin, exchange)
+        case .domains: try domains(call, into: &answer)
+        case .setDomains: return try setDomains(call, by: admin, exchange)
+        case .checkup: checkup(into: &answer)
+        case .receiptKeys: receiptKeys(into: &answer)
+        case .addReceiptKey: return try addReceiptKey(by: admin, exchange)
+        case .endReceiptKey: return try endReceiptKey(call, by: admin, exchange)
         case .secrets: try secrets(call, into: &answer)
         case .setSecret: return try setSecret(call, by: admin, exchange)
         case .endSecret: return try endSecret(call, by: admin, exchange)
@@ -331,8 +345,9 @@ package final class AdminService: HTTPService {
         if let key = AdminKey(text: text.span), catalog.isAdmin(key) {
             return access == .viewing ? .viewer(.admin(key)) : .admin(key)
         }
-        if let key = ApiKey(text: text.span), let known = catalog.key(hash: key.hash),
-            known.scopes.contains(.view), let tenant = catalog.tenant(known.tenant),
+        let known: KnownKey? = apiKey(text)
+        if let expiry = known?.expiry(at: now()) { throw expiry.refused }
+        if let known, known.scopes.contains(.view), let tenant = catalog.tenant(known.tenant),
             !tenant.isDeleted
         {
             guard access == .viewing else {
@@ -347,6 +362,12 @@ package final class AdminService: HTTPService {
             throw Refused(.forbidden, "This key can only deploy functions.")
         }
         return .deployer(deployer)
+    }
+
+    /// The API key with this text; nil for an admin key, and for an unknown or revoked one.
+    private func apiKey(_ text: [UInt8]?) -> KnownKey? {
+        guard let text, let key = ApiKey(text: text.span) else { return nil }
+        return catalog.key(hash: key.hash)
     }
 
     // MARK: changing registers
@@ -412,12 +433,16 @@ package final class AdminService: HTTPService {
 
     /// Responds to a request whose settings are now durable.
     package func acknowledged(_ exchange: Exchange, _ answer: AdminAnswer) {
+        if let request = claimingRequests.removeValue(forKey: exchange) {
+            return claimAcknowledged(request, exchange)
+        }
         if case .key(_, let name) = answer { unsaidKeys.forget(name) }
         listener.complete(exchange) { answer.write(into: &$0) }
     }
 
     /// Responds to a request whose settings were not acknowledged; they may still take effect.
     package func refused(_ exchange: Exchange, _ answer: AdminAnswer, _ refusal: Refusal) {
+        if let request = claimingRequests.removeValue(forKey: exchange) { withdraw(request) }
         if case .key(let bytes, let name) = answer { unsaidKeys.keep(name, bytes) }
         listener.complete(exchange) { refusal.write(into: &$0) }
     }

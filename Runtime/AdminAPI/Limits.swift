@@ -10,6 +10,8 @@ package enum Limits {
     package static let clockSlackMillis: UInt64 = 10_000
     /// API keys kept for whoever asks again after a 503: somebody makes one, or a script some.
     static let unsaidKeysCount = 64
+    /// Milliseconds by which the expiry of such a repeat may differ: `90d` is a new time each run.
+    static let repeatedExpiryMillis: UInt64 = 600_000
     /// Minutes of traffic that a node keeps for its console: a day, 400 KB.
     static let trafficMinutesCount = 1_440
     /// Milliseconds without rows after which the console takes the next ones for another list.
@@ -35,6 +37,12 @@ package enum Limits {
     static let signedAtOnceCount = 256
     /// Link secrets in a cluster's life: a link of an unknown key is tried with each, 30 us a time.
     static let linkSecretsCount = 16
+    /// Receipt keys in a cluster's life: one a month for 20 years; `quell verify` tries each.
+    static let receiptKeysCount = 256
+    /// Milliseconds before an API key's expiry from which `quell doctor` warns: two weeks.
+    static let expiryWarningMillis: UInt64 = 14 * 86_400_000
+    /// The first format with key limits, tenants' domains, receipt keys and recovery claims.
+    static let sharedServiceFormat: UInt16 = 4
     /// The first format whose nodes keep signers apart, and show each other keys.
     package static let keysFormat: UInt16 = 3
 }

@@ -97,7 +97,7 @@ extension AdminService {
         let parts: [Substring] = register.printableName.split(separator: "/")
         let kinds: [Substring] = [
             "tenant", "stream", "topic", "key", "token-key", "secret", "pages", "retention",
-            "erased",
+            "erased", "key-limits", "domains",
         ]
         guard parts.count > 1, kinds.contains(parts[0]), let id = UInt64(parts[1], radix: 16)
         else { return nil }
@@ -136,6 +136,7 @@ extension AdminService {
         let parts = register.printableName.split(separator: "/").map { String($0) }
         let secrets: [String: String] = [
             "cluster-key": "cluster key", "link-secret": "link secret", "token-key": "link key",
+            "receipt-key": "receipt key",
         ]
         if let kind = secrets[parts.first ?? ""], let id = parts.last { return "\(kind) \(id)" }
         if register.name == Draft.undoName {
@@ -145,6 +146,13 @@ extension AdminService {
         case .key(let tenant, let name, _, let scopes, _)?:
             let owner = String(decoding: catalog.tenant(tenant)?.name ?? [], as: UTF8.self)
             return "key \(name) of \(owner): \(scopes.words.joined(separator: ","))"
+        case .keyLimits(_, let name, let limits)?:
+            let expiry: String = limits.expiresMillis.map(Timestamp.text(millis:)) ?? "never"
+            return "expiry \(expiry) and rate limit \(limits.rate?.text ?? "none") of key \(name)"
+        case .domains(_, let publicURL, let mailDomain)?:
+            return "public_url=\(publicURL) mail_domain=\(mailDomain)"
+        case .recoveryClaim(let claim)?:
+            return "request for recovery key " + (RecoveryLock(claim.key)?.id ?? "")
         case .admin(_, _, let name)?: return "admin key " + (name.isEmpty ? "first" : name)
         case .deployer(_, let name)?: return "deployer " + name
         case .voters(let set)?: return "voters " + set.slots.map(\.name).joined(separator: ",")

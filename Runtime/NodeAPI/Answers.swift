@@ -22,6 +22,8 @@ extension HTTPAnswer {
     package mutating func refuse(_ refused: Refused) {
         if let allowed = refused.allowed {
             methodNotAllowed(allowed)
+        } else if let seconds = refused.retrySeconds {
+            problem(refused.status, "Retry-After", String(seconds), refused.detail)
         } else if refused.asksForBasic {
             problem(refused.status, "WWW-Authenticate", "Basic realm=\"quell\"", refused.detail)
         } else {

@@ -135,6 +135,8 @@ package enum AdminRoute: RouteTable {
     case streams, addStream, endStream
     case topics, addTopic, endTopic
     case keys, addKey, endKey
+    case setKeyLimits, domains, setDomains, checkup
+    case receiptKeys, addReceiptKey, endReceiptKey
     case secrets, setSecret, endSecret
     case linkKeys, addLinkKey, endLinkKey
     case adminKeys, addAdminKey, endAdminKey
@@ -210,6 +212,13 @@ package enum AdminRoute: RouteTable {
         case .keys: Route("/v1/keys", .get, .admin)
         case .addKey: Route("/v1/keys", .post, .admin)
         case .endKey: Route("/v1/keys", .delete, .admin)
+        case .setKeyLimits: Route("/v1/key-limits", .post, .admin)
+        case .domains: Route("/v1/domains", .get, .admin)
+        case .setDomains: Route("/v1/domains", .post, .admin)
+        case .checkup: Route("/v1/doctor", .get, .admin)
+        case .receiptKeys: Route("/v1/receipt-keys", .get, .admin)
+        case .addReceiptKey: Route("/v1/receipt-keys", .post, .admin)
+        case .endReceiptKey: Route("/v1/receipt-keys", .delete, .admin)
         case .secrets: Route("/v1/secrets", .get, .admin)
         case .setSecret: Route("/v1/secrets", .post, .admin)
         case .endSecret: Route("/v1/secrets", .delete, .admin)
@@ -285,6 +294,8 @@ package struct Refused: Error {
     package private(set) var allowed: String?
     /// The client is told that it may send a name and a password.
     package var asksForBasic = false
+    /// The value of `Retry-After`.
+    package var retrySeconds: UInt64?
 
     package init(_ status: HTTPStatus, _ detail: String) {
         self.status = status

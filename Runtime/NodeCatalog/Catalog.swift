@@ -2,7 +2,7 @@
 //
 // The node loop builds a fresh one whenever a register changes and posts it to every loop before
 // the change is acknowledged. It never changes after that, so loops read it without a lock. Secrets
-// are opened here and live in memory only.
+// are opened here and live in memory only. Only the meters of API keys change (KeyMeter.swift).
 
 package import Address
 package import Cluster
@@ -40,6 +40,8 @@ package struct KnownKey: Sendable {
     /// What it may do once the cluster's restore is accepted.
     package let asleep: KeyScopes
     package let isRevoked: Bool
+    package internal(set) var limits: KeyLimits = KeyLimits()
+    package internal(set) var meter: KeyMeter = KeyMeter()
 
     package init(
         tenant: TenantID,
@@ -100,6 +102,7 @@ struct TenantParts: Sendable {
     var streams: NameTable<KnownStream> = NameTable()
     var secrets: [String: [UInt8]] = [:]
     var linkSecretIDs: Set<UInt64> = []
+    var domains: TenantDomains?
     var look: PageLook?
     var retention: [Reason: Retention] = [:]
     var isErased: Bool = false
@@ -119,6 +122,8 @@ package final class KnownTenant: Sendable {
     package let secrets: [String: [UInt8]]
     /// The link secrets of which it has a key that was not retired by itself.
     package let linkSecretIDs: Set<UInt64>
+    /// Its own link URL and mail domain; nil if it never had any.
+    package let domains: TenantDomains?
     /// How its pages look; nil for as they come.
     package let look: PageLook?
     package let retention: [Reason: Retention]
@@ -134,6 +139,7 @@ package final class KnownTenant: Sendable {
         streams = parts.streams
         secrets = parts.secrets
         linkSecretIDs = parts.linkSecretIDs
+        domains = parts.domains
         look = parts.look
         retention = parts.retention
         isErased = parts.isErased
@@ -207,6 +213,10 @@ package final class Catalog: Sendable {
     package let sketchKey: SketchKey?
     /// Signs statements; nil until the cluster's secret is known.
     package let notary: Notary?
+    /// Every key that signs or has signed statements, the oldest first.
+    package let receiptKeys: [KnownReceiptKey]
+    /// When API keys expire, in milliseconds since 1970.
+    package let keyExpiries: [UInt64]
     /// The newest seal of the history; nil before the first.
     package let ledgerHead: LedgerHead?
     /// What links name the cluster by; 0 until its secret is known.
@@ -242,7 +252,13 @@ package final class Catalog: Sendable {
     ///   - signatories: say which count.
     ///   - file: opens the cluster secret, which opens the rest.
     ///   - opened: that secret, where a key that is gone has opened it before.
-    package init(_ signatories: Signatories, _ file: ClusterKeyFile, opened: ClusterSecret?) {
+    ///   - previous: the catalog that this one replaces, whose meters it takes over.
+    package init(
+        _ signatories: Signatories,
+        _ file: ClusterKeyFile,
+        opened: ClusterSecret?,
+        previous: Catalog? = nil
+    ) {
         let registers = signatories.believed
         let clusterKeys = ClusterKeys(file, registers)
         let secret = opened ?? clusterKeys.secret
@@ -263,12 +279,19 @@ package final class Catalog: Sendable {
         signers = signatories.roster?.admins
         linkSecrets = builder.linkSecrets
         tenants = builder.tenants.mapValues(KnownTenant.init)
-        keys = builder.keys
+        keys = builder.keys.mapValues { key in
+            var key: KnownKey = key
+            key.limits = builder.keyLimits[key.tenant]?[key.name] ?? KeyLimits()
+            if let earlier = previous?.keys[key.principal] { key.continueMeter(of: earlier) }
+            return key
+        }
+        keyExpiries = keys.values.compactMap(\.limits.expiresMillis)
         admins = builder.admins
         voters = builder.voters
         format = builder.format
         sketchKey = builder.sketchKey
-        notary = builder.notary
+        receiptKeys = builder.receiptKeys
+        notary = builder.receiptKeys.compactMap(\.notary).last
         ledgerHead = builder.ledgerHead
         clusterID = builder.clusterID
         sharedSecrets = builder.sharedSecrets
@@ -304,6 +327,11 @@ package final class Catalog: Sendable {
 
     package var allKeys: [KnownKey] {
         keys.values.sorted { ($0.tenant, $0.name) < ($1.tenant, $1.name) }
+    }
+
+    /// Visits the meter of every API key, revoked or not, with the key's principal.
+    package func forEachMeter(_ body: (UInt64, KeyMeter) -> Void) {
+        for (principal, key) in keys { body(principal, key.meter) }
     }
 
     /// The key whose text hashes to this, if it may be used.
@@ -369,7 +397,8 @@ package struct CatalogBuilder {
     var voters: VoterSet?
     var format: UInt16?
     var sketchKey: SketchKey?
-    var notary: Notary?
+    var receiptKeys: [KnownReceiptKey] = []
+    var keyLimits: [TenantID: [String: KeyLimits]] = [:]
     var ledgerHead: LedgerHead?
     var clusterID: UInt64 = 0
     var sharedSecrets: [String: [UInt8]] = [:]
@@ -380,6 +409,7 @@ package struct CatalogBuilder {
     var linkRoutes: [FunctionRoute] = []
     var bans: [KnownBan] = []
     private var sealedLinkSecrets: [Register] = []
+    private var sealedReceiptKeys: [Register] = []
     private var byRank: [[(register: Register, setting: Setting)]] = Array(
         repeating: [],
         count: 4
@@ -400,6 +430,11 @@ package struct CatalogBuilder {
         } catch { return reject(register) }
         switch setting {
         case .linkSecret: sealedLinkSecrets.append(register)
+        case .receiptKey: sealedReceiptKeys.append(register)
+        case .keyLimits(let tenant, let name, let limits):
+            keyLimits[tenant, default: [:]][name] = limits
+        case .domains: byRank[1].append((register, setting))
+        case .recoveryClaim: break
         case .voters(let set): voters = set
         case .format(let number): format = number
         case .admin(let publicKey, let hash, _):
@@ -446,7 +481,7 @@ package struct CatalogBuilder {
     mutating func build(_ secret: ClusterSecret) {
         linkSecrets = [KnownLinkSecret](sealedLinkSecrets, secret)
         sketchKey = SketchKey(bytes: secret.derivedKey("sketch-1"))
-        notary = Notary(secret)
+        receiptKeys = KnownReceiptKey.all(in: sealedReceiptKeys, secret)
         clusterID = CatalogBuilder.prefix(secret.derivedKey("cluster-id-1")) | 1
         for (register, setting) in byRank.joined() {
             do { try add(register, setting, secret) } catch { reject(register) }
@@ -473,6 +508,11 @@ package struct CatalogBuilder {
                     later: linkSecrets.dropFirst().map(\.secret)
                 )
             )
+        case .domains(let tenant, let publicURL, let mailDomain):
+            guard let domains = try? TenantDomains(publicURL: publicURL, mailDomain: mailDomain)
+            else { throw .malformed }
+            tenants[tenant]?.domains = domains
+        case .keyLimits, .receiptKey, .recoveryClaim: break
         case .stream(let tenant, let id, let name, let streamClass):
             let entry = KnownStream(
                 id: id,

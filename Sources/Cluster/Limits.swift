@@ -32,6 +32,8 @@ public enum Limits {
     public static let keyMillisEnd: UInt64 = 1 << 46
     /// Bytes of a charter: the register of ten voters with names and zones of 64 bytes.
     public static let charterBytes = 2_048
+    /// Bytes of a mail domain or of the base URL of links, which has at most 300.
+    static let domainBytes = 512
     /// Rounds of ballots end below this.
     public static let roundsEnd: UInt64 = 1 << 48
     /// Rounds that a ballot may lie above the highest that was seen: a week of two proposers that

@@ -6,6 +6,10 @@
 //     stream/T/S                           name | class u8
 //     topic/T/S/P                          name
 //     key/T/NAME                           hash 32 B | scopes u16 | what it deploys
+//     key-limits/T/NAME                    name | as in KeyLimits.swift
+//     domains/T                            base of its links | mail domain; empty for the node's
+//     receipt-key/PUBLICKEY                that key | created, milliseconds u64 | sealed seed
+//     recovery-claim/K                     as in RecoveryClaim.swift; final once withdrawn
 //     token-key/T/K                        created u64 seconds | sealed master
 //     admin/PUBLICKEY                      hash 32 B of the bearer text | name, but for the first
 //     cluster/secret                       sealed secret | admins beside the founder, if any
@@ -102,6 +106,14 @@ public enum Setting: Equatable, Sendable {
         scopes: KeyScopes,
         deploys: DeployRight? = nil
     )
+    /// When an API key expires, and its rate limit. Since format 4.
+    case keyLimits(TenantID, name: String, KeyLimits)
+    /// A tenant's own `public_url` and `mail_domain`; empty for the node's. Since format 4.
+    case domains(TenantID, publicURL: String, mailDomain: String)
+    /// A key that signs receipts, sealed under the cluster secret. Since format 4.
+    case receiptKey(publicKey: [UInt8], createdMillis: UInt64, sealed: [UInt8])
+    /// A request is about to name the next recovery key. Since format 4.
+    case recoveryClaim(RecoveryClaim)
     /// A master from which link-token keys are derived, sealed under the cluster secret.
     case tokenKey(TenantID, id: UInt32, createdSeconds: UInt64, sealedMaster: [UInt8])
     /// An admin, by public key and by the hash of the bearer text; the first key has no name.
@@ -161,6 +173,11 @@ public enum Setting: Equatable, Sendable {
                 "topic/" + hexText(tenant.raw) + "/" + hexText(stream.raw) + "/"
                     + hexText(topic.raw)
             case .key(let tenant, let name, _, _, _): "key/" + hexText(tenant.raw) + "/" + name
+            case .keyLimits(let tenant, let name, _):
+                "key-limits/" + hexText(tenant.raw) + "/" + name
+            case .domains(let tenant, _, _): "domains/" + hexText(tenant.raw)
+            case .receiptKey(let publicKey, _, _): "receipt-key/" + hexText(publicKey)
+            case .recoveryClaim(let claim): "recovery-claim/" + hexText(claim.id)
             case .tokenKey(let tenant, let id, _, _):
                 "token-key/" + hexText(tenant.raw) + "/" + hexText(id)
             case .admin(let publicKey, _, _): "admin/" + hexText(publicKey)
@@ -216,6 +233,19 @@ public enum Setting: Equatable, Sendable {
             out.append(bigEndian: scopes.rawValue)
             // A release that does not know it stops before.
             right?.encode(into: &out)
+        case .keyLimits(let tenant, let name, let limits):
+            out.append(bigEndian: tenant.raw)
+            out.append(field: Array(name.utf8))
+            limits.encode(into: &out)
+        case .domains(let tenant, let publicURL, let mailDomain):
+            out.append(bigEndian: tenant.raw)
+            out.append(field: Array(publicURL.utf8))
+            out.append(field: Array(mailDomain.utf8))
+        case .receiptKey(let publicKey, let createdMillis, let sealed):
+            out.append(field: publicKey)
+            out.append(bigEndian: createdMillis)
+            out.append(field: sealed)
+        case .recoveryClaim(let claim): claim.encode(into: &out)
         case .tokenKey(let tenant, let id, let createdSeconds, let master):
             out.append(bigEndian: tenant.raw)
             out.append(bigEndian: id)
@@ -319,6 +349,21 @@ public enum Setting: Equatable, Sendable {
             let scopes = KeyScopes(rawValue: try cursor.u16(bytes))
             let right = scopes.contains(.deploy) ? try DeployRight(bytes, at: &cursor) : nil
             self = .key(tenant, name: name, hash: hash, scopes: scopes, deploys: right)
+        case "key-limits":
+            let tenant = TenantID(raw: try cursor.u64(bytes))
+            let name = try cursor.name(bytes)
+            self = .keyLimits(tenant, name: name, try KeyLimits(bytes, at: &cursor))
+        case "domains":
+            let tenant = TenantID(raw: try cursor.u64(bytes))
+            let publicURL = try cursor.domain(bytes)
+            self = .domains(tenant, publicURL: publicURL, mailDomain: try cursor.domain(bytes))
+        case "receipt-key":
+            let publicKey = try cursor.secret(bytes)
+            let created = try cursor.u64(bytes, below: Limits.keyMillisEnd)
+            let sealed = try cursor.secret(bytes)
+            guard publicKey.count == 32 else { throw .malformed }
+            self = .receiptKey(publicKey: publicKey, createdMillis: created, sealed: sealed)
+        case "recovery-claim": self = .recoveryClaim(try RecoveryClaim(bytes, at: &cursor))
         case "token-key":
             let tenant = TenantID(raw: try cursor.u64(bytes))
             let id = try cursor.u32(bytes)
@@ -411,6 +456,11 @@ public enum Setting: Equatable, Sendable {
 extension ByteCursor {
     mutating func name(_ bytes: Span<UInt8>) throws(DecodeError) -> String {
         String(decoding: try field(bytes, limit: Limits.nameBytes), as: UTF8.self)
+    }
+
+    /// A host name, or the base URL of links.
+    mutating func domain(_ bytes: Span<UInt8>) throws(DecodeError) -> String {
+        String(decoding: try field(bytes, limit: Limits.domainBytes), as: UTF8.self)
     }
 
     /// Hashes, public keys and sealed secrets: all of them below 128 bytes.

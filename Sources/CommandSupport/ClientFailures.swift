@@ -11,7 +11,7 @@ extension Failure {
         case .notPermitted(let why): self.init(.notPermitted, why)
         case .malformedAnswer(let why): self.init(.internal, why)
         case .refused(let status, _, _):
-            self.init(status >= 500 ? .unreachable : .usage, error.description)
+            self.init(status >= 500 || status == 429 ? .unreachable : .usage, error.description)
         }
     }
 

@@ -71,6 +71,8 @@ public struct Opened: Sendable {
     public let registers: [Register]
     /// The member book as `keep` left it; nil if there is none that can be read.
     public let members: [UInt8]?
+    /// When each API key was last used, as `keep(keyUses:)` left it.
+    public let keyUses: [UInt8]?
     /// Where readers of the feed go on, as `keep(feedCuts:)` left it.
     public let feedCuts: [UInt8]?
     /// The feed has all that came after this local sequence.
@@ -286,6 +288,7 @@ public final class Store: Sendable {
             heldSet: checkpoint.held,
             registers: registers,
             members: members,
+            keyUses: try opening.state.keyUses(),
             feedCuts: try opening.state.feedCuts(),
             feedStart: try opening.state.feedStart(),
             lateConsents: checkpoint.late.map { LateConsent(dot: $0.key, key: $0.value) },
@@ -334,6 +337,9 @@ public final class Store: Sendable {
 
     /// Keeps the member book for the next life; nothing answers, and nothing waits for it.
     public func keep(members: [UInt8]) { handover.ask(.keep(members: members)) }
+
+    /// Keeps when each API key was last used; nothing answers, and nothing waits for it.
+    public func keep(keyUses: [UInt8]) { handover.ask(.keyUses(keyUses)) }
 
     /// Keeps a note of this life for the next one; nothing answers, and nothing waits for it.
     public func keep(_ note: LifeNote) { handover.ask(.note(note)) }

@@ -85,6 +85,8 @@ public struct ClusterSecret: Equatable, Sendable {
         case linkSecret = "quell-sealed-link-secret-1"
         /// A key that deploys functions.
         case deployKey = "quell-sealed-deploy-key-1"
+        /// The seed of a key that signs receipts.
+        case receiptKey = "quell-sealed-receipt-key-1"
     }
 
     /// A fresh secret: once, at bootstrap.

@@ -13,7 +13,8 @@ public struct ListUnsubscribe: Sendable {
     /// The whole value of List-Unsubscribe-Post.
     public static let postValue = "List-Unsubscribe=One-Click"
 
-    private let base: String
+    /// What links begin with, without a trailing slash.
+    public let base: String
     /// Whose mail the cluster reads; nil for none.
     public let mailDomain: String?
 
@@ -37,6 +38,16 @@ public struct ListUnsubscribe: Sendable {
         let fixed = LinkToken.characterCount + SealedMailbox.characterCount + 40
         let own = base.utf8.count + (mailDomain?.utf8.count ?? 0)
         precondition(fixed + own <= Limits.headerCharacters)
+    }
+
+    private init(base: String, mailDomain: String?) {
+        self.base = base
+        self.mailDomain = mailDomain
+    }
+
+    /// The same with another base or mail domain, each taken from a value that was validated.
+    public func replacing(base: ListUnsubscribe?, mailDomain: ListUnsubscribe?) -> ListUnsubscribe {
+        ListUnsubscribe(base: (base ?? self).base, mailDomain: (mailDomain ?? self).mailDomain)
     }
 
     /// The link of a token.

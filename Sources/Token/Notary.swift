@@ -3,8 +3,8 @@
 //     base64url({"alg":"EdDSA"}) . base64url(JSON) . base64url(Ed25519 of all before the last dot)
 //
 // That is a JSON Web Signature (RFC 7515, RFC 8037), so whoever distrusts our program checks it
-// with one of their own. The key comes from the cluster's secret: every node has it without being
-// told, and it outlives a new cluster key and a restore. It signs nothing else.
+// with one of their own. The first key is derived from the cluster's secret, and later ones are
+// random and stored as settings. All outlive a new cluster key and a restore.
 
 internal import Crypto
 import Suppression
@@ -23,19 +23,26 @@ public struct Notary: Sendable {
     private let printKey: SymmetricKey
 
     /// The notary of a cluster.
-    public init(_ secret: ClusterSecret) {
+    ///
+    /// - Parameters:
+    ///   - secret: the cluster's. Fingerprints depend on it alone, so a ledger outlives a rotation.
+    ///   - seed: of a later signing key; nil for the first.
+    public init(_ secret: ClusterSecret, seed: ClusterSecret? = nil) {
         printKey = SymmetricKey(data: secret.derivedKey("fact-print-1"))
         do {
             signing = try Curve25519.Signing.PrivateKey(
-                rawRepresentation: secret.derivedKey("statement-ed25519-1")
+                rawRepresentation: (seed ?? secret).derivedKey("statement-ed25519-1")
             )
         } catch {
             preconditionFailure("every 32 bytes are an Ed25519 seed: \(error)")
         }
     }
 
+    /// The public key.
+    public var publicKey: [UInt8] { Array(signing.publicKey.rawRepresentation) }
+
     /// The public key, as 64 hexadecimal digits.
-    public var publicText: String { hexText(Array(signing.publicKey.rawRepresentation)) }
+    public var publicText: String { hexText(publicKey) }
 
     /// A statement that says this JSON.
     public func signed(_ json: [UInt8]) -> String {
@@ -54,20 +61,21 @@ public struct Notary: Sendable {
     }
 }
 
-/// The public half of a cluster's notary.
+/// The public keys of a cluster's notary: one, and another after each rotation.
 public struct NotaryKey: Sendable {
-    private let bytes: [UInt8]
+    private let keys: [[UInt8]]
 
-    /// Reads 64 hexadecimal digits; nil for anything else.
+    /// Reads keys of 64 hexadecimal digits, separated by commas or blanks; nil for anything else.
     public init?(hex text: String) {
-        guard let bytes = bytesOfHex(text.utf8), bytes.count == 32 else { return nil }
-        self.bytes = bytes
+        let words = text.utf8.split { $0 == UInt8(ascii: ",") || $0 <= 0x20 }
+        keys = words.compactMap { bytesOfHex($0) }.filter { $0.count == 32 }
+        guard !keys.isEmpty, keys.count == words.count else { return nil }
     }
 
     /// What a statement says.
     ///
-    /// - Throws: `.malformed` for what is no statement, `.forged` for one that this key did not
-    ///   sign as it stands.
+    /// - Throws: `.malformed` for what is no statement, `.forged` for one that none of the keys
+    ///   signed as it stands.
     public func open(_ statement: [UInt8]) throws(TokenError) -> [UInt8] {
         let parts: [[UInt8]] = statement.split(
             separator: Notary.dot,
@@ -79,12 +87,11 @@ public struct NotaryKey: Sendable {
         guard let json = Base64URL.decode(body.span, limit: body.count),
             let signature = Base64URL.decode(tail.span), signature.count == 64
         else { throw .malformed }
-        let key: Curve25519.Signing.PublicKey
-        do { key = try Curve25519.Signing.PublicKey(rawRepresentation: bytes) } catch {
-            throw .forged
-        }
         let message: [UInt8] = Array(statement.dropLast(tail.count + 1))
-        guard key.isValidSignature(signature, for: message) else { throw .forged }
-        return json
+        for bytes in keys {
+            let key = try? Curve25519.Signing.PublicKey(rawRepresentation: bytes)
+            if key?.isValidSignature(signature, for: message) == true { return json }
+        }
+        throw .forged
     }
 }

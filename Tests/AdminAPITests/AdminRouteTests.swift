@@ -127,6 +127,12 @@ import Wire
         let now: UInt64 = Clock.bootNanoseconds()
         node.provenNanos = hasLease ? now : nil
         node.tick(atNanos: now + AdminAPI.Limits.keyChangeNanos)
+        if hasLease {
+            // The request has written its claim, and needs a lease that is newer than that.
+            #expect(node.deferred == nil && node.catalog.recoveryLocks.isEmpty)
+            node.provenNanos = Clock.bootNanoseconds()
+            node.tick(atNanos: now)
+        }
         #expect(node.deferred?.status == (hasLease ? 200 : 503))
         #expect(node.catalog.recoveryLocks.count == (hasLease ? 1 : 0))
     }

@@ -31,6 +31,10 @@ enum ImportTable {
         "Sources/Forwarding": platform.union([
             "CKafka", "Client", "CommandSupport", "Foundation", "Token",
         ]),
+        "Sources/SettingsFile": [
+            "Address", "Client", "Cluster", "CommandSupport", "Foundation", "NodeAPI",
+            "NodeCatalog", "NodeConfig", "Suppression", "Wire", "Yams",
+        ],
         "Sources/QuellClient": ["Client", "Foundation", "Synchronization"],
         "Runtime/ChildProcess": platform,
         "Runtime/EventLoop": platform.union(["CUV"]),
@@ -48,7 +52,8 @@ enum ImportTable {
         ],
         "Runtime/NodeCatalog": [
             "Address", "Cluster", "Foundation", "FunctionHost", "Glibc", "NodeAPI", "NodeConfig",
-            "Servers", "Storage", "Suppression", "Token", "UnsubscribeFunction", "Wire",
+            "Servers", "Storage", "Suppression", "Synchronization", "Token", "UnsubscribeFunction",
+            "Wire",
         ],
         "Runtime/FunctionProjects": [
             "Foundation", "FunctionHost", "FunctionKit", "NodeConfig", "Suppression", "Token",
@@ -81,7 +86,7 @@ enum ImportTable {
         "Sources/quell": platform.union([
             "ArgumentParser", "Backups", "BulkLists", "CCommit", "ChildProcess", "Client",
             "CommandSupport", "Forwarding", "Foundation", "FunctionProjects", "Node", "NodeCatalog",
-            "NodeConfig", "Serving", "Suppression", "Token",
+            "NodeConfig", "Serving", "SettingsFile", "Suppression", "Token",
         ]),
     ]
 

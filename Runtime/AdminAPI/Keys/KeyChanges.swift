@@ -21,6 +21,8 @@ struct PendingKeyChange {
     let admin: AdminKey
     /// A conflict may go by itself within a moment, and is tried again.
     let isPatient: Bool
+    /// Runs if the change is refused in the end.
+    let undo: (AdminService) -> Void
     let attempt: (AdminService) throws -> Void
 }
 
@@ -38,6 +40,7 @@ extension AdminService {
             if mayPass, !isLate {
                 pendingKeyChanges.append(one)
             } else {
+                one.undo(self)
                 listener.complete(one.exchange) { $0.refuse(refused) }
             }
         }
@@ -66,7 +69,8 @@ extension AdminService {
         _ exchange: Exchange,
         by admin: AdminKey,
         isPatient: Bool = false,
-        _ attempt: @escaping (AdminService) throws -> Void
+        undo: @escaping (AdminService) -> Void = { _ in },
+        attempt: @escaping (AdminService) throws -> Void
     ) throws(Refused) -> Disposition {
         guard pendingKeyChanges.count < Limits.keyChangesCount else {
             throw Refused(.unavailable, "Other key changes are waiting; try again.")
@@ -77,6 +81,7 @@ extension AdminService {
                 exchange: exchange,
                 admin: admin,
                 isPatient: isPatient,
+                undo: undo,
                 attempt: attempt
             )
         )
@@ -84,8 +89,8 @@ extension AdminService {
     }
 
     /// Refuses what a node of an older release would not follow.
-    func requireKeysFormat() throws(Refused) {
-        guard (catalog.format ?? 0) < Limits.keysFormat else { return }
+    func requireKeysFormat(_ format: UInt16 = Limits.keysFormat) throws(Refused) {
+        guard (catalog.format ?? 0) < format else { return }
         throw Refused(
             .conflict,
             "Nodes of an older release do not support this; run `quell upgrade finalize` first."

@@ -47,11 +47,17 @@ extension AdminService {
         let reply = AdminAnswer.object { $0.field("public_key", hexText(key)) }
         return try whenFresh(exchange, by: admin) { service in
             let register = try service.naming(key, signature, by: admin)
-            _ = try service.write([register], exchange, reply)
+            let isNamed = service.signatories.recoveryKeys.last == key
+            guard !isNamed, (service.catalog.format ?? 0) >= Limits.sharedServiceFormat else {
+                _ = try service.write([register], exchange, reply)
+                return
+            }
+            try service.claim(key, after: register.author, signature, by: admin, exchange, reply)
         }
     }
 
-    private func naming(_ key: [UInt8], _ signature: [UInt8]?, by admin: AdminKey) throws
+    /// The setting that makes this key the recovery key, if the right key has signed it.
+    func naming(_ key: [UInt8], _ signature: [UInt8]?, by admin: AdminKey) throws
         -> Register
     {
         let (keys, roots) = (signatories.recoveryKeys, signatories.roots)

@@ -193,6 +193,9 @@ extension AdminService {
             json.scopes(key.scopes)
             if let right = key.deploys { json.strings("functions", right.functions) }
             json.field("revoked", key.isRevoked)
+            json.limits(key.limits)
+            json.field("expired", key.expiry(at: self.now()) != nil)
+            json.moment("last_used", UInt64(key.meter.lastMinute) * 60_000)
         }
     }
 
@@ -231,19 +234,28 @@ extension AdminService {
             scopes: scopes,
             deploys: right
         )
+        let limits = try keyLimits(in: body, changing: KeyLimits())
+        // The limits come first, so that no node has the key without them.
+        var settings: [(Setting, final: Bool)] = [(setting, final: false)]
+        if limits != KeyLimits() {
+            try requireKeysFormat(Limits.sharedServiceFormat)
+            settings.insert((.keyLimits(tenant.id, name: name, limits), final: false), at: 0)
+        }
         let known = catalog.allKeys.first { $0.tenant == tenant.id && $0.name == name }
         if let known {
             let unsaid = unsaidKeys.answer(setting.registerName)
+            let (old, new) = (known.limits.expiresMillis ?? 0, limits.expiresMillis ?? 0)
             let isSame =
                 known.scopes == scopes && known.deploys?.functions == right?.functions
-                && !known.isRevoked
+                && !known.isRevoked && known.limits.rate == limits.rate
+                && max(old, new) - min(old, new) <= Limits.repeatedExpiryMillis
             guard let unsaid, isSame else {
                 throw Refused(
                     .conflict,
                     "A key with this name exists or existed; choose another name."
                 )
             }
-            return try confirm([setting.registerName], by: admin, exchange, unsaid)
+            return try confirm(settings.map(\.0.registerName), by: admin, exchange, unsaid)
         }
         var reply: [UInt8] = []
         reply.appendJSON { json in
@@ -253,14 +265,10 @@ extension AdminService {
             json.field("key", key.text)
             json.scopes(scopes)
             if let right { json.strings("functions", right.functions) }
+            json.limits(limits)
             json.endObject()
         }
-        return try set(
-            [(setting, final: false)],
-            by: admin,
-            exchange,
-            .key(reply, name: setting.registerName)
-        )
+        return try set(settings, by: admin, exchange, .key(reply, name: setting.registerName))
     }
 
     /// What a key of scope `deploy` may change; nil for every other one.

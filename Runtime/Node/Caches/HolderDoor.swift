@@ -48,7 +48,7 @@ final class HolderDoor: PeerService {
     private let doors: [LoopDoor]
     private var machine: Cache
     private var effects: [CacheEffect] = []
-    private var server: PeerServer?
+    private(set) var server: PeerServer?
     private var linked: [PeerLinkID: PeerIdentity] = [:]
     private var choice: HolderChoice
     private var failures = DialFailures()
@@ -312,6 +312,7 @@ final class HolderDoor: PeerService {
 
     func received(_ link: PeerLinkID, _ frame: Span<UInt8>) {
         guard linked[link] != nil else { return }
+        if PeerNotice.isNotice(frame) { return node.notices.received(frame, over: link) }
         do {
             take(try CacheMessage(decoding: frame), over: CacheLink(raw: link.raw))
         } catch {

@@ -123,6 +123,7 @@ final class NodeLoop: Turn {
     /// Hands over this node's suppressions if it is evicted.
     private(set) lazy var handover = HandoverSender(on: self)
     private(set) lazy var leaves: LeaveCoordinator = LeaveCoordinator(on: self)
+    private(set) lazy var notices: NoticeDriver = NoticeDriver(on: self)
     var progress: PeerProgress
     private let beganJoining: Bool
     private(set) lazy var joiner: JoinDriver = JoinDriver(on: self, isJoining: beganJoining)
@@ -200,6 +201,7 @@ final class NodeLoop: Turn {
             [unowned self] in heard($0)
         }
         peers.heardAside = { [unowned self] in state.heard($0, from: $1, peers) }
+        peers.heardNotice = { [unowned self] in notices.received($0, over: $1) }
         peers.takeHandover = { [unowned self] in takeHandover($0, from: $1) }
         let key = catalog.clusterKeys.links
         do {
@@ -547,7 +549,7 @@ final class NodeLoop: Turn {
     /// What is believed has changed, or the keys that open it.
     func renewCatalog() {
         let before = catalog
-        catalog = Catalog(signatories, keyDesk.file, opened: before.secret)
+        catalog = Catalog(signatories, keyDesk.file, opened: before.secret, previous: before)
         deploys.catalog = catalog
         view.adopt(catalog)
         // Before any loop or caller hears of the era.
@@ -663,6 +665,7 @@ final class NodeLoop: Turn {
         tickPeers()
         handover.tick()
         leaves.tick(now: now)
+        notices.tick(now: now, over: holders?.server ?? peers.server)
         let staleness = stalenessNanos(now: now)
         metrics.stalenessMillis.set(staleness.map { Int($0 / 1_000_000) } ?? -1)
         tryDisk(now: now)
@@ -712,6 +715,7 @@ final class NodeLoop: Turn {
     private func finish() {
         loop.turn = nil
         keepFeed()
+        notices.close()
         backups.close()
         witnesses.thread?.close()
         deploys.close()

@@ -76,7 +76,8 @@ extension NodeLoop {
         renewCatalog()
         // A restore without this would bring back a key that was retired.
         let isReplaced = !keys.isEmpty && keys != signatories.recoveryKeys
-        if isReplaced || roster != signatories.rosterRegister { backups.revoked() }
+        let isReceiptKey = register.name.starts(with: "receipt-key/".utf8)
+        if isReplaced || isReceiptKey || roster != signatories.rosterRegister { backups.revoked() }
     }
 
     /// Registers that a holder shows, on a cache node: judged together, as those of a disk are.

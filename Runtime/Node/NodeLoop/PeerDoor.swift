@@ -79,7 +79,7 @@ final class PeerDoor: PeerService {
     private let step: (Event) -> Void
     /// Who is there; nil before the node runs.
     let members: MemberDoor?
-    private var server: PeerServer?
+    private(set) var server: PeerServer?
     private var links: [NodeID: Linked] = [:]
     private var nodes: [PeerLinkID: NodeID] = [:]
     private var buffer: [UInt8] = []
@@ -89,6 +89,8 @@ final class PeerDoor: PeerService {
     private(set) var asideBytes = 0
     /// Takes such frames of peers.
     var heardAside: (Span<UInt8>, NodeID) -> Void = { _, _ in }
+    /// Takes the notices of members and cache nodes.
+    var heardNotice: (Span<UInt8>, PeerLinkID) -> Void = { _, _ in }
     /// Responds to a message of an evicted node; nil closes its connection.
     var takeHandover: (Message, NodeID) -> Message? = { _, _ in nil }
     /// Connections of evicted nodes. They are in neither `links` nor `nodes`, so nothing else is
@@ -330,6 +332,7 @@ final class PeerDoor: PeerService {
     }
 
     func received(_ link: PeerLinkID, _ frame: Span<UInt8>) {
+        if PeerNotice.isNotice(frame), handovers[link] == nil { return heardNotice(frame, link) }
         guard let node = nodes[link] else {
             if let node = handovers[link] { return answerHandover(frame, from: node, over: link) }
             return guests?.received(link, frame) ?? ()

@@ -109,6 +109,13 @@ extension AdminRoute: DescribedRoutes {
         case .tenants, .addTenant, .endTenant, .streams, .addStream, .endStream, .topics,
             .addTopic, .endTopic, .keys, .addKey, .endKey, .secrets, .setSecret, .endSecret:
             register
+        case .setKeyLimits: .setKeyLimits
+        case .domains: .domains
+        case .setDomains: .setDomains
+        case .checkup: .checkup
+        case .receiptKeys: .receiptKeys
+        case .addReceiptKey: .addReceiptKey
+        case .endReceiptKey: .endReceiptKey
         case .recovery, .changeRecovery, .backup, .backupPiece: copying
         case .linkKeys, .addLinkKey, .endLinkKey: linkKey
         case .adminKeys, .addAdminKey, .endAdminKey, .linkSecrets, .addLinkSecret, .endLinkSecret,
@@ -413,11 +420,17 @@ extension AdminRoute: DescribedRoutes {
             .adding(
                 .object(
                     ["tenant": .text, "name": .name, "scopes": .scopes],
-                    optional: ["functions": .list(.text)]
+                    optional: [
+                        "functions": .list(.text), "expires": Shape.time.orNull,
+                        "rate_limit": Shape.rateLimit.orNull,
+                    ]
                 ),
                 .object(
                     ["tenant": .text, "name": .text, "key": .text, "scopes": .scopes],
-                    optional: ["functions": .list(.text)]
+                    optional: [
+                        "functions": .list(.text), "expires": Shape.time.orNull,
+                        "rate_limit": Shape.text.orNull,
+                    ]
                 )
             )
         case .endKey:
@@ -446,7 +459,10 @@ extension AdminRoute: DescribedRoutes {
                 "keys",
                 of: tenant,
                 ["tenant": .text, "name": .text, "scopes": .list(.text), "revoked": .flag],
-                optional: ["functions": .list(.text)]
+                optional: [
+                    "functions": .list(.text), "expires": Shape.time.orNull, "expired": .flag,
+                    "rate_limit": Shape.text.orNull, "last_used": Shape.time.orNull,
+                ]
             )
         }
     }

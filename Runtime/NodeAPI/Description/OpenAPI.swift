@@ -223,7 +223,7 @@ extension Operation {
         switch access {
         case .anybody, .link: break
         case .key, .staging, .viewing, .deploying, .deployer:
-            all += [.unauthorized, .forbidden, .unavailable]
+            all += [.unauthorized, .forbidden, .tooManyRequests, .unavailable]
         case .admin: all += [.unauthorized, .unavailable]
         }
         all.append(.contentTooLarge)

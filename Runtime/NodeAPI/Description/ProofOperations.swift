@@ -6,7 +6,7 @@ import Wire
 extension Operation {
     static let proof = Operation(
         "Get the public key for signed statements, and the latest ledger checkpoint.",
-        answer: .object(["key": .digest, "statement": .text])
+        answer: .object(["key": .digest, "keys": .list(.digest), "statement": .text])
     )
 
     static let report = Operation(

@@ -249,7 +249,7 @@ final class FeedService {
     /// The tenant of somebody who follows; nil once it is deleted, or the key may not follow any
     /// more.
     func tenant(of one: Follower) -> KnownTenant? {
-        guard let key = worker.catalog.key(principal: one.principal), key.scopes.contains(.changes),
+        guard let key = worker.unexpiredKey(one.principal), key.scopes.contains(.changes),
             let tenant = worker.catalog.tenant(one.tenant), !tenant.isDeleted
         else { return nil }
         return tenant

@@ -186,6 +186,7 @@ extension PublicService {
         worker.view.memory().filter.prefetch(recipient)
         // Read after the request's last byte: this is the `now` that the lease is held against.
         let asked: Instant = worker.now()
+        guard asker.key.refusal(at: asked) == nil else { return nil }
         let query: Query = Query(Person(tenant: asker.tenant.id, recipient: recipient), place)
         let verdict: Verdict = checks.verdict(query, by: asker.sender, now: asked)
         worker.metrics.checkAnswer.record(nanoseconds: Clock.bootNanoseconds() - asked.bootNanos)

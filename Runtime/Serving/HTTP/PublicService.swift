@@ -47,6 +47,8 @@ final class PublicService: HTTPService {
     var plain: PlainChecks
     /// The principal of the API key behind each import and job.
     var requestKeys: [Exchange: UInt64] = [:]
+    /// Until when expired keys have had their running requests stopped.
+    var expiriesCheckedMillis: UInt64 = 0
     /// The last response to `GET /v1/proof`.
     var introduction: Introduction?
 
@@ -69,6 +71,7 @@ final class PublicService: HTTPService {
     func settingsChanged() {
         recognised.removeAll()
         plain.forget()
+        introduction = nil
         stopRevokedRequests()
     }
 
@@ -144,6 +147,7 @@ final class PublicService: HTTPService {
             guard case (.imports, let asker?) = try admitted(head, bytes) else {
                 throw Refused.noPath
             }
+            if let refusal = asker.key.refusal(at: worker.now()) { throw refusal.refused }
             defer { remember(asker.key, for: exchange) }
             return try imports.beginImport(Call(head, bytes), by: asker, exchange, into: &answer)
         } catch let refused as Refused {
@@ -182,6 +186,7 @@ final class PublicService: HTTPService {
         if let plain = plainCheck(head, bytes, exchange, into: &answer) { return plain }
         do {
             let (route, asker) = try admitted(head, bytes)
+            if let refusal = asker?.key.refusal(at: worker.now()) { throw refusal.refused }
             defer { if let asker { remember(asker.key, for: exchange) } }
             let call = Call(head, bytes)
             if route == .function {
@@ -372,9 +377,18 @@ final class PublicService: HTTPService {
         do { return try recognise(text) } catch { return nil }
     }
 
+    /// Whose key this is, unless it has expired.
+    private func recognise(_ text: [UInt8]) throws(Refused) -> RecognisedKey {
+        let asker = try find(text)
+        if asker.key.limits.expiresMillis != nil, let expiry = asker.key.expiry(at: worker.now()) {
+            throw expiry.refused
+        }
+        return asker
+    }
+
     /// Whose key this is. A worker presents one key for ever, and hashing it costs a third of a
     /// check; so the last few are remembered until the catalog changes.
-    private func recognise(_ text: [UInt8]) throws(Refused) -> RecognisedKey {
+    private func find(_ text: [UInt8]) throws(Refused) -> RecognisedKey {
         for known in recognised where constantTimeEqual(known.text, text) { return known }
         guard let presented = ApiKey(text: text.span),
             let key = worker.catalog.key(hash: presented.hash),

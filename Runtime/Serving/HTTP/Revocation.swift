@@ -1,10 +1,12 @@
-// Stops the requests that an API key has open when the key is revoked or its tenant is deleted.
+// Stops the requests that an API key has open when the key is revoked or expires, or its tenant is
+// deleted.
 //
 // A key is checked when a request starts, but an import, an export or a RESP session can stay open
 // for hours. So each worker thread checks their keys again whenever the settings change. This also
 // reaches requests that are waiting for a slow client. Writes that were already sent to the log
 // are not taken back.
 
+import Cluster
 import NodeAPI
 import NodeCatalog
 import NodeShared
@@ -21,6 +23,20 @@ extension PublicService {
     /// Forgets the keys of requests that have finished.
     func forgetFinishedRequests() {
         requestKeys = requestKeys.filter { isRunning($0.key) }
+    }
+
+    /// Stops the requests of keys that have just expired. The other running requests are uses.
+    func reviewRunningRequests() {
+        let now: Instant = worker.now()
+        let since: UInt64 = expiriesCheckedMillis
+        expiriesCheckedMillis = now.wallMillis
+        if worker.catalog.keyExpiries.contains(where: { $0 > since && $0 <= now.wallMillis }) {
+            stopRevokedRequests()
+        }
+        let readers: [UInt64] = feed.followers.readers.values.map(\.principal)
+        for principal in Set(requestKeys.values).union(readers) {
+            worker.unexpiredKey(principal)?.meter.noteUse(at: now)
+        }
     }
 
     /// Stops everything that was opened with a key that is no longer valid.
@@ -47,7 +63,7 @@ extension PublicService {
     }
 
     private func isValid(_ principal: UInt64) -> Bool {
-        worker.catalog.key(principal: principal).flatMap { worker.catalog.tenant($0.tenant) }?
+        worker.unexpiredKey(principal).flatMap { worker.catalog.tenant($0.tenant) }?
             .isDeleted == false
     }
 
@@ -55,8 +71,16 @@ extension PublicService {
     private func stopRevoked(_ exchange: Exchange, hasBegun: Bool) {
         guard !hasBegun else { return worker.abortHTTP(exchange, hasBegun: true) }
         let detail: String =
-            "This API key was revoked, or its tenant deleted, while the request was running. "
-            + "What the request had already stored remains."
+            "This API key was revoked or expired, or its tenant was deleted, while the request was "
+            + "running. What the request had already stored remains."
         worker.completeHTTP(exchange) { $0.refuse(Refused(.unauthorized, detail)) }
+    }
+}
+
+extension WorkerContext {
+    /// The key of a running request, unless it was revoked or has expired since.
+    func unexpiredKey(_ principal: UInt64) -> KnownKey? {
+        guard let key = catalog.key(principal: principal) else { return nil }
+        return key.limits.expiresMillis == nil || key.expiry(at: now()) == nil ? key : nil
     }
 }

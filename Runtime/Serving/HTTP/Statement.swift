@@ -81,6 +81,12 @@ extension PublicService {
         answer.json { json in
             json.beginObject()
             json.field("key", told.key)
+            json.key("keys")
+            json.beginArray()
+            for key in worker.catalog.receiptKeys.reversed() where key.notary != nil {
+                json.string(hexText(key.publicKey))
+            }
+            json.endArray()
             json.field("statement", told.statement)
             json.endObject()
         }

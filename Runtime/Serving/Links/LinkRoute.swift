@@ -30,24 +30,31 @@ struct AddressRoutes {
         )
         let addresses = try body.addresses()
         let refs = try worker.refs(body, count: addresses.count)
+        let headers = worker.listUnsubscribe(of: tenant)
         guard addresses.count > Limits.linksPerTurnCount else {
-            let made = try worker.messages(for: addresses[...], refs, of: tenant, scope)
-            answer.links(made, worker.config.listUnsubscribe, tenant.listName(scope))
+            let made = try worker.messages(for: addresses[...], refs, of: tenant, scope, headers)
+            answer.links(made, headers, tenant.listName(scope))
             return .answered
         }
         guard jobs.hasRoom(for: tenant.id, into: &answer) else { return .answered }
-        jobs[exchange] = LinksJob(exchange, addresses, refs, of: tenant.id, scope)
+        jobs[exchange] = LinksJob(exchange, addresses, refs, of: tenant.id, scope, headers)
         return .later
     }
 }
 
 extension WorkerContext {
+    /// Makes a tenant's links and headers, under its own domains if it has any.
+    func listUnsubscribe(of tenant: KnownTenant) -> ListUnsubscribe {
+        tenant.domains?.headers(over: config.listUnsubscribe) ?? config.listUnsubscribe
+    }
+
     /// What each address gets; the slice's indices are those of the request.
     fileprivate func messages(
         for addresses: ArraySlice<String>,
         _ refs: [[UInt8]]?,
         of tenant: KnownTenant,
-        _ scope: Scope
+        _ scope: Scope,
+        _ headers: ListUnsubscribe
     ) throws -> [SealedMessage] {
         let millis = now().wallMillis
         return try zip(addresses.indices, addresses).map { index, address in
@@ -58,7 +65,7 @@ extension WorkerContext {
             let person = Person(tenant: tenant.id, recipient: recipient)
             return try tenant.ring.seal(
                 LinkClaims(person: person, scope: scope, ref: refs?[index] ?? []),
-                hasMail: config.listUnsubscribe.mailDomain != nil,
+                hasMail: headers.mailDomain != nil,
                 nowMillis: millis
             )
         }
@@ -74,6 +81,7 @@ private final class LinksJob: Job {
     private let addresses: [String]
     private let refs: [[UInt8]]?
     private let scope: Scope
+    private let headers: ListUnsubscribe
     private var made: [SealedMessage] = []
 
     init(
@@ -81,13 +89,15 @@ private final class LinksJob: Job {
         _ addresses: [String],
         _ refs: [[UInt8]]?,
         of tenant: TenantID,
-        _ scope: Scope
+        _ scope: Scope,
+        _ headers: ListUnsubscribe
     ) {
         self.exchange = exchange
         self.addresses = addresses
         self.refs = refs
         self.tenant = tenant
         self.scope = scope
+        self.headers = headers
         made.reserveCapacity(addresses.count)
     }
 
@@ -97,11 +107,11 @@ private final class LinksJob: Job {
                 throw Refused(.unauthorized, "The tenant was deleted.")
             }
             let piece = addresses[made.count...].prefix(Limits.linksPerTurnCount)
-            made += try worker.messages(for: piece, refs, of: tenant, scope)
+            made += try worker.messages(for: piece, refs, of: tenant, scope, headers)
             guard made.count == addresses.count else { return false }
             let name = tenant.listName(scope)
             worker.completeHTTP(exchange) {
-                $0.links(self.made, worker.config.listUnsubscribe, name)
+                $0.links(self.made, self.headers, name)
             }
         } catch let refused as Refused {
             worker.completeHTTP(exchange) { $0.refuse(refused) }

@@ -11,6 +11,7 @@ enum RESPDenied: Error, CaseIterable {
     case setName, keyName, stream, topic, member, members, state
     case feed, noFeed, followers
     case revoked, mayNotCheck, mayNotSuppress, mayNotLift, mayNotFollow
+    case expired, limited
     case stale
 
     /// The error, its code first.
@@ -27,6 +28,8 @@ enum RESPDenied: Error, CaseIterable {
         case .noFeed: "REFUSED a cache node has no change feed; use a node that holds all data"
         case .followers: "REFUSED too many change feed readers on this thread; try another node"
         case .revoked: "NOAUTH this key was revoked"
+        case .expired: "NOAUTH this key has expired"
+        case .limited: "LIMITED this key is over its rate limit; send the command again later"
         case .mayNotCheck: "NOPERM this key lacks the scope check"
         case .mayNotSuppress: "NOPERM this key lacks the scope suppress"
         case .mayNotFollow: "NOPERM this key lacks the scope changes"

@@ -61,8 +61,9 @@ final class RESPCommands: RESPService {
         guard let presented = ApiKey(text: key),
             let known = worker.catalog.key(hash: presented.hash),
             let tenant = worker.catalog.tenant(known.tenant), !tenant.isDeleted,
-            isNamed(tenant, user) || isNobody(user)
+            isNamed(tenant, user) || isNobody(user), known.expiry(at: worker.now()) == nil
         else { return nil }
+        known.meter.noteUse(at: worker.now())
         return CatalogBuilder.prefix(known.hash)
     }
 
@@ -97,6 +98,13 @@ final class RESPCommands: RESPService {
             for _ in batch.commands { replies.error(RESPDenied.revoked.text) }
             return .answered
         }
+        // Read after the requests' last byte: the `now` that the lease is held against.
+        let asked = worker.now()
+        if let refusal = key.refusal(of: batch.commands.count, at: asked) {
+            let denied: RESPDenied = if case .expired = refusal { .expired } else { .limited }
+            for _ in batch.commands { replies.error(denied.text) }
+            return .answered
+        }
         if batch.isFeed {
             return feed.followRESP(batch, bytes, tenant, key, exchange, into: &replies)
         }
@@ -107,8 +115,6 @@ final class RESPCommands: RESPService {
             for _ in batch.commands { replies.error(RESPDenied.mayNotCheck.text) }
             return .answered
         }
-        // Read after the requests' last byte: the `now` that the lease is held against.
-        let asked = worker.now()
         // Moved out and back: fields of this object would be checked for exclusive access at every
         // address, 10 % of the time of a check.
         var run = PreparedChecks()

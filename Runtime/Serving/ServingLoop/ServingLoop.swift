@@ -270,6 +270,7 @@ final class ServingLoop: Turn {
         http.checks.refuseUncounted(now: now)
         inbound.refuseOverdueMails(now: now)
         http.forgetFinishedRequests()
+        http.reviewRunningRequests()
         http.jobs.refuseOverdue(now: now)
         if lastTurnNanos > 0 {
             let due = lastTurnNanos + Limits.overdueSweepMillis * 1_000_000

@@ -78,6 +78,14 @@ public struct KeyRow: Sendable {
     public let scopes: [String]
     /// Ended for ever.
     public let isRevoked: Bool
+    /// When it expires, RFC 3339; nil for never.
+    public let expires: String?
+    /// That time has passed.
+    public let isExpired: Bool
+    /// Such as `100/s`; nil for no limit.
+    public let rateLimit: String?
+    /// The minute of its last use on any node, RFC 3339; nil if none is recorded.
+    public let lastUsed: String?
 
     init?(_ json: JSONValue) {
         guard let name = json["name"]?.string, let scopes = json["scopes"]?.array,
@@ -86,6 +94,10 @@ public struct KeyRow: Sendable {
         self.name = name
         self.scopes = scopes.compactMap(\.string)
         self.isRevoked = isRevoked
+        expires = json["expires"]?.string
+        isExpired = json["expired"]?.bool ?? false
+        rateLimit = json["rate_limit"]?.string
+        lastUsed = json["last_used"]?.string
     }
 }
 
@@ -256,18 +268,25 @@ extension QuellClient {
 
     /// Makes an API key; its text is in this answer and nowhere else.
     ///
-    /// - Parameter functions: what a key of scope `deploy` may change.
+    /// `functions` are what a key of scope `deploy` may change. `expires` is an RFC 3339 time, and
+    /// `rateLimit` is like `100/s`.
     public func addKey(
         tenant: String,
         name: String,
         scopes: [String],
-        functions: [String] = []
+        functions: [String] = [],
+        expires: String? = nil,
+        rateLimit: String? = nil
     ) throws(ClientError) -> MintedKey {
+        // A node of an earlier release would ignore the limits and report success.
+        if expires != nil || rateLimit != nil { try requireFormat4(for: "API key limits") }
         var request = Request(post: "/v1/keys") { json in
             json.field("tenant", tenant)
             json.field("name", name)
             json.strings("scopes", scopes[...])
             if !functions.isEmpty { json.strings("functions", functions[...]) }
+            if let expires { json.field("expires", expires) }
+            if let rateLimit { json.field("rate_limit", rateLimit) }
         }
         request.isRepeatable = false
         let json = try ask(request)

@@ -19,6 +19,13 @@ extension Checkpoint {
         try transaction.commit()
     }
 
+    /// Keeps when each API key was last used; the store does not read the bytes.
+    func keep(keyUses: [UInt8]) throws(StorageError) {
+        let transaction = try WriteTransaction(environment)
+        try transaction.put(Record(key: MetaName.keyUses.key, value: keyUses), in: tables.meta)
+        try transaction.commit()
+    }
+
     /// Keeps the note of this life.
     func keep(_ note: LifeNote) throws(StorageError) {
         var value: [UInt8] = []
@@ -114,6 +121,14 @@ extension StateFile {
         let transaction = try WriteTransaction(environment)
         guard let key = try transaction.sketchKey(in: tables.meta) else { return nil }
         return (key, try transaction.digest(in: tables.meta))
+    }
+
+    /// What `keep(keyUses:)` left; nil if there is nothing that can be read.
+    func keyUses() throws(StorageError) -> [UInt8]? {
+        var buffer = Unsealed()
+        let key = MetaName.keyUses.key
+        let found = try Snapshot(environment).read(key, in: tables.meta, into: &buffer)
+        return found == .intact ? buffer.value : nil
     }
 
     /// The member book as it was kept last; nil if there is none, or it is damaged: a node finds

@@ -115,6 +115,7 @@ struct Checkpointer {
         case .keep(let members): try checkpoint.keep(members: members)
         case .note(let note): try checkpoint.keep(note)
         case .cuts(let bytes): try checkpoint.keep(cuts: bytes)
+        case .keyUses(let bytes): try checkpoint.keep(keyUses: bytes)
         case .trimFeed(let last):
             if try checkpoint.trimFeed(through: last) { handover.putBack(errand) }
         case .history(let change): if let event = try change.run(state) { outlet.send(event) }

@@ -1,7 +1,7 @@
 // The table `meta` of each environment: who this directory is and how far it got.
 //
 //     name (ASCII)  ->  number u64 | checksum        (`restored`, `born`: text | checksum;
-//                             `own_*`, `members`, `last_note`,
+//                             `own_*`, `members`, `last_note`, `key_uses`,
 //                             `feed_late`, `feed_cuts`: bytes | checksum)
 //
 // Both environments carry store id, node id and epoch, so that each can tell whether the other is
@@ -53,6 +53,8 @@ enum MetaName: String {
     case filling
     /// State only: the member book, bytes of the shell's.
     case members
+    /// State only: when each API key was last used, bytes of the shell's. Since format 4.
+    case keyUses = "key_uses"
     /// State only: the feed has what came after this number.
     case feedStart = "feed_start"
     /// State only: the feed has what came up to here.

@@ -78,6 +78,8 @@ final class Handover: Sendable {
         case note(LifeNote)
         /// Keep where readers of the feed go on.
         case cuts([UInt8])
+        /// Keep when each API key was last used.
+        case keyUses([UInt8])
         /// Forget what the feed has up to here.
         case trimFeed(UInt64)
         /// Begin to fill a filter.
@@ -103,7 +105,7 @@ final class Handover: Sendable {
             case (.forgetDamage, .forgetDamage), (.joined, .joined), (.raise, .raise),
                 (.suspect, .suspect), (.audit, .audit), (.adopt, .adopt), (.keep, .keep),
                 (.note, .note), (.cuts, .cuts), (.trimFeed, .trimFeed), (.fill, .fill),
-                (.expire, .expire), (.erase, .erase):
+                (.expire, .expire), (.erase, .erase), (.keyUses, .keyUses):
                 true
             default: false
             }

@@ -1,4 +1,4 @@
-// `quell verify` and `quell proof`: statements are checked with a public key, and nothing else.
+// `quell verify`: statements are checked with a public key, and nothing else.
 
 import ArgumentParser
 import Client
@@ -26,7 +26,7 @@ struct Verify: ParsableCommand {
 
     @Argument(help: "File with signed statements, one per line; - reads standard input.")
     var file: String
-    @Option(name: .long, help: "The cluster's public key, from `quell proof`.")
+    @Option(name: .long, help: "The cluster's public keys, as `quell proof` prints them.")
     var key: String
     @Option(
         name: .long,
@@ -43,7 +43,7 @@ struct Verify: ParsableCommand {
         guard let key = NotaryKey(hex: key) else {
             throw Failure(
                 .usage,
-                "--key: write the 64 hexadecimal digits that `quell proof` prints"
+                "--key: write the 64 hexadecimal digits of each key, as `quell proof` prints them"
             )
         }
         let bytes: [UInt8] =
@@ -86,32 +86,6 @@ struct Verify: ParsableCommand {
             "\(directory) matches the signed statements up to checkpoint "
                 + "\(heads.map(\.number).max() ?? 0)"
         )
-    }
-}
-
-struct ProofVerb: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "proof",
-        abstract: "Print the public key that verifies the cluster's signed statements.",
-        discussion: "EXAMPLE\n  quell proof\n  quell proof --head > head.txt"
-    )
-
-    @Flag(name: .long, help: "Print a signed statement of the latest ledger checkpoint instead.")
-    var head: Bool = false
-    @OptionGroup var target: Target
-    @Flag(name: .long, help: "Print the result as JSON.")
-    var json = false
-
-    func run() throws {
-        let proof = try target.publicDoors().call { client throws(ClientError) in
-            try client.proof()
-        }
-        if json {
-            return print(
-                JSONText.object([("key", .text(proof.key)), ("statement", .text(proof.statement))])
-            )
-        }
-        print(head ? proof.statement : proof.key)
     }
 }
 

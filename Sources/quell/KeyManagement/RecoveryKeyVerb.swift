@@ -15,7 +15,8 @@ struct RecoveryKeyVerb: ParsableCommand {
         discussion: """
             The current recovery key must sign its successor, so an admin key alone cannot change \
             who can read backups. Each backup can be decrypted only with the key that was current \
-            when it was made; keep old keys as long as their backups.
+            when it was made; keep old keys as long as their backups. If several keys are added at \
+            the same time, only one command succeeds.
 
             EXAMPLE
               quell recovery-key add next --recovery-key recovery.key

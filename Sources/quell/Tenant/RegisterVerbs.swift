@@ -47,8 +47,8 @@ private func mark(_ isDeleted: Bool) -> String { isDeleted ? "\tdeleted" : "" }
 struct TenantVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "tenant",
-        abstract: "Add, list or delete tenants.",
-        subcommands: [Add.self, List.self, Remove.self]
+        abstract: "Add, list or delete tenants, and set their domains.",
+        subcommands: [Add.self, List.self, Domains.self, Remove.self]
     )
 
     struct Add: ParsableCommand {

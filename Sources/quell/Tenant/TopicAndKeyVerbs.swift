@@ -73,8 +73,8 @@ struct TopicVerb: ParsableCommand {
 struct KeyVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "key",
-        abstract: "Add, list or revoke API keys.",
-        subcommands: [Add.self, List.self, Remove.self]
+        abstract: "Add, list, limit or revoke API keys.",
+        subcommands: [Add.self, List.self, SetLimits.self, Remove.self]
     )
 
     struct Add: ParsableCommand {
@@ -83,6 +83,7 @@ struct KeyVerb: ParsableCommand {
             discussion: """
                 EXAMPLE
                   quell key add worker --scopes check,link
+                  quell key add partner --scopes check --expires 90d --rate-limit 100/s
                   quell key add ci --scopes deploy --functions greet
                 """
         )
@@ -103,6 +104,7 @@ struct KeyVerb: ParsableCommand {
                 """
         )
         var functions: String?
+        @OptionGroup var limits: KeyLimitOptions
         @OptionGroup var options: TenantOptions
 
         func run() throws {
@@ -113,7 +115,9 @@ struct KeyVerb: ParsableCommand {
                     tenant: tenant,
                     name: name,
                     scopes: words,
-                    functions: functions?.split(separator: ",").map(String.init) ?? []
+                    functions: functions?.split(separator: ",").map(String.init) ?? [],
+                    expires: limits.time,
+                    rateLimit: limits.rate
                 )
             }
             print(options.register.json ? made.json : made.key)
@@ -122,7 +126,7 @@ struct KeyVerb: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the names and scopes of API keys."
+            abstract: "List API keys with their scopes, last use and limits."
         )
         @OptionGroup var options: TenantOptions
 
@@ -131,10 +135,7 @@ struct KeyVerb: ParsableCommand {
             let rows = try options.register.call { client throws(ClientError) in
                 try client.keys(tenant: tenant)
             }
-            options.register.list(rows) {
-                let scopes = $0.scopes.joined(separator: ",")
-                return "\($0.name)\t\(scopes)\($0.isRevoked ? "\trevoked" : "")"
-            }
+            options.register.list(rows, \.line)
         }
     }
 

@@ -35,6 +35,7 @@ struct FuzzTarget: Sendable, CustomStringConvertible {
         FuzzTarget(name: "peer", finding: FuzzPeer.messages),
         FuzzTarget(name: "register", finding: FuzzPeer.register),
         FuzzTarget(name: "member", finding: FuzzPeer.packets),
+        FuzzTarget(name: "notice", finding: FuzzNotice.finding),
         FuzzTarget(name: "log", finding: FuzzLog.finding),
         FuzzTarget(name: "cache", finding: FuzzCache.messages),
         FuzzTarget(name: "state", finding: FuzzState.finding),

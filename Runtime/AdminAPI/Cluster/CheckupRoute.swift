@@ -1,0 +1,54 @@
+// GET /v1/doctor: the facts about nodes, tenants and API keys that `quell doctor` judges.
+
+import Cluster
+import NodeAPI
+import NodeCatalog
+import NodeConfig
+import Suppression
+import Wire
+
+extension AdminService {
+    func checkup(into answer: inout HTTPAnswer) {
+        let tenants: [KnownTenant] = catalog.allTenants.filter { !$0.isDeleted }
+        let millis: UInt64 = now().wallMillis
+        answer.json { json in
+            json.beginObject()
+            json.key("nodes")
+            json.beginArray()
+            for profile in profiles.isEmpty ? [config.profile] : profiles {
+                json.beginObject()
+                json.field("name", profile.name)
+                json.field("public_url", profile.publicURL)
+                json.field("admin_exposed", profile.isAdminExposed)
+                json.field("backups_on_data_disk", profile.hasBackupsOnDataDisk)
+                json.endObject()
+            }
+            json.endArray()
+            json.key("tenants")
+            json.beginArray()
+            for tenant in tenants {
+                guard let url = tenant.domains?.publicURL, !url.isEmpty else { continue }
+                json.beginObject()
+                json.field("name", String(decoding: tenant.name, as: UTF8.self))
+                json.field("public_url", url)
+                json.endObject()
+            }
+            json.endArray()
+            json.key("expiring_keys")
+            json.beginArray()
+            for key in catalog.allKeys where !key.isRevoked {
+                guard let expiry = key.limits.expiresMillis, expiry > millis,
+                    expiry - millis < Limits.expiryWarningMillis,
+                    let tenant = catalog.tenant(key.tenant), !tenant.isDeleted
+                else { continue }
+                json.beginObject()
+                json.field("tenant", String(decoding: tenant.name, as: UTF8.self))
+                json.field("name", key.name)
+                json.moment("expires", expiry)
+                json.endObject()
+            }
+            json.endArray()
+            json.endObject()
+        }
+    }
+}

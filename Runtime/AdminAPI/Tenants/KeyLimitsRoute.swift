@@ -1,0 +1,76 @@
+// /v1/key-limits: when an API key expires, and its rate limit.
+//
+//     POST {"tenant","name","expires","rate_limit"}     null clears a value, an omitted one is kept
+
+import Cluster
+import NodeAPI
+import NodeCatalog
+import Servers
+import Suppression
+import Token
+import Wire
+
+extension AdminService {
+    func setKeyLimits(_ call: Call, by admin: AdminKey, _ exchange: Exchange) throws -> Disposition
+    {
+        let body: JSONValue = try call.json()
+        try body.refuseOthers(than: ["tenant", "name", "expires", "rate_limit"])
+        try requireKeysFormat(Limits.sharedServiceFormat)
+        // A change that builds on older limits could lose against the newer ones.
+        return try whenFresh(exchange, by: admin) { try $0.writeLimits(body, by: admin, exchange) }
+    }
+
+    private func writeLimits(_ body: JSONValue, by admin: AdminKey, _ exchange: Exchange) throws {
+        let tenantName: String = try body.required("tenant")
+        let tenant: KnownTenant = try tenant(named: tenantName)
+        let name: String = try body.required("name")
+        guard let key = catalog.allKeys.first(where: { $0.tenant == tenant.id && $0.name == name })
+        else { throw Refused(.notFound, "Unknown key; `quell key list` shows them.") }
+        guard !key.isRevoked else { throw Refused(.conflict, "This key was revoked.") }
+        let limits: KeyLimits = try keyLimits(in: body, changing: key.limits)
+        let reply = AdminAnswer.object { json in
+            json.field("tenant", tenantName)
+            json.field("name", name)
+            json.limits(limits)
+        }
+        let setting = Setting.keyLimits(tenant.id, name: name, limits)
+        _ = try set([(setting, final: false)], by: admin, exchange, reply)
+    }
+
+    /// The limits after the changes that a request asks for.
+    func keyLimits(in body: JSONValue, changing before: KeyLimits) throws -> KeyLimits {
+        var limits: KeyLimits = before
+        if body["expires"] != nil {
+            limits.expiresMillis = try body.optional("expires").map { text in
+                guard let millis = Timestamp.parse(text), millis > now().wallMillis else {
+                    throw Refused(
+                        .badRequest,
+                        "`expires` must be a time in the future, like 2031-01-31T00:00:00Z."
+                    )
+                }
+                return millis
+            }
+        }
+        if body["rate_limit"] != nil {
+            limits.rate = try body.optional("rate_limit").map { text in
+                guard let rate = RateLimit(text: text) else {
+                    throw Refused(
+                        .badRequest,
+                        "`rate_limit` must be like 100/s, 600/m or 1000/h, with 1 to "
+                            + "\(RateLimit.counts.upperBound) requests."
+                    )
+                }
+                return rate
+            }
+        }
+        return limits
+    }
+}
+
+extension JSONWriter {
+    /// The members `expires` and `rate_limit`.
+    mutating func limits(_ limits: KeyLimits) {
+        moment("expires", limits.expiresMillis ?? 0)
+        field("rate_limit", limits.rate?.text)
+    }
+}

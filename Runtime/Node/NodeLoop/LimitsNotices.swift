@@ -1,0 +1,12 @@
+// Bounds of the notices that nodes exchange for operators.
+
+extension Limits {
+    /// Nanoseconds between two rounds: each looks at every API key and every connection.
+    static let noticeRoundNanos: UInt64 = 500_000_000
+    /// Nanoseconds between two commits of the keys' last uses; a crash can lose that much.
+    static let keyUseStoreNanos: UInt64 = 10_000_000_000
+    /// Uses in one notice, 48 KiB, and uses that a node keeps of keys that it does not know yet.
+    static let keyUsesCount = 4_096
+    /// Minutes by which a peer's clock may be ahead before its uses are ignored.
+    static let keyUseSkewMinutes: UInt32 = 5
+}

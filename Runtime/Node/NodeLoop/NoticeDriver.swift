@@ -1,0 +1,141 @@
+// Exchanges what only operators look at: the last use of API keys, and each node's profile.
+//
+// A node passes on every use that is later than the one it knew, so a use reaches all nodes,
+// including cache nodes, at the cost of one entry per key, connection and minute. A connection
+// that is new, or had no room for a notice, gets everything. Nothing is sent or stored before the
+// upgrade to format 4 is finalized.
+
+import AdminAPI
+import Cluster
+import Foundation
+import NodeCatalog
+import NodeConfig
+import Servers
+import Storage
+import Suppression
+import Synchronization
+
+/// The result of a look at the disks, which a thread of its own takes because it may block.
+private final class DiskFinding: Sendable {
+    let hasBackupsOnDataDisk: Atomic<Bool> = Atomic(false)
+}
+
+/// Sends and receives the notices of one node.
+final class NoticeDriver {
+    private unowned let node: NodeLoop
+    private let disks: DiskFinding = DiskFinding()
+    /// The minute of each key's last use. It includes keys that this node has yet to receive.
+    private var minutes: [UInt64: UInt32] = [:]
+    /// The entries that changed since the last round.
+    private var news: [UInt64: UInt32] = [:]
+    private var keysCount: Int = 0
+    private var isStored: Bool = true
+    private var informed: Set<PeerLinkID> = []
+    private var ownProfile: NodeProfile?
+    private var profiles: [PeerLinkID: NodeProfile] = [:]
+    private var nextRoundNanos: UInt64 = 0
+    private var nextStoreNanos: UInt64 = 0
+
+    init(on node: NodeLoop) {
+        self.node = node
+        if let stored = node.identity.keyUses,
+            case .keyUses(let uses)? = try? PeerNotice(decoding: stored.span)
+        {
+            minutes = uses.filter { $0.value <= latestMinute }
+        }
+        guard !node.config.backupFolder.isEmpty else { return }
+        Thread { [config = node.config, disks] in
+            disks.hasBackupsOnDataDisk.store(config.hasBackupsOnDataDisk(), ordering: .relaxed)
+        }.start()
+    }
+
+    /// A use after this minute comes from a wrong clock, and would hide all real ones.
+    private var latestMinute: UInt32 { KeyMeter.minute(of: node.now()) + Limits.keyUseSkewMinutes }
+
+    private var isFinalized: Bool { (node.catalog.format ?? 0) >= PeerNotice.firstVersion }
+
+    /// Takes a peer's notice. One that cannot be read is ignored, like one that was lost.
+    func received(_ frame: Span<UInt8>, over link: PeerLinkID) {
+        switch try? PeerNotice(decoding: frame) {
+        case .keyUses(let uses)?:
+            let latest: UInt32 = latestMinute
+            for (key, minute) in uses where minute <= latest {
+                let hasRoom: Bool = minutes.count < keysCount + Limits.keyUsesCount
+                if hasRoom || minutes[key] != nil { note(key, usedIn: minute) }
+            }
+        case .profile(let profile)?: profiles[link] = profile
+        case nil: break
+        }
+    }
+
+    /// Once a tick; `server` has the connections to members, or to a cache node's upstream nodes.
+    func tick(now: UInt64, over server: PeerServer?) {
+        guard now >= nextRoundNanos else { return }
+        nextRoundNanos = now + Limits.noticeRoundNanos
+        readMeters()
+        var profile: NodeProfile = node.config.profile
+        profile.hasBackupsOnDataDisk = disks.hasBackupsOnDataDisk.load(ordering: .relaxed)
+        if profile != ownProfile { informed = [] }
+        ownProfile = profile
+        let links: [PeerLinkState] = server?.links ?? []
+        let ids: Set<PeerLinkID> = Set(links.map(\.id))
+        informed.formIntersection(ids)
+        profiles = profiles.filter { ids.contains($0.key) }
+        node.adminService.profiles = [profile] + profiles.values.sorted { $0.name < $1.name }
+        guard isFinalized, let server else { return }
+        let changes: [[UInt8]] = frames(of: news)
+        news = [:]
+        var everything: [[UInt8]]?
+        for link in links
+        where link.protocolVersion >= PeerNotice.firstVersion && !link.peer.isHandingOver {
+            var owed: [[UInt8]] = changes
+            if informed.insert(link.id).inserted {
+                owed = everything ?? [PeerNotice.profile(profile).encoded] + frames(of: minutes)
+                everything = owed
+            }
+            for frame in owed where !(server.hasRoom(link.id) && server.send(link.id, frame.span)) {
+                informed.remove(link.id)
+            }
+        }
+        if now >= nextStoreNanos, !isStored {
+            nextStoreNanos = now + Limits.keyUseStoreNanos
+            store()
+        }
+    }
+
+    /// Stores the latest uses before the node exits.
+    func close() {
+        readMeters()
+        if isFinalized, !isStored { store() }
+    }
+
+    /// Makes the table and the meters agree on the later time.
+    private func readMeters() {
+        keysCount = 0
+        node.catalog.forEachMeter { key, meter in
+            keysCount += 1
+            note(key, usedIn: meter.lastMinute)
+            meter.noteUse(inMinute: minutes[key] ?? 0)
+        }
+    }
+
+    private func note(_ key: UInt64, usedIn minute: UInt32) {
+        guard minute > minutes[key] ?? 0 else { return }
+        minutes[key] = minute
+        news[key] = minute
+        isStored = false
+    }
+
+    private func store() {
+        isStored = true
+        if !node.config.isCache { node.store.keep(keyUses: PeerNotice.keyUses(minutes).encoded) }
+    }
+
+    private func frames(of uses: [UInt64: UInt32]) -> [[UInt8]] {
+        let all: [(UInt64, UInt32)] = uses.map { ($0.key, $0.value) }
+        return stride(from: 0, to: all.count, by: Limits.keyUsesCount).map { start in
+            let part = Dictionary(uniqueKeysWithValues: all[start...].prefix(Limits.keyUsesCount))
+            return PeerNotice.keyUses(part).encoded
+        }
+    }
+}

@@ -1,0 +1,87 @@
+// What the routes of tenants' domains, API key limits, receipt keys and `quell doctor` take and
+// answer.
+
+import Servers
+import Wire
+
+extension Operation {
+    static let domains = Operation(
+        "Get a tenant's own link URL and mail domain; null means the node's.",
+        query: [Parameter("tenant", .name, "The tenant.", isRequired: true)],
+        answer: .domains,
+        .notFound
+    )
+
+    static let setDomains = Operation(
+        "Set a tenant's link URL or mail domain. Null clears one, and an omitted one is kept.",
+        json: .object(
+            ["tenant": .name],
+            optional: ["public_url": Shape.text.orNull, "mail_domain": Shape.text.orNull],
+            isClosed: true
+        ),
+        answer: .domains,
+        .notFound,
+        .conflict,
+        .unprocessable
+    )
+
+    static let setKeyLimits = Operation(
+        "Set an API key's expiry or rate limit. Null clears one, and an omitted one is kept.",
+        json: .object(
+            ["tenant": .name, "name": .name],
+            optional: ["expires": Shape.time.orNull, "rate_limit": Shape.rateLimit.orNull],
+            isClosed: true
+        ),
+        answer: .object([
+            "tenant": .text, "name": .text, "expires": Shape.time.orNull,
+            "rate_limit": Shape.text.orNull,
+        ]),
+        .notFound,
+        .conflict
+    )
+
+    static let receiptKeys = Operation(
+        "List the keys that sign receipts and other statements, oldest first.",
+        answer: .object([
+            "receipt_keys": .list(
+                .object([
+                    "id": .id, "public_key": .digest, "created": Shape.time.orNull,
+                    "state": .words(["used", "accepted", "retired"]),
+                ])
+            )
+        ])
+    )
+
+    static let addReceiptKey = Operation(
+        "Create a key that signs all statements from now on.",
+        answer: .object(["id": .id, "public_key": .digest]),
+        .conflict
+    )
+
+    static let endReceiptKey = Operation(
+        "Permanently remove a replaced receipt key from the keys that `GET /v1/proof` lists.",
+        query: [Parameter("id", .id, "The key.", isRequired: true)],
+        answer: .object(["id": .id]),
+        .notFound,
+        .conflict
+    )
+
+    static let checkup = Operation(
+        "Get what `quell doctor` examines of this node, its connected peers and the tenants.",
+        answer: .object([
+            "nodes": .list(
+                .object([
+                    "name": .text, "public_url": .text, "admin_exposed": .flag,
+                    "backups_on_data_disk": .flag,
+                ])
+            ),
+            "tenants": .list(.object(["name": .text, "public_url": .text])),
+            "expiring_keys": .list(.object(["tenant": .text, "name": .text, "expires": .time])),
+        ])
+    )
+}
+
+extension Shape {
+    static let rateLimit = pattern("^0*([1-9][0-9]{0,6}|10000000)/[smh]$")
+    fileprivate static let domains = object(["public_url": text.orNull, "mail_domain": text.orNull])
+}

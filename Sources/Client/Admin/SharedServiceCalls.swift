@@ -1,0 +1,139 @@
+// The calls about API key limits, tenants' domains, receipt keys and what `quell doctor` judges.
+
+internal import Wire
+
+/// One key that signs receipts, or has signed them.
+public struct ReceiptKeyRow: Sendable {
+    /// The first 16 digits of the public key.
+    public let id: String
+    /// `used`, `accepted` or `retired`.
+    public let state: String
+    /// 64 hexadecimal digits.
+    public let publicKey: String
+    /// When it was created, RFC 3339; nil for the cluster's first key.
+    public let created: String?
+
+    init?(_ json: JSONValue) {
+        guard let id = json["id"]?.string, let state = json["state"]?.string,
+            let publicKey = json["public_key"]?.string
+        else { return nil }
+        self.id = id
+        self.state = state
+        self.publicKey = publicKey
+        created = json["created"]?.string
+    }
+}
+
+/// What one node knows of its own and its peers' configuration, and of the tenants.
+package struct Checkup: Sendable {
+    package typealias Node = (
+        name: String, publicURL: String, isAdminExposed: Bool, hasBackupsOnDataDisk: Bool
+    )
+
+    package let nodes: [Node]
+    /// The tenants that have a link URL of their own.
+    package let tenants: [(name: String, publicURL: String)]
+    package let expiringKeys: [(tenant: String, name: String, expires: String)]
+}
+
+extension QuellClient {
+    /// Changes an API key's `expires` or `rate_limit`; a nil value removes that limit.
+    public func setKeyLimits(
+        tenant: String,
+        name: String,
+        _ changes: [(name: String, value: String?)]
+    ) throws(ClientError) -> Changed {
+        try requireFormat4(for: "API key limits")
+        return try change(
+            Request(post: "/v1/key-limits", [("tenant", tenant), ("name", name)] + changes)
+        )
+    }
+
+    /// Changes a tenant's `public_url` or `mail_domain`, if any is named; a nil value clears it.
+    ///
+    /// - Returns: the values now in force, where nil means the node's.
+    public func domains(
+        tenant: String,
+        _ changes: [(name: String, value: String?)] = []
+    ) throws(ClientError) -> (publicURL: String?, mailDomain: String?, json: String) {
+        let json: JSONValue = try ask(
+            changes.isEmpty
+                ? Request(.get, "/v1/domains", query: [("tenant", tenant)])
+                : Request(post: "/v1/domains", [("tenant", tenant)] + changes)
+        )
+        guard let url = json["public_url"] else { throw unexpected("public_url") }
+        return (url.string, json["mail_domain"]?.string, json.text)
+    }
+
+    /// The public keys that verify this cluster's statements, the one in use first.
+    public func proofKeys() throws(ClientError) -> [String] {
+        let json: JSONValue = try ask(Request(.get, "/v1/proof"))
+        guard let key = json["key"]?.string else { throw unexpected("key") }
+        return json["keys"]?.array?.compactMap(\.string) ?? [key]
+    }
+
+    /// The keys that sign or have signed statements, the oldest first.
+    public func receiptKeys() throws(ClientError) -> Listing<ReceiptKeyRow> {
+        try listing(try ask(Request(.get, "/v1/receipt-keys")), "receipt_keys", ReceiptKeyRow.init)
+    }
+
+    /// Creates a key that signs all statements from now on.
+    public func addReceiptKey() throws(ClientError) -> KeyChange {
+        var request = Request(post: "/v1/receipt-keys") { _ in }
+        request.isRepeatable = false
+        return try changeKey(request)
+    }
+
+    /// Removes a replaced key from those that `proofKeys` returns.
+    public func retireReceiptKey(id: String) throws(ClientError) -> KeyChange {
+        try changeKey(Request(.delete, "/v1/receipt-keys", query: [("id", id)]))
+    }
+
+    /// Nil if the node runs a release before 0.3.0.
+    package func checkup() throws(ClientError) -> Checkup? {
+        let answer: Answer = try exchange(Request(.get, "/v1/doctor"))
+        if answer.status == 404 { return nil }
+        guard answer.status == 200 else { throw refusal(answer) }
+        let json: JSONValue = try json(answer)
+        func text(_ row: JSONValue, _ name: String) -> String { row[name]?.string ?? "" }
+        guard let nodes = json["nodes"]?.array else { throw unexpected("nodes") }
+        return Checkup(
+            nodes: nodes.map { (row: JSONValue) -> Checkup.Node in
+                (
+                    text(row, "name"), text(row, "public_url"), row["admin_exposed"]?.bool == true,
+                    row["backups_on_data_disk"]?.bool == true
+                )
+            },
+            tenants: (json["tenants"]?.array ?? []).map {
+                (text($0, "name"), text($0, "public_url"))
+            },
+            expiringKeys: (json["expiring_keys"]?.array ?? []).map {
+                (text($0, "tenant"), text($0, "name"), text($0, "expires"))
+            }
+        )
+    }
+
+    /// Throws unless the cluster has finalized its upgrade to 0.3.0 or later.
+    package func requireFormat4(for feature: String) throws(ClientError) {
+        let releases: Releases = try releases()
+        let runs: Int64 = releases.rows.compactMap(\.runs).min() ?? releases.format
+        if releases.format >= 4 || releases.isFinalized && runs >= 4 { return }
+        throw .refused(
+            status: 409,
+            title: "Conflict",
+            detail: "For \(feature), upgrade all nodes and run `quell upgrade finalize` first."
+        )
+    }
+}
+
+extension Request {
+    /// A request whose body has these members; nil is sent as null.
+    fileprivate init(post path: String, _ members: [(name: String, value: String?)]) {
+        self.init(post: path) { json in
+            for (name, value) in members {
+                json.key(name)
+                if let value { json.string(value) } else { json.null() }
+            }
+        }
+    }
+}

@@ -1,0 +1,87 @@
+// What nodes tell each other for operators only, and its bytes (Docs/formats.md, Peer messages).
+//
+// No decision about an opt-out depends on a notice, so notices bypass the state machines. They are
+// the same between members and on a cache node's connections.
+
+public import Suppression
+
+/// The parts of a node's configuration that `quell doctor` examines.
+public struct NodeProfile: Equatable, Sendable {
+    /// The node's name.
+    public var name: String
+    /// What the node's unsubscribe links begin with.
+    public var publicURL: String
+    /// Other machines can reach the admin listener without TLS.
+    public var isAdminExposed: Bool
+    /// The node's only backups are on the disk of its data directory.
+    public var hasBackupsOnDataDisk: Bool
+
+    /// Puts a profile together.
+    public init(name: String, publicURL: String, isAdminExposed: Bool, hasBackupsOnDataDisk: Bool) {
+        self.name = name
+        self.publicURL = publicURL
+        self.isAdminExposed = isAdminExposed
+        self.hasBackupsOnDataDisk = hasBackupsOnDataDisk
+    }
+}
+
+/// A message that may be lost or repeated.
+public enum PeerNotice: Equatable, Sendable {
+    /// The minute since 1970 in which API keys were last used, by the first 64 bits of their hash.
+    case keyUses([UInt64: UInt32])
+    /// The sender's own configuration.
+    case profile(NodeProfile)
+
+    /// The first protocol version, and the first format, that has these messages.
+    public static let firstVersion: UInt16 = 4
+
+    /// Whether a frame is one of these messages.
+    public static func isNotice(_ frame: Span<UInt8>) -> Bool {
+        frame.count >= 2 && frame[0] == Message.version && (frame[1] == 88 || frame[1] == 89)
+    }
+
+    /// The whole frame.
+    public var encoded: [UInt8] {
+        var out: [UInt8] = [Message.version]
+        switch self {
+        case .keyUses(let minutes):
+            out.append(88)
+            for (key, minute) in minutes.sorted(by: { $0.key < $1.key }) {
+                out.append(bigEndian: key)
+                out.append(bigEndian: minute)
+            }
+        case .profile(let profile):
+            out.append(89)
+            out.append(field: Array(profile.name.utf8))
+            out.append(field: Array(profile.publicURL.utf8))
+            out.append((profile.isAdminExposed ? 1 : 0) | (profile.hasBackupsOnDataDisk ? 2 : 0))
+        }
+        return out
+    }
+
+    /// Reads one frame.
+    public init(decoding bytes: Span<UInt8>) throws(DecodeError) {
+        guard PeerNotice.isNotice(bytes) else { throw .malformed }
+        var cursor = ByteCursor(at: 2)
+        if bytes[1] == 88 {
+            var minutes: [UInt64: UInt32] = [:]
+            while cursor.offset < bytes.count {
+                let key: UInt64 = try cursor.u64(bytes)
+                minutes[key] = try cursor.u32(bytes)
+            }
+            self = .keyUses(minutes)
+            return
+        }
+        let name: String = try cursor.name(bytes)
+        let url: String = try cursor.domain(bytes)
+        let flags: UInt8 = try cursor.u8(bytes)
+        self = .profile(
+            NodeProfile(
+                name: name,
+                publicURL: url,
+                isAdminExposed: flags & 1 != 0,
+                hasBackupsOnDataDisk: flags & 2 != 0
+            )
+        )
+    }
+}

@@ -1,0 +1,93 @@
+// `quell proof`: the public keys that verify statements, and the rotation of the signing key.
+
+import ArgumentParser
+import Client
+import CommandSupport
+
+struct ProofVerb: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "proof",
+        abstract: "Print the public keys that verify signed statements, or rotate the signing key.",
+        discussion: """
+            EXAMPLE
+              quell proof
+              quell proof --head > head.txt
+              quell proof rotate
+            """,
+        subcommands: [Show.self, Rotate.self, Keys.self, Retire.self],
+        defaultSubcommand: Show.self
+    )
+
+    struct Show: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Print the public key in use, then earlier ones, separated by commas."
+        )
+        @Flag(
+            name: .long,
+            help: "Print a signed statement of the latest ledger checkpoint instead."
+        )
+        var head: Bool = false
+        @OptionGroup var target: Target
+        @Flag(name: .long, help: "Print the result as JSON.")
+        var json: Bool = false
+
+        func run() throws {
+            let (proof, keys) = try target.publicDoors().call { client throws(ClientError) in
+                (try client.proof(), try client.proofKeys())
+            }
+            guard json else { return print(head ? proof.statement : keys.joined(separator: ",")) }
+            let members: [(String, JSONText.Value)] = [
+                ("key", .text(proof.key)), ("keys", .texts(keys)),
+                ("statement", .text(proof.statement)),
+            ]
+            print(JSONText.object(members))
+        }
+    }
+
+    struct Rotate: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Create a key that signs all new statements; earlier ones still verify."
+        )
+        @OptionGroup var options: RegisterOptions
+
+        func run() throws {
+            let done: KeyChange = try options.call { client throws(ClientError) in
+                try client.addReceiptKey()
+            }
+            options.say(
+                done,
+                "key \(done.id) signs from now on; give your auditors the output of `quell proof`"
+            )
+        }
+    }
+
+    struct Keys: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "List all signing keys, oldest first."
+        )
+        @OptionGroup var options: RegisterOptions
+
+        func run() throws {
+            let rows = try options.call { client throws(ClientError) in try client.receiptKeys() }
+            options.list(rows) {
+                "\($0.id)\t\($0.state)\t\($0.publicKey)\t\($0.created ?? "first")"
+            }
+        }
+    }
+
+    struct Retire: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Permanently remove a leaked key from the output of `quell proof`."
+        )
+        @Argument(help: "ID of the key, from `quell proof keys`.")
+        var id: String
+        @OptionGroup var options: RegisterOptions
+
+        func run() throws {
+            let done: KeyChange = try options.call { client throws(ClientError) in
+                try client.retireReceiptKey(id: id)
+            }
+            options.say(done, "key \(id) is retired; `quell proof` no longer prints it")
+        }
+    }
+}

@@ -1,0 +1,119 @@
+// `quell key set` and `quell tenant domains`: what keeps the tenants of a shared cluster apart.
+
+import ArgumentParser
+import Client
+import CommandSupport
+import Foundation
+
+/// The limits of an API key.
+struct KeyLimitOptions: ParsableArguments {
+    @Option(
+        name: .long,
+        help: """
+            When the key expires: a duration from now such as 90d, 12h, 30m or 45s, a date (its \
+            end in UTC), an RFC 3339 time, or never.
+            """
+    )
+    var expires: String?
+    @Option(
+        name: .long,
+        help: "Requests that each node accepts with the key: such as 100/s, 600/m, 1000/h, or none."
+    )
+    var rateLimit: String?
+
+    /// The rate limit to send; nil for none.
+    var rate: String? { rateLimit == "none" ? nil : rateLimit }
+
+    /// The expiry as the node takes it, which validates it; nil for never.
+    var time: String? {
+        guard let expires, expires != "never" else { return nil }
+        let units: [Character: Double] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
+        if let unit = expires.last.flatMap({ units[$0] }), let count = UInt32(expires.dropLast()) {
+            return Date(timeIntervalSinceNow: Double(count) * unit + 1).ISO8601Format()
+        }
+        return expires.count == "2031-01-31".count ? expires + "T23:59:59Z" : expires
+    }
+}
+
+extension KeyRow {
+    /// The row of `quell key list`.
+    var line: String {
+        let columns: [String?] =
+            isRevoked
+            ? ["revoked"]
+            : [
+                lastUsed.map { "last used \($0.prefix("2031-01-31T00:00".count))Z" }
+                    ?? "no use recorded",
+                expires.map { (isExpired ? "expired " : "expires ") + $0 },
+                rateLimit.map { "limit " + $0 },
+            ]
+        return ([name, scopes.joined(separator: ",")] + columns.compactMap { $0 })
+            .joined(separator: "\t")
+    }
+}
+
+extension KeyVerb {
+    struct SetLimits: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "set",
+            abstract: "Change the expiry or the rate limit of an API key.",
+            discussion: """
+                EXAMPLE
+                  quell key set worker --expires 90d --rate-limit 500/s
+                  quell key set worker --rate-limit none
+                """
+        )
+        @Argument(help: "Name of the key.")
+        var name: String
+        @OptionGroup var limits: KeyLimitOptions
+        @OptionGroup var options: TenantOptions
+
+        func run() throws {
+            var changes: [(name: String, value: String?)] = []
+            if limits.expires != nil { changes.append(("expires", limits.time)) }
+            if limits.rateLimit != nil { changes.append(("rate_limit", limits.rate)) }
+            guard !changes.isEmpty else { throw Failure(.usage, "pass --expires or --rate-limit") }
+            let tenant: String = try options.name()
+            let done: Changed = try options.register.call { client throws(ClientError) in
+                try client.setKeyLimits(tenant: tenant, name: name, changes)
+            }
+            let words: [String] = changes.map { "\($0.name) is \($0.value ?? "not set")" }
+            options.register.say(done, "key \(name): \(words.joined(separator: ", "))")
+        }
+    }
+}
+
+extension TenantVerb {
+    struct Domains: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Show or set a tenant's own link URL and mail domain.",
+            discussion: """
+                They replace the nodes' public_url and mail_domain in new links and headers. Links \
+                that were already sent keep working as long as their host name reaches Quell. Pass \
+                '' to use the nodes' value again.
+
+                EXAMPLE
+                  quell tenant domains acme --public-url https://unsubscribe.acme.example
+                """
+        )
+        @Argument(help: "Name of the tenant.")
+        var name: String
+        @Option(name: .customLong("public-url"), help: "URL that the tenant's links begin with.")
+        var publicURL: String?
+        @Option(name: .long, help: "Domain of the tenant's unsubscribe and bounce addresses.")
+        var mailDomain: String?
+        @OptionGroup var options: RegisterOptions
+
+        func run() throws {
+            var changes: [(name: String, value: String?)] = []
+            if let publicURL { changes.append(("public_url", publicURL)) }
+            if let mailDomain { changes.append(("mail_domain", mailDomain)) }
+            let now = try options.call { client throws(ClientError) in
+                try client.domains(tenant: name, changes)
+            }
+            guard !options.json else { return print(now.json) }
+            print("public_url\t\(now.publicURL ?? "(the node's)")")
+            print("mail_domain\t\(now.mailDomain ?? "(the node's)")")
+        }
+    }
+}
