@@ -4,6 +4,7 @@
 //                     full, a clock that nobody keeps right, descriptors, misspelled variables
 //     the cluster     nodes that are not there or not ready, voters that fail together, writes that
 //                     are owed, two releases, an old backup
+//     exposure        link URLs, admin listeners, backups on the data disk (DoctorExposure.swift)
 //     certificates    of links and of admin addresses, before they end
 //
 // Each finding is a line with its cure. What cannot be looked at is said, and is no success.
@@ -35,7 +36,7 @@ struct Doctor: ParsableCommand {
         abstract: "Diagnose problems on this machine and in the cluster.",
         discussion: """
             Checks key file permissions, the disk, the clock, QUELL_ variables, node health, voter \
-            placement, backups and certificates.
+            placement, backups, certificates, link URLs, admin listeners and expiring API keys.
 
             Exit code 0: no problem was found. 1: a problem was found. 2: a check could not be \
             run.
@@ -98,7 +99,7 @@ enum MachineCheck {
             )
         }
         found += CertificateCheck.findings(config.linkBase)
-        found += limits()
+        found += limits() + ExposureCheck.findings(of: config, at: path)
         return found
     }
 
@@ -232,7 +233,7 @@ enum ClusterCheck {
             .warning("\($0.name) was evicted and still runs: \(Survey.advice(on: $0))")
         }
         if let probation = seen.probation { found.append(.warning(probation)) }
-        found += try together(doors) + backup(doors)
+        found += try together(doors) + backup(doors) + ExposureCheck.findings(doors)
         found += doors.addresses.flatMap(CertificateCheck.findings)
         if found.isEmpty { found.append(.good("all nodes are ready")) }
         return found

@@ -1,0 +1,98 @@
+// The findings of `quell doctor` about link URLs, admin listeners, backups and expiring API keys.
+//
+// A node reports its own configuration and that of its connected peers, so one admin address is
+// enough to compare a cluster.
+
+import Client
+import CommandSupport
+import NodeConfig
+
+/// What a security review would ask about.
+enum ExposureCheck {
+    /// The findings about a configuration file, whose node need not run.
+    static func findings(of config: Config, at path: String) -> [Finding] {
+        let node: Checkup.Node = (
+            path, config.publicURL, config.isAdminOpen, config.hasBackupsOnDataDisk()
+        )
+        return findings(about: [node])
+    }
+
+    /// The findings about all nodes that the given ones are connected to.
+    static func findings(_ doors: Endpoints) throws(Failure) -> [Finding] {
+        let (checkup, members) = try doors.call { client throws(ClientError) in
+            (try client.checkup(), try client.members().rows)
+        }
+        guard let checkup else {
+            return [.unseen("link URLs and admin listeners: the node runs an earlier release")]
+        }
+        var all: [Checkup.Node] = checkup.nodes
+        // Before the upgrade is finalized, nodes do not tell each other. A node that cannot be
+        // asked has its own finding.
+        for address in doors.addresses where doors.addresses.count > 1 {
+            all += (try? QuellClient(address: address, key: doors.key).checkup())?.nodes ?? []
+        }
+        var seen: Set<String> = []
+        let nodes: [Checkup.Node] = all.filter { seen.insert("\($0)").inserted }
+        var found: [Finding] = findings(about: nodes)
+        let unseen: [String] = members.filter { $0.state == "alive" }.map(\.name)
+            .filter { name in !nodes.contains { $0.name == name } }
+        if !unseen.isEmpty {
+            found.append(
+                .unseen(
+                    "the configuration of \(list(unseen)): add the admin addresses of these nodes"
+                )
+            )
+        }
+        for tenant in checkup.tenants where !tenant.publicURL.hasPrefix("https://") {
+            found.append(notHTTPS(tenant.publicURL, of: "tenant " + tenant.name))
+        }
+        return found
+            + checkup.expiringKeys.map { key in
+                .warning(
+                    "API key \(key.name) of \(key.tenant) expires at \(key.expires): replace it, "
+                        + "or extend it with `quell key set`"
+                )
+            }
+    }
+
+    private static func findings(about nodes: [Checkup.Node]) -> [Finding] {
+        let urls: [(url: String, names: String)] = Dictionary(grouping: nodes, by: \.publicURL)
+            .map { ($0.key, list($0.value.map(\.name))) }.sorted { $0.url < $1.url }
+        var found: [Finding] = []
+        if urls.count > 1 {
+            let each: String = urls.map { "\($0.url) on \($0.names)" }.joined(separator: "; ")
+            found.append(.bad("public_url differs (\(each)): set the same URL on every node"))
+        }
+        found += urls.filter { !$0.url.hasPrefix("https://") }.map {
+            notHTTPS($0.url, of: $0.names)
+        }
+        let exposed: [String] = nodes.filter(\.isAdminExposed).map(\.name)
+        if !exposed.isEmpty {
+            found.append(
+                .warning(
+                    "\(list(exposed)): other machines can reach the admin port without TLS: set "
+                        + "`admin_listen: 127.0.0.1`, or turn on TLS"
+                )
+            )
+        }
+        let sharing: [String] = nodes.filter(\.hasBackupsOnDataDisk).map(\.name)
+        if !sharing.isEmpty {
+            found.append(
+                .warning(
+                    "\(list(sharing)): backups are on the data disk and would be lost with it: set "
+                        + "`backup` to another disk, or upload them"
+                )
+            )
+        }
+        return found
+    }
+
+    private static func notHTTPS(_ url: String, of owner: String) -> Finding {
+        .warning(
+            "\(owner): public_url \(url) is not https, which one-click unsubscribe requires: set "
+                + "an https:// URL"
+        )
+    }
+
+    private static func list(_ names: [String]) -> String { names.sorted().joined(separator: ", ") }
+}
