@@ -286,12 +286,20 @@ let package = Package(
             dependencies: ["CKafka", "Client", "CommandSupport", "Token"],
             swiftSettings: strict
         ),
+        .target(
+            name: "SettingsFile",
+            dependencies: [
+                "Address", "Client", "Cluster", "CommandSupport", "NodeAPI", "NodeCatalog",
+                "NodeConfig", "Suppression", "Wire", "Yams",
+            ],
+            swiftSettings: strict
+        ),
         .executableTarget(
             name: "quell",
             dependencies: [
                 "Backups", "BulkLists", "CCommit", "ChildProcess", "Client", "CommandSupport",
                 "Forwarding", "FunctionProjects", "Node", "NodeCatalog", "NodeConfig", "Serving",
-                "Suppression", "Token",
+                "SettingsFile", "Suppression", "Token",
                 "CPortable",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],

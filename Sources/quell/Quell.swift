@@ -50,6 +50,7 @@ import NodeConfig
                 name: "Tenant",
                 subcommands: [
                     TenantVerb.self, StreamVerb.self, TopicVerb.self, KeyVerb.self,
+                    SettingsVerb.self,
                 ]
             ),
             CommandGroup(

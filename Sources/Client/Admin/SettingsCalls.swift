@@ -1,0 +1,59 @@
+// The calls of `quell settings`, which treats all routes of settings alike.
+
+internal import Foundation
+package import Wire
+
+extension QuellClient {
+    /// Longer than a node needs for a lease, also one that has just started.
+    private static let leasePatience: Duration = .seconds(5)
+
+    /// Returns once the node has every setting that was acknowledged before this call.
+    package func awaitCurrentSettings() throws(ClientError) {
+        let began: ContinuousClock.Instant = .now
+        while true {
+            let waited: Duration = began.duration(to: .now)
+            let status: NodeStatus = try status()
+            guard !status.isCache else {
+                let detail: String = "This is a cache node. Use a node that holds all data."
+                throw .refused(status: 503, title: "Service Unavailable", detail: detail)
+            }
+            if let age = status.stalenessMillis, .milliseconds(age + 1) < waited { return }
+            guard waited < QuellClient.leasePatience else {
+                let why: String = status.why ?? "no majority of the voters responds"
+                throw .unreachable("\(status.name) may have outdated settings (\(why))")
+            }
+            Thread.sleep(forTimeInterval: 0.05)
+        }
+    }
+
+    /// Gets settings of a tenant, stream or topic; nil if the node's release lacks the route.
+    package func settings(at route: String, of names: [String]) throws(ClientError) -> JSONValue? {
+        let fields: [StaticString] = ["tenant", "stream", "topic"]
+        let answer: Answer = try exchange(Request(.get, route, query: Array(zip(fields, names))))
+        if answer.status == 200 { return try json(answer) }
+        let error: ClientError = refusal(answer)
+        if case .refused(404, _, let detail) = error, detail.hasPrefix("No such path") {
+            return nil
+        }
+        throw error
+    }
+
+    /// Posts settings of a tenant, stream or topic.
+    package func setSettings(
+        at route: String,
+        of names: [String],
+        _ members: [JSONMember]
+    ) throws(ClientError) {
+        let request = Request(post: route) { json in
+            for (field, name) in zip(["tenant", "stream", "topic"] as [String], names) {
+                json.key(field)
+                json.string(name)
+            }
+            for member in members {
+                json.key(member.name)
+                json.value(member.value)
+            }
+        }
+        _ = try ask(request)
+    }
+}

@@ -1,0 +1,56 @@
+// Sends the requests of a plan to the node from which its settings were read.
+
+package import Client
+package import CommandSupport
+import Wire
+
+extension SettingsPlan {
+    /// Throws if the cluster would refuse a step until its upgrade is finalized.
+    package func requireSupport(of client: QuellClient) throws(Failure) {
+        for step in steps {
+            guard case .set(let group, _) = step.work, group.needsFormat4 else { continue }
+            do throws(ClientError) {
+                return try client.requireFormat4(for: "`\(step.differences[0].subject)`")
+            } catch { throw Failure(error) }
+        }
+    }
+
+    /// Makes the changes in order, and stops at the first that fails.
+    package func apply(to client: QuellClient) throws(Failure) {
+        let total: Int = lines.count
+        var done: Int = 0
+        for step in steps {
+            do throws(ClientError) { try step.send(to: client) } catch {
+                let failure = Failure(error)
+                throw Failure(
+                    failure.code,
+                    "stopped at \(step.differences[0].subject), after \(done) of \(total) changes; "
+                        + "applying the file again is safe. Cause: \(failure.description)"
+                )
+            }
+            done += step.differences.count
+        }
+    }
+}
+
+extension SettingsStep {
+    fileprivate func send(to client: QuellClient) throws(ClientError) {
+        switch (work, names.count) {
+        case (.create, 1): _ = try client.addTenant(names[0])
+        case (.create(let streamClass), 2):
+            _ = try client.addStream(tenant: names[0], name: names[1], streamClass: streamClass)
+        case (.create, _):
+            _ = try client.addTopic(tenant: names[0], stream: names[1], name: names[2])
+        case (.delete, 1): _ = try client.removeTenant(names[0])
+        case (.delete, 2): _ = try client.removeStream(tenant: names[0], name: names[1])
+        case (.delete, _):
+            _ = try client.removeTopic(tenant: names[0], stream: names[1], name: names[2])
+        case (.set(let group, let changed), _):
+            // Read again, because the question before a deletion may have waited for long.
+            let stored: [JSONMember] = group.replacesAll ? try group.stored(of: names, client) : []
+            let body: [JSONMember] = group.body(of: changed, over: stored)
+            let members = group.member.map { [JSONMember(name: $0, value: .object(body))] } ?? body
+            try client.setSettings(at: group.route, of: names, members)
+        }
+    }
+}

@@ -1,0 +1,101 @@
+// The settings that a file can have, besides the tenants, streams and topics themselves.
+//
+// A group is one admin route, with a GET and a POST that take `tenant`, `stream` and `topic` as far
+// as its level goes. Export, validation, the diff and apply all follow from the list `all`, so a
+// further setting is one more entry there.
+
+import Cluster
+import NodeAPI
+import NodeCatalog
+import Suppression
+import Wire
+
+/// The settings of one admin route.
+struct SettingGroup: Sendable {
+    /// Where the settings are in the file.
+    enum Keys: Sendable {
+        /// Below this key of the tenant, stream or topic.
+        case section(String)
+        /// These keys of the tenant, stream or topic itself.
+        case direct([String])
+    }
+
+    let level: Level
+    let keys: Keys
+    let route: String
+    /// The member of the request and the response that has the settings; nil for the whole object.
+    var member: String?
+    /// A POST replaces all settings of the group. Otherwise it changes those that it names.
+    var replacesAll: Bool = false
+    /// Nodes refuse the settings until the upgrade to 0.3.0 is finalized.
+    var needsFormat4: Bool = false
+    /// The most bytes of JSON that a node takes for all of them.
+    var limitBytes: Int = NodeAPI.Limits.apiBodyBytes
+    /// Validates a setting of the file, and returns it as the route takes it. Null is the default.
+    let read: @Sendable (_ name: String, _ value: JSONValue) throws(Refused) -> JSONValue
+    /// The reverse of `read`.
+    var write: @Sendable (_ value: JSONValue) -> JSONValue = { $0 }
+    /// What the diff adds to a change from one of the route's values to another.
+    var warning: @Sendable (_ old: JSONValue, _ new: JSONValue) -> String? = { _, _ in nil }
+
+    static let all: [SettingGroup] = [
+        SettingGroup(
+            level: .tenant,
+            keys: .direct(["public_url", "mail_domain"]),
+            route: "/v1/domains",
+            needsFormat4: true,
+            read: readDomain
+        ),
+        SettingGroup(
+            level: .tenant,
+            keys: .section("pages"),
+            route: "/v1/pages",
+            member: "pages",
+            replacesAll: true,
+            limitBytes: Cluster.Limits.pagesSettingBytes,
+            read: readPages
+        ),
+        SettingGroup(
+            level: .tenant,
+            keys: .section("retention"),
+            route: "/v1/retention",
+            member: "days",
+            read: readRetention,
+            write: { .string("\($0.integer ?? 0)d") },
+            warning: { old, new in
+                new.integer ?? .max < old.integer ?? .max ? "deletes older history" : nil
+            }
+        ),
+    ]
+}
+
+private func readDomain(_ name: String, _ value: JSONValue) throws(Refused) -> JSONValue {
+    guard let text = value.isNull ? "" : value.string else {
+        throw Refused(.unprocessable, "`\(name)` must be text.")
+    }
+    let isURL: Bool = name == "public_url"
+    _ = try TenantDomains(publicURL: isURL ? text : "", mailDomain: isURL ? "" : text)
+    return value
+}
+
+private func readPages(_ name: String, _ value: JSONValue) throws(Refused) -> JSONValue {
+    let tried: JSONValue = name == "words" && value.isNull ? .object([]) : value
+    _ = try PageLook(.object([JSONMember(name: name, value: tried)]))
+    return value
+}
+
+private func readRetention(_ name: String, _ value: JSONValue) throws(Refused) -> JSONValue {
+    let reasons: [String] = Reason.known.filter { $0 != .erasure }.compactMap(\.name)
+    guard reasons.contains(name) else {
+        let known: String = reasons.joined(separator: ", ")
+        throw Refused(.unprocessable, "unknown reason `\(name)`; reasons are \(known).")
+    }
+    if value.isNull || value.string == "forever" { return .null }
+    guard let text = value.string, text.hasSuffix("d"), let days = Int(text.dropLast()),
+        Retention.days.contains(days)
+    else {
+        let range: String = "\(Retention.days.lowerBound)d to \(Retention.days.upperBound)d"
+        throw Refused(.unprocessable, "`\(name)` must be \(range), or forever.")
+    }
+    return .integer(Int64(days))
+}

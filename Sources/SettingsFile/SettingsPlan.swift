@@ -1,0 +1,234 @@
+// The difference between a settings file and a cluster, as requests and as lines for people.
+//
+// Making a plan sends nothing, and finds every error that can be known beforehand. Deletions come
+// last, so a run that stops half way has deleted nothing that a later step would have replaced.
+
+package import CommandSupport
+import NodeAPI
+import Wire
+
+/// One line of the diff.
+struct Difference {
+    enum Action: String {
+        case add, change, remove, delete
+    }
+
+    let action: Action
+    /// Tenant, stream and topic, as far as they apply.
+    let names: [String]
+    /// Nil for the tenant, stream or topic itself.
+    var setting: String?
+    var old: JSONValue = .null
+    var new: JSONValue = .null
+    var warning: String?
+
+    /// Such as `stream acme/news`, or `tenant acme: pages.color`.
+    var subject: String {
+        let item: String = "\(Level(rawValue: names.count - 1)?.word ?? "") "
+        return item + names.joined(separator: "/")
+            + (setting.map { ": " + Terminal.column($0) } ?? "")
+    }
+
+    var line: String {
+        let signs: [Action: String] = [.add: "+", .change: "~", .remove: "-", .delete: "-"]
+        let values: [String] = [old, new].filter { !$0.isNull }.map { value in
+            let text: String = YAMLText.scalar(value)
+            guard text.count > Limits.shownCharacters else { return text }
+            return "\(text.prefix(Limits.shownCharacters))... (\(text.count) characters)"
+        }
+        let shown: String = values.joined(separator: " -> ")
+        return "\(signs[action] ?? "") \(subject)"
+            + (values.isEmpty ? "" : setting == nil ? " (\(shown))" : " = \(shown)")
+            + (warning.map { "  [\($0)]" } ?? "")
+    }
+
+    var json: String {
+        func text(_ text: String?) -> JSONValue { text.map(JSONValue.string) ?? .null }
+        let members: [(String, JSONValue)] = [
+            ("action", .string(action.rawValue)), ("tenant", text(names.first)),
+            ("stream", text(names.dropFirst().first)), ("topic", text(names.dropFirst(2).first)),
+            ("setting", text(setting)), ("old", old), ("new", new), ("warning", text(warning)),
+        ]
+        return JSONValue.object(members.map { JSONMember(name: $0, value: $1) }).text
+    }
+}
+
+/// One request of a plan.
+struct SettingsStep {
+    enum Work {
+        case create(streamClass: String)
+        /// The settings that change, as the route takes them; null resets one.
+        case set(SettingGroup, [JSONMember])
+        case delete
+    }
+
+    let names: [String]
+    let work: Work
+    let differences: [Difference]
+}
+
+/// What `quell settings apply` will do.
+package struct SettingsPlan {
+    private let prunes: Bool
+    private var changes: [SettingsStep] = []
+    private var deletions: [SettingsStep] = []
+    /// What the cluster has and the file lacks, and that stays because `prunes` is false.
+    package private(set) var kept: [String] = []
+
+    var steps: [SettingsStep] { changes + deletions }
+
+    /// The diff.
+    package var lines: [String] { steps.flatMap(\.differences).map(\.line) }
+    /// The same as JSON objects.
+    package var json: [String] { steps.flatMap(\.differences).map(\.json) }
+    /// Tenants, streams and topics that will be deleted permanently.
+    package var deleted: [String] { deletions.flatMap(\.differences).map(\.subject) }
+
+    /// Compares a file with a cluster.
+    package init(from stored: StoredSettings, to wanted: WantedSettings, prunes: Bool)
+        throws(Failure)
+    {
+        self.prunes = prunes
+        try compare(stored.tenants, wanted.tenants, .tenant, below: [])
+    }
+
+    private mutating func compare(
+        _ stored: [StoredItem],
+        _ wanted: [WantedItem],
+        _ level: Level,
+        below parents: [String]
+    ) throws(Failure) {
+        let byName = Dictionary(stored.map { ($0.name, $0) }) { first, _ in first }
+        for item in wanted {
+            let names: [String] = parents + [item.name]
+            let old: StoredItem? = byName[item.name]
+            try create(item, unless: old, level, names)
+            for group in level.groups {
+                try compare(old?.settings[group.route] ?? [], item, group, names, isNew: old == nil)
+            }
+            guard let below = level.below else { continue }
+            try compare(old?.children ?? [], item.children, below, below: names)
+        }
+        let named: Set<String> = Set(wanted.map(\.name))
+        for item in stored where !item.isDeleted && !named.contains(item.name) {
+            let names: [String] = parents + [item.name]
+            let gone = Difference(action: .delete, names: names, warning: "permanent")
+            if prunes {
+                deletions.append(SettingsStep(names: names, work: .delete, differences: [gone]))
+            } else {
+                kept.append(gone.subject)
+            }
+        }
+    }
+
+    private mutating func create(
+        _ item: WantedItem,
+        unless old: StoredItem?,
+        _ level: Level,
+        _ names: [String]
+    ) throws(Failure) {
+        var added = Difference(action: .add, names: names)
+        guard let old else {
+            let streamClass: String = item.streamClass ?? "marketing"
+            if level == .stream { added.new = .string(streamClass) }
+            let work: SettingsStep.Work = .create(streamClass: streamClass)
+            return changes.append(SettingsStep(names: names, work: work, differences: [added]))
+        }
+        guard !old.isDeleted else {
+            throw item.source.fault(
+                "\(added.subject) was deleted, and its name cannot be used again"
+            )
+        }
+        guard item.streamClass == nil || item.streamClass == old.streamClass else {
+            throw item.source.fault(
+                "\(added.subject) has the class \(old.streamClass ?? ""), which cannot be changed; "
+                    + "add a stream with another name"
+            )
+        }
+    }
+
+    private mutating func compare(
+        _ stored: [JSONMember],
+        _ item: WantedItem,
+        _ group: SettingGroup,
+        _ names: [String],
+        isNew: Bool
+    ) throws(Failure) {
+        // Settings that this release does not know are in neither of the two, and so they stay.
+        let old: JSONValue = .object(group.inFile(stored))
+        let file: JSONValue = .object(item.settings[group.route] ?? [])
+        let new: JSONValue = (prunes ? .null : old).overlaid(with: file)
+        if !prunes {
+            let pruned: JSONValue = JSONValue.null.overlaid(with: file)
+            kept += SettingsPlan.leaves(new, pruned, at: []).map { leaf in
+                Difference(action: .remove, names: names, setting: group.path(of: leaf.path))
+                    .subject
+            }
+        }
+        var changed: [JSONMember] = []
+        var differences: [Difference] = []
+        for name in SettingsPlan.keys(old, new) {
+            let before: JSONValue = JSONValue.object(stored)[name] ?? .null
+            let after: JSONValue
+            do throws(Refused) { after = try group.read(name, new[name] ?? .null) } catch {
+                throw item.source.fault("\(group.path(of: [name])): \(error.detail)")
+            }
+            guard !SettingsPlan.isSame(before, after) else { continue }
+            changed.append(JSONMember(name: name, value: after))
+            let shown: JSONValue = after.isNull ? .null : group.write(after)
+            differences += SettingsPlan.leaves(old[name] ?? .null, shown, at: [name]).map { leaf in
+                Difference(
+                    action: leaf.old.isNull ? .add : leaf.new.isNull ? .remove : .change,
+                    names: names,
+                    setting: group.path(of: leaf.path),
+                    old: leaf.old,
+                    new: leaf.new,
+                    warning: isNew ? nil : group.warning(before, after)
+                )
+            }
+        }
+        guard !differences.isEmpty else { return }
+        var limits = JSONLimits()
+        limits.bytes = group.limitBytes
+        do throws(JSONError) {
+            let body: JSONValue = .object(group.body(of: changed, over: stored))
+            _ = try JSONValue(parsing: Array(body.text.utf8), limits: limits)
+        } catch { throw item.source.fault("`\(group.path(of: []))` is too large: \(error)") }
+        changes.append(
+            SettingsStep(names: names, work: .set(group, changed), differences: differences)
+        )
+    }
+
+    /// The values that differ, down to those that are no maps.
+    private static func leaves(
+        _ old: JSONValue,
+        _ new: JSONValue,
+        at path: [String]
+    ) -> [(path: [String], old: JSONValue, new: JSONValue)] {
+        guard [old, new].allSatisfy({ $0.isNull || $0.members != nil }) else {
+            return isSame(old, new) ? [] : [(path, old, new)]
+        }
+        return keys(old, new).flatMap {
+            leaves(old[$0] ?? .null, new[$0] ?? .null, at: path + [$0])
+        }
+    }
+
+    private static func keys(_ old: JSONValue, _ new: JSONValue) -> [String] {
+        let added: [JSONMember] = (new.members ?? []).filter { old[$0.name] == nil }
+        return ((old.members ?? []) + added).map(\.name).sorted()
+    }
+
+    /// Byte by byte: Swift's equality of strings takes two spellings of an accent for one.
+    private static func isSame(_ left: JSONValue, _ right: JSONValue) -> Bool {
+        left.canonical.text.utf8.elementsEqual(right.canonical.text.utf8)
+    }
+}
+
+extension SettingGroup {
+    /// What a POST must have so that these settings change, and no others.
+    func body(of changed: [JSONMember], over stored: [JSONMember]) -> [JSONMember] {
+        guard replacesAll else { return changed }
+        return stored.filter { JSONValue.object(changed)[$0.name] == nil }
+            + changed.filter { !$0.value.isNull }
+    }
+}

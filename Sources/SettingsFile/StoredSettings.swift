@@ -1,0 +1,147 @@
+// The tenants, streams and topics of a cluster with their settings, and their export.
+
+package import Client
+package import CommandSupport
+import NodeAPI
+import Wire
+
+/// What a setting belongs to.
+enum Level: Int, Sendable {
+    case tenant, stream, topic
+
+    var word: String { "\(self)" }
+    /// The key under which a file lists them.
+    var key: String { word + "s" }
+    var below: Level? { Level(rawValue: rawValue + 1) }
+    var groups: [SettingGroup] { SettingGroup.all.filter { $0.level == self } }
+}
+
+/// A tenant, stream or topic as the cluster has it.
+struct StoredItem {
+    let name: String
+    var isDeleted: Bool = false
+    /// Of a stream.
+    var streamClass: String?
+    /// By route, as the route returns them.
+    var settings: [String: [JSONMember]] = [:]
+    var children: [StoredItem] = []
+}
+
+/// All settings of a cluster, or of one tenant, as one node had them.
+package struct StoredSettings {
+    let tenants: [StoredItem]
+
+    /// Reads them from a node that has every acknowledged change.
+    package init(from client: QuellClient, tenant only: String?) throws(ClientError) {
+        try client.awaitCurrentSettings()
+        var tenants: [StoredItem] = []
+        for row in try client.tenants().rows where only == nil || row.name == only {
+            var tenant = StoredItem(name: row.name, isDeleted: row.isDeleted)
+            if !row.isDeleted {
+                let topics: [TopicRow] = try client.topics(tenant: row.name).rows
+                tenant.children = try client.streams(tenant: row.name).rows.map { stream in
+                    StoredItem(
+                        name: stream.name,
+                        isDeleted: stream.isDeleted,
+                        streamClass: stream.streamClass,
+                        children: topics.filter { $0.stream == stream.name }
+                            .map { StoredItem(name: $0.name, isDeleted: $0.isDeleted) }
+                    )
+                }
+            }
+            try tenant.readSettings(.tenant, below: [], from: client)
+            tenants.append(tenant)
+        }
+        self.tenants = tenants.sorted { $0.name < $1.name }
+    }
+
+    /// The text of a settings file, and the settings that this release cannot write into one.
+    package func exported(
+        tenant only: String?,
+        asJSON: Bool
+    ) throws(Failure) -> (text: String, unknown: [String]) {
+        if let only, !tenants.contains(where: { !$0.isDeleted }) {
+            throw Failure(.usage, "unknown tenant \(only); `quell tenant list` shows them")
+        }
+        var unknown: [String] = []
+        let root: [JSONMember] = [StoredItem.exported(tenants, .tenant, below: [], &unknown)]
+        let text: String =
+            asJSON ? JSONValue.object(root).text : YAMLText.lines(of: root).joined(separator: "\n")
+        return (text, unknown)
+    }
+}
+
+extension StoredItem {
+    fileprivate mutating func readSettings(
+        _ level: Level,
+        below parents: [String],
+        from client: QuellClient
+    ) throws(ClientError) {
+        guard !isDeleted else { return }
+        let names: [String] = parents + [name]
+        for group in level.groups { settings[group.route] = try group.stored(of: names, client) }
+        guard let below = level.below else { return }
+        for at in children.indices {
+            try children[at].readSettings(below, below: names, from: client)
+        }
+    }
+
+    fileprivate static func exported(
+        _ items: [StoredItem],
+        _ level: Level,
+        below parents: [String],
+        _ unknown: inout [String]
+    ) -> JSONMember {
+        var all: [JSONMember] = []
+        for item in items where !item.isDeleted {
+            let names: [String] = parents + [item.name]
+            var members: [JSONMember] = []
+            if let word = item.streamClass {
+                members = [JSONMember(name: "class", value: .string(word))]
+            }
+            for group in level.groups {
+                let stored: [JSONMember] = item.settings[group.route] ?? []
+                let known: [JSONMember] = group.inFile(stored)
+                unknown += stored.filter { group.inFile([$0]).isEmpty }
+                    .map { "\(names.joined(separator: "/")): \(group.path(of: [$0.name]))" }
+                guard case .section(let key) = group.keys else {
+                    members += known
+                    continue
+                }
+                if !known.isEmpty { members.append(JSONMember(name: key, value: .object(known))) }
+            }
+            if let below = level.below, item.children.contains(where: { !$0.isDeleted }) {
+                members.append(exported(item.children, below, below: names, &unknown))
+            }
+            all.append(JSONMember(name: item.name, value: .object(members)))
+        }
+        return JSONMember(name: level.key, value: .object(all))
+    }
+}
+
+extension SettingGroup {
+    /// The settings that are not at their default, in a fixed order.
+    func stored(of names: [String], _ client: QuellClient) throws(ClientError) -> [JSONMember] {
+        guard let json = try client.settings(at: route, of: names) else { return [] }
+        guard let members = (member.map { json[$0] } ?? json)?.canonical.members else {
+            throw .malformedAnswer("\(route) did not return settings; is it a Quell node?")
+        }
+        return members.filter { !$0.value.isNull && $0.value != .object([]) }
+    }
+
+    /// Stored settings as a file has them, without those that this release does not know.
+    func inFile(_ stored: [JSONMember]) -> [JSONMember] {
+        stored.compactMap { setting in
+            if case .direct(let names) = keys, !names.contains(setting.name) { return nil }
+            let value: JSONValue = write(setting.value)
+            guard (try? read(setting.name, value)) != nil else { return nil }
+            return JSONMember(name: setting.name, value: value)
+        }
+    }
+
+    /// How messages name a setting, such as `pages.color`.
+    func path(of names: [String]) -> String {
+        guard case .section(let key) = keys else { return names.joined(separator: ".") }
+        return ([key] + names).joined(separator: ".")
+    }
+}
