@@ -23,9 +23,9 @@ extension Config {
     ///
     /// Blocks for as long as a network file system with the backups does not respond.
     package func hasBackupsOnDataDisk() -> Bool {
-        guard !backupFolder.isEmpty, let backups = Config.disk(of: backupFolder) else {
-            return false
-        }
+        guard !backupFolder.isEmpty, backupUploadCommand.isEmpty,
+            let backups = Config.disk(of: backupFolder)
+        else { return false }
         return backups == Config.disk(of: dataDirectory)
     }
 

@@ -80,7 +80,7 @@ enum ExposureCheck {
             found.append(
                 .warning(
                     "\(list(sharing)): backups are on the data disk and would be lost with it: set "
-                        + "`backup` to another disk, or upload them"
+                        + "`backup` to another disk, or set `backup_upload_command`"
                 )
             )
         }

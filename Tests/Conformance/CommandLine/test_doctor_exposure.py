@@ -47,6 +47,8 @@ def test_a_configuration_file(tmp_path):
     text = found(*wide, f"backup: {tmp_path}/not/yet/there")
     assert "quell.yaml: other machines can reach the admin port without TLS" in text, text
     assert "quell.yaml: backups are on the data disk" in text and "is not https" in text, text
+    text = found(f"backup: {tmp_path}/spool", "backup_upload_command: test -s %p")
+    assert "is not https" in text and "data disk" not in text, text
     if os.stat("/dev/shm").st_dev == os.stat(tmp_path).st_dev:
         pytest.skip("the test's directory is in /dev/shm, so there is no second file system")
     with tempfile.TemporaryDirectory(dir="/dev/shm") as other:
