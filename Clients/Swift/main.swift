@@ -6,7 +6,8 @@ import QuellClient
 func words(_ text: String?) -> [String] { (text ?? "").split(separator: " ").map(String.init) }
 let env = ProcessInfo.processInfo.environment
 let cache = env["QUELL_CACHE"].map { Cache(nodes: words($0)) }
-let quell = try Quell(nodes: words(env["QUELL_NODES"]), key: env["QUELL_KEY"] ?? "", cache: cache)
+let (nodes, tls) = (words(env["QUELL_NODES"]), TLS(caFile: env["QUELL_CA_FILE"]))
+let quell = try Quell(nodes: nodes, key: env["QUELL_KEY"] ?? "", cache: cache, tls: tls)
 
 while let line = readLine() {
     var said = ""

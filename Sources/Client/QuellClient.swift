@@ -18,6 +18,7 @@ public final class QuellClient {
     private let endpoint: Endpoint
     private let key: String
     private let limits: ClientLimits
+    private let tls: ClientTLS
     let parser: AnswerParser
     private var connection: Connection?
     private var buffer: [UInt8]
@@ -29,11 +30,14 @@ public final class QuellClient {
     ///   - address: `host:port`, `http://host:port` or `https://host` of a public or an admin
     ///     listener.
     ///   - key: an API key, or an admin key for an admin listener; empty to send none.
+    ///   - limits: deadlines and sizes.
+    ///   - tls: a private authority or a client certificate for an `https://` address.
     /// - Throws: `.invalidAddress` only.
     public init(
         address: String,
         key: String,
-        limits: ClientLimits = ClientLimits()
+        limits: ClientLimits = ClientLimits(),
+        tls: ClientTLS? = nil
     ) throws(ClientError) {
         let endpoint = try Endpoint(address)
         guard key.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
@@ -42,6 +46,7 @@ public final class QuellClient {
         self.endpoint = endpoint
         self.key = key
         self.limits = limits
+        self.tls = tls ?? ClientTLS.of(endpoint)
         parser = AnswerParser(limits: limits)
         buffer = [UInt8](repeating: 0, count: limits.readBytes)
     }
@@ -164,7 +169,7 @@ extension QuellClient {
             }
         }
         let early = deadline.earlier(afterMillis: limits.connectMillis)
-        let fresh = try Connection(to: endpoint, deadline: early)
+        let fresh = try Connection(to: endpoint, deadline: early, tls: tls)
         do throws(Broken) {
             return try converse(fresh, bytes, deadline, take)
         } catch { throw failure(error) }

@@ -8,6 +8,7 @@
 // The feed would not do: it tells of marks, but not of a deployed function, a setting or a key.
 // Denies are not kept: RESP has no reason for them, and some end by themselves without a word.
 
+internal import Client
 internal import Foundation
 internal import Synchronization
 
@@ -19,7 +20,7 @@ public struct Cache: Sendable {
     /// Names where allows come from.
     ///
     /// - Parameters:
-    ///   - nodes: `redis://HOST:PORT` of RESP listeners of full nodes; there is no TLS.
+    ///   - nodes: `redis://HOST:PORT` of RESP listeners of full nodes, or `rediss://` for TLS.
     ///   - size: how many allows are kept at most; with one more, it begins anew.
     public init(nodes: [String], size: Int = 100_000) {
         self.nodes = nodes
@@ -50,7 +51,9 @@ final class KeptAllows: Sendable {
     private static let keyBytes = 400
 
     let hits = Atomic(0)
-    private let nodes: [(host: String, port: Int)]
+    /// As `ByteConnection` takes them.
+    private let nodes: [String]
+    private let tls: ClientTLS
     private let key: String
     private let size: Int
     private let proofLife: Duration
@@ -62,17 +65,18 @@ final class KeptAllows: Sendable {
     private let isLeaving = Atomic(false)
     private let wroteAt = Mutex<ContinuousClock.Instant>(.now)
 
-    init(_ cache: Cache, key: String, freshFor: Duration) throws(QuellError) {
+    init(_ cache: Cache, key: String, freshFor: Duration, tls: ClientTLS) throws(QuellError) {
         guard !cache.nodes.isEmpty, cache.size > 0 else {
             throw QuellError(["a cache needs at least one node and a size above 0"])
         }
         nodes = try cache.nodes.map { node throws(QuellError) in
             let url = URL(string: node.contains("//") ? node : "redis://" + node)
-            guard url?.scheme == "redis", let host = url?.host, let port = url?.port,
-                (1...65_535).contains(port)
+            guard let scheme = ["redis": "http", "rediss": "https"][url?.scheme ?? ""],
+                let host = url?.host, let port = url?.port, (1...65_535).contains(port)
             else { throw QuellError(["a node of a cache is given as redis://HOST:PORT"]) }
-            return (host, port)
+            return "\(scheme)://\(host.contains(":") ? "[\(host)]" : host):\(port)"
         }
+        self.tls = tls
         self.key = key
         size = cache.size
         // No answer is to be handed out with most of its life behind it.
@@ -141,8 +145,8 @@ final class KeptAllows: Sendable {
         guard let place else { return }
         Thread { [self] in
             do throws(TrackingLost) {
-                let (host, port) = nodes[place]
-                let socket = try TrackingSocket.open(host, port, until: .now + KeptAllows.greeting)
+                let deadline: ContinuousClock.Instant = .now + KeptAllows.greeting
+                let socket = try TrackingSocket(nodes[place], tls, until: deadline)
                 let made = Mutex<Tracking?>(try Tracking(socket, key: key))
                 link.withLock { $0 = made.withLock { $0.take() } }
             } catch { next.withLock { $0.due = .now + KeptAllows.rest } }

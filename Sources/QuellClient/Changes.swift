@@ -106,7 +106,8 @@ public final class Changes: Sequence, IteratorProtocol, Sendable {
                 if queue.isOver { return }
                 var lines = Lines(queue, from: cursor)
                 do throws(ClientError) {
-                    let client = try QuellClient(address: node, key: key, limits: limits)
+                    let client =
+                        try QuellClient(address: node, key: key, limits: limits, tls: order.tls)
                     while !queue.isOver {
                         lines = Lines(queue, from: lines.cursor)
                         let (reader, after) = (lines, lines.cursor)

@@ -39,32 +39,35 @@ public final class Quell: Sendable {
     /// Names the nodes; the first call connects.
     ///
     /// - Parameters:
-    ///   - nodes: `http://HOST:PORT` of each public listener, or `https://` of the proxy before it.
+    ///   - nodes: `https://HOST:PORT` or `http://HOST:PORT` of each public listener.
     ///   - key: an API key with the scopes `check`, `link`, `suppress` and `changes`, as used.
     ///   - deadline: for a whole call; of a long list, for each 10,000 addresses.
     ///   - hedgeAfter: without an answer for so long, the next node is asked as well.
     ///   - freshFor: how long an answer may say that a message may be sent; a minute at most.
     ///   - cache: keeps allows in this process until a node takes them back.
-    /// - Throws: `QuellError` for what is no address or no key.
+    ///   - tls: a private certificate authority or a client certificate, also for the cache.
+    /// - Throws: `QuellError` for what is no address, no key or no usable TLS file.
     public init(
         nodes: [String],
         key: String,
         deadline: Duration = .seconds(5),
         hedgeAfter: Duration = .milliseconds(250),
         freshFor: Duration = .seconds(60),
-        cache: Cache? = nil
+        cache: Cache? = nil,
+        tls: TLS = TLS()
     ) throws(QuellError) {
         guard !nodes.isEmpty else { throw QuellError(["no node is named"]) }
         do throws(ClientError) {
             for node in nodes { _ = try QuellClient(address: node, key: key) }
+            try tls.files.check()
         } catch { throw QuellError(["\(error)"]) }
-        order = NodeOrder(nodes)
+        order = NodeOrder(nodes, tls: tls.files)
         self.key = key
         self.deadline = deadline
         self.hedgeAfter = hedgeAfter
         self.freshFor = min(freshFor, .seconds(60))
         kept = try cache.map { cache throws(QuellError) in
-            try KeptAllows(cache, key: key, freshFor: freshFor)
+            try KeptAllows(cache, key: key, freshFor: freshFor, tls: tls.files)
         }
     }
 

@@ -15,10 +15,15 @@ final class NodeOrder: Sendable {
 
     private static let rest = Duration.seconds(5)
 
+    /// How to connect to them.
+    let tls: ClientTLS
     private let addresses: [String]
     private let state = Mutex(State())
 
-    init(_ addresses: [String]) { self.addresses = addresses }
+    init(_ addresses: [String], tls: ClientTLS = ClientTLS()) {
+        self.addresses = addresses
+        self.tls = tls
+    }
 
     /// Another node comes first each time; those that failed lately come last.
     func next() -> [String] {
@@ -83,7 +88,7 @@ final class Race<Value: Sendable>: Sendable {
         var causes: [String] = []
         while true {
             if let address = waiting.popFirst() {
-                race.start(address, until: deadline)
+                race.start(address, order.tls, until: deadline)
                 running.append(address)
             } else if running.isEmpty {
                 return .failed(causes)
@@ -108,14 +113,14 @@ final class Race<Value: Sendable>: Sendable {
         }
     }
 
-    private func start(_ address: String, until deadline: ContinuousClock.Instant) {
-        let left = ContinuousClock.now.duration(to: deadline)
+    private func start(_ address: String, _ tls: ClientTLS, until end: ContinuousClock.Instant) {
+        let left = ContinuousClock.now.duration(to: end)
         Thread { [self] in
             var limits = ClientLimits()
             limits.answerMillis = max(Int(left.seconds * 1_000), 1)
             let end: Result<Value, ClientError>
             do throws(ClientError) {
-                let client = try QuellClient(address: address, key: key, limits: limits)
+                let client = try QuellClient(address: address, key: key, limits: limits, tls: tls)
                 end = .success(try call(client))
             } catch { end = .failure(error) }
             ends.withLock { $0.append((address, end)) }

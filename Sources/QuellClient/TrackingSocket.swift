@@ -2,7 +2,7 @@
 //
 // No key that is asked about has a line's end in it, so every message can be read line by line.
 
-internal import Foundation
+internal import Client
 
 /// The connection is of no use any more, for whatever reason: HTTP will name a cause if there is
 /// one.
@@ -26,51 +26,28 @@ final class TrackingSocket {
     private static let valuesCount = 20_000
     private static let depthCount = 4
 
-    private let socket: Int32
+    private let connection: ByteConnection
     private var bytes: [UInt8] = []
     private var at = 0
     private var buffer = [UInt8](repeating: 0, count: 16_384)
     /// Until when the present exchange may take.
     var deadline: ContinuousClock.Instant
 
-    /// Tries each address of the name in turn; resolving it has no deadline.
-    static func open(
-        _ host: String,
-        _ port: Int,
+    /// Connects; resolving the name has no deadline.
+    init(
+        _ address: String,
+        _ tls: ClientTLS,
         until deadline: ContinuousClock.Instant
-    ) throws(TrackingLost) -> TrackingSocket {
-        var hints = unsafe addrinfo()
-        unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
-        var found: UnsafeMutablePointer<addrinfo>?
-        guard unsafe getaddrinfo(host, "\(port)", &hints, &found) == 0 else { throw TrackingLost() }
-        defer { unsafe freeaddrinfo(found) }
-        var next = unsafe found
-        while let address = unsafe next?.pointee {
-            if let made = unsafe TrackingSocket(address, deadline) { return made }
-            unsafe next = address.ai_next
-        }
-        throw TrackingLost()
-    }
-
-    private init?(_ address: addrinfo, _ deadline: ContinuousClock.Instant) {
-        let kind = Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
-        let socket = unsafe Foundation.socket(address.ai_family, kind, 0)
-        guard socket >= 0 else { return nil }
-        self.socket = socket
+    ) throws(TrackingLost) {
         self.deadline = deadline
-        var on: Int32 = 1
-        let size = socklen_t(MemoryLayout<Int32>.size)
-        guard unsafe setsockopt(socket, Int32(IPPROTO_TCP), TCP_NODELAY, &on, size) == 0,
-            unsafe connect(socket, address.ai_addr, address.ai_addrlen) == 0
-                || errno == EINPROGRESS,
-            wait(for: POLLOUT, until: deadline) == POLLOUT
-        else { return nil }
+        let millis: Int = TrackingSocket.millis(until: deadline)
+        do { connection = try ByteConnection(to: address, tls: tls, millis: millis) } catch {
+            throw TrackingLost()
+        }
     }
-
-    deinit { close(socket) }
 
     /// Whether something has come that was not read, if only the end.
-    var hasUnread: Bool { at < bytes.count || wait(for: POLLIN, until: .now) != 0 }
+    var hasUnread: Bool { at < bytes.count || connection.hasUnread }
 
     func send(_ words: [[UInt8]]) throws(TrackingLost) {
         var command = Array("*\(words.count)\r\n".utf8)
@@ -79,14 +56,8 @@ final class TrackingSocket {
             command += word
             command += [0x0D, 0x0A]
         }
-        var rest = command[...]
-        while !rest.isEmpty {
-            guard wait(for: POLLOUT, until: deadline) != 0 else { throw TrackingLost() }
-            let count = unsafe rest.withUnsafeBytes {
-                unsafe Foundation.send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
-            }
-            guard count > 0 else { throw TrackingLost() }
-            rest = rest.dropFirst(count)
+        do { try connection.send(command, millis: TrackingSocket.millis(until: deadline)) } catch {
+            throw TrackingLost()
         }
     }
 
@@ -125,25 +96,18 @@ final class TrackingSocket {
             }
             bytes.removeFirst(at)
             at = 0
-            guard bytes.count < TrackingSocket.lineBytes, ContinuousClock.now < deadline,
-                wait(for: POLLIN, until: deadline) != 0
-            else { throw TrackingLost() }
-            let count = unsafe buffer.withUnsafeMutableBytes {
-                unsafe recv(socket, $0.baseAddress, $0.count, 0)
-            }
-            guard count > 0 else { throw TrackingLost() }
-            bytes += buffer[..<count]
+            let millis: Int = TrackingSocket.millis(until: deadline)
+            guard bytes.count < TrackingSocket.lineBytes, millis > 0 else { throw TrackingLost() }
+            do {
+                let count: Int = try connection.receive(into: &buffer, millis: millis)
+                bytes += buffer[..<count]
+            } catch { throw TrackingLost() }
         }
     }
 
-    /// The events that came; 0 for none in time.
-    private func wait(for event: Int32, until end: ContinuousClock.Instant) -> Int32 {
-        var entry = pollfd(fd: socket, events: Int16(event), revents: 0)
-        while true {
-            let millis = (ContinuousClock.now.duration(to: end).seconds * 1_000).rounded(.up)
-            let count = unsafe poll(&entry, 1, Int32(min(max(millis, 0), Double(Int32.max))))
-            if count >= 0 { return Int32(entry.revents) }
-            guard errno == EINTR else { return POLLERR }
-        }
+    /// The time left, rounded up.
+    private static func millis(until end: ContinuousClock.Instant) -> Int {
+        let millis = (ContinuousClock.now.duration(to: end).seconds * 1_000).rounded(.up)
+        return Int(min(max(millis, 0), Double(Int32.max)))
     }
 }

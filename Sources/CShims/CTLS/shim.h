@@ -3,7 +3,8 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
-/* A session that proves the other side's certificate for a host; NULL where memory is short. */
+/* A session that proves the other side's certificate for a host, or under any name if `host` is
+ * empty; NULL where memory is short. */
 static inline SSL *quell_tls_session(SSL_CTX *context, const char *host) {
     SSL *session = SSL_new(context);
     X509_VERIFY_PARAM *rules;
@@ -11,6 +12,7 @@ static inline SSL *quell_tls_session(SSL_CTX *context, const char *host) {
     rules = SSL_get0_param(session);
     SSL_set_verify(session, SSL_VERIFY_PEER, NULL);
     SSL_set_connect_state(session);
+    if (!*host) return session;
     /* An address is in the certificate as such, and is never asked for by name (RFC 6066). */
     if (X509_VERIFY_PARAM_set1_ip_asc(rules, host) == 1) return session;
     if (SSL_set1_host(session, host) == 1 && SSL_set_tlsext_host_name(session, host) == 1)
@@ -29,13 +31,35 @@ static inline int quell_tls_days(const SSL *session) {
     return days;
 }
 
-/* Trusts whom this machine trusts, or SSL_CERT_FILE and SSL_CERT_DIR; at least TLS 1.2. */
+/* A context for at least TLS 1.2 that trusts nobody yet. */
 static inline SSL_CTX *quell_tls_context(void) {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
-    if (!context) return NULL;
-    if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1
-        && SSL_CTX_set_default_verify_paths(context) == 1)
-        return context;
+    if (!context || SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1) return context;
     SSL_CTX_free(context);
     return NULL;
+}
+
+/* Trusts the authorities in a PEM file, also intermediate ones; 1 on success. */
+static inline int quell_tls_trust(SSL_CTX *context, const char *path) {
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
+    return SSL_CTX_load_verify_file(context, path);
+}
+
+/* Trusts only the first certificate in a PEM file, even after it has expired; 1 on success. */
+static inline int quell_tls_pin(SSL_CTX *context, const char *path) {
+    BIO *file = BIO_new_file(path, "r");
+    X509 *first = file ? PEM_read_bio_X509(file, NULL, NULL, (void *)"") : NULL;
+    int is_added = first && X509_STORE_add_cert(SSL_CTX_get_cert_store(context), first) == 1;
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context),
+                                X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
+    X509_free(first);
+    BIO_free(file);
+    return is_added;
+}
+
+/* Loads the key of the client's certificate without asking for a password; 1 on success. */
+static inline int quell_tls_use_key(SSL_CTX *context, const char *path) {
+    SSL_CTX_set_default_passwd_cb_userdata(context, (void *)"");
+    return SSL_CTX_use_PrivateKey_file(context, path, SSL_FILETYPE_PEM) == 1 &&
+           SSL_CTX_check_private_key(context) == 1;
 }

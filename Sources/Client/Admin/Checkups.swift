@@ -8,7 +8,8 @@ extension QuellClient {
     public static func certificateDays(at address: String) throws(ClientError) -> Int? {
         let endpoint = try Endpoint(address)
         guard endpoint.isSecure else { return nil }
-        return try Connection(to: endpoint, deadline: Deadline(afterMillis: 5_000)).certificateDays
+        let (deadline, tls) = (Deadline(afterMillis: 5_000), ClientTLS.forInspecting(endpoint))
+        return try Connection(to: endpoint, deadline: deadline, tls: tls).certificateDays
     }
 
     /// Seconds since a backup was made and proved; infinite without one, nil where the node does

@@ -79,14 +79,22 @@ final class Connection {
 
     /// Resolves and connects, trying each address of the name in turn; with TLS it also proves who
     /// is there.
-    init(to endpoint: Endpoint, deadline: Deadline) throws(ClientError) {
+    init(
+        to endpoint: Endpoint,
+        deadline: Deadline,
+        tls: ClientTLS = ClientTLS()
+    ) throws(ClientError) {
         socket = try Connection.open(endpoint, deadline)
-        if endpoint.isSecure { try startTLS(with: endpoint, deadline) }
+        if endpoint.isSecure { try startTLS(with: endpoint, deadline, tls) }
     }
 
     /// Continues with TLS, and verifies that the certificate is the endpoint's.
-    func startTLS(with endpoint: Endpoint, _ deadline: Deadline) throws(ClientError) {
-        let session = TLSSession(host: endpoint.host)
+    func startTLS(
+        with endpoint: Endpoint,
+        _ deadline: Deadline,
+        _ files: ClientTLS = ClientTLS()
+    ) throws(ClientError) {
+        let session = try TLSSession(host: endpoint.host, files)
         self.session = session
         do throws(Broken) {
             try shakeHands(session, deadline)
@@ -180,6 +188,16 @@ extension Connection {
         guard unsafe poll(&entry, 1, 0) != 0 else { return false }
         // Most likely a ticket for the next session.
         return session.map { !bringsNothing($0) } ?? true
+    }
+
+    /// Whether `receive` has something to return, if only the end; also what TLS has buffered.
+    func hasUnread() -> Bool {
+        var entry = pollfd(fd: socket, events: Int16(POLLIN), revents: 0)
+        while session?.hasSomethingToSay() != true {
+            guard unsafe poll(&entry, 1, 0) != 0 else { return false }
+            guard let session, bringsNothing(session) else { break }
+        }
+        return true
     }
 
     /// Sends all, unless the node answers first, as it does when it refuses a large body.

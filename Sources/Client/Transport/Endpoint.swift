@@ -1,5 +1,5 @@
 // Where a node listens: `127.0.0.1:8100`, `[::1]:8100`, `quell.example.com:8100`, `http://...`, or
-// `https://...` for a proxy before it, where TLS ends (DESIGN 10.1).
+// `https://...` for a listener or proxy with TLS.
 
 /// A host and a port.
 struct Endpoint: Equatable, Sendable {

@@ -6,6 +6,7 @@
 // that has gone ends in an errno and not in SIGPIPE.
 
 internal import CTLS
+internal import Glibc
 
 /// One side of a TLS connection; the certificate must be the host's, and from somebody trusted.
 @safe final class TLSSession {
@@ -13,13 +14,24 @@ internal import CTLS
     private let session: OpaquePointer
     private let incoming: OpaquePointer
     private let outgoing: OpaquePointer
+    /// What `hasSomethingToSay` found; OpenSSL reports an alert only once.
+    private var alert: Broken?
 
     /// Begins a session; nothing has been said yet.
     ///
-    /// - Parameter host: letters, digits, `.`, `-`, `_`, or an IP address.
-    init(host: String) {
-        guard let context = unsafe quell_tls_context(),
-            let session = unsafe quell_tls_session(context, host),
+    /// - Parameters:
+    ///   - host: letters, digits, `.`, `-`, `_`, or an IP address.
+    ///   - files: without a CA file, it trusts whom this machine trusts, or SSL_CERT_FILE.
+    /// - Throws: `.invalidAddress` for a file that cannot be used.
+    init(host: String, _ files: ClientTLS) throws(ClientError) {
+        guard let context = unsafe quell_tls_context() else {
+            preconditionFailure("a context needs nothing but memory")
+        }
+        do { unsafe try TLSSession.load(files, into: context) } catch {
+            unsafe SSL_CTX_free(context)
+            throw error
+        }
+        guard let session = unsafe quell_tls_session(context, files.isPinned ? "" : host),
             let incoming = unsafe BIO_new(BIO_s_mem()), let outgoing = unsafe BIO_new(BIO_s_mem())
         else { preconditionFailure("a session needs nothing but memory") }
         unsafe SSL_set_bio(session, incoming, outgoing)
@@ -27,6 +39,36 @@ internal import CTLS
         unsafe self.session = session
         unsafe self.incoming = incoming
         unsafe self.outgoing = outgoing
+    }
+
+    private static func load(_ files: ClientTLS, into context: OpaquePointer) throws(ClientError) {
+        func require(_ result: Int32, _ path: String, _ expected: String) throws(ClientError) {
+            guard result != 1 else { return }
+            ERR_clear_error()
+            guard !path.contains("-----BEGIN") else {
+                throw .invalidAddress("a certificate or key is given as a file name, not as text")
+            }
+            let isReadable: Bool = unsafe access(path, R_OK) == 0
+            throw .invalidAddress("\(path): \(isReadable ? expected : errorText(errno))")
+        }
+        if files.caFile == nil || files.includesSystem {
+            _ = unsafe SSL_CTX_set_default_verify_paths(context)  // fails only without memory
+        }
+        let noCertificate: String = "contains no usable PEM certificate"
+        if let path = files.caFile {
+            let result: Int32 =
+                unsafe files.isPinned
+                ? quell_tls_pin(context, path) : quell_tls_trust(context, path)
+            try require(result, path, noCertificate)
+        }
+        guard let chain = files.certificateFile else {
+            guard let key = files.keyFile else { return }
+            return try require(0, key, "a client key needs its client certificate")
+        }
+        try require(unsafe SSL_CTX_use_certificate_chain_file(context, chain), chain, noCertificate)
+        let key: String = files.keyFile ?? chain
+        let noKey: String = "contains no unencrypted PEM key that matches \(chain)"
+        try require(unsafe quell_tls_use_key(context, key), key, noKey)
     }
 
     deinit {
@@ -81,6 +123,7 @@ internal import CTLS
     ///
     /// - Returns: how many bytes; 0 when the other side has ended; nil when more must come first.
     func read(into buffer: inout [UInt8]) throws(Broken) -> Int? {
+        if let alert { throw alert }
         ERR_clear_error()
         let code = unsafe buffer.withUnsafeMutableBytes {
             unsafe SSL_read(session, $0.baseAddress, Int32($0.count))
@@ -96,7 +139,10 @@ internal import CTLS
         var byte: UInt8 = 0
         ERR_clear_error()
         let code = unsafe SSL_peek(session, &byte, 1)
-        return unsafe code > 0 || SSL_get_error(session, code) != SSL_ERROR_WANT_READ
+        guard code <= 0 else { return true }
+        let error: Int32 = unsafe SSL_get_error(session, code)
+        if error == SSL_ERROR_SSL, alert == nil { alert = words() }
+        return error != SSL_ERROR_WANT_READ
     }
 
     private func mayGoOn(after code: Int32) throws(Broken) {
@@ -109,7 +155,9 @@ internal import CTLS
         let verdict = unsafe SSL_get_verify_result(session)
         guard verdict == X509_V_OK else {
             let why = unsafe String(cString: X509_verify_cert_error_string(verdict))
-            return .untrusted("its certificate is refused: \(why)")
+            let isUnknown: Bool = why.contains("issuer") || why.contains("self-signed")
+            let advice: String = isUnknown ? "; a private authority needs its CA file" : ""
+            return .untrusted("its certificate is refused: \(why)\(advice)")
         }
         let number = ERR_peek_last_error()
         let why = unsafe ERR_reason_error_string(number).map { unsafe String(cString: $0) }
