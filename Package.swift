@@ -64,6 +64,11 @@ let package = Package(
         .target(name: "CPortable", path: "Sources/CShims/CPortable"),
         .target(name: "CKafka", path: "Sources/CShims/CKafka"),
         .target(name: "CLLHTTP", path: "Runtime/CLLHTTP", linkerSettings: llhttp),
+        .target(
+            name: "CTLSServer",
+            path: "Runtime/CTLSServer",
+            linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]
+        ),
         .target(name: "CConsole", path: "Runtime/CConsole", exclude: ["page"]),
         .target(name: "CWasmtime", path: "Runtime/CWasmtime", exclude: ["requirements.txt"]),
         .target(name: "Suppression", swiftSettings: strict + optimised),
@@ -253,7 +258,7 @@ let package = Package(
         .target(
             name: "Servers",
             dependencies: [
-                "Cipher", "EventLoop", "Wire", "Suppression", "CLLHTTP",
+                "Cipher", "EventLoop", "Wire", "Suppression", "CLLHTTP", "CTLSServer",
                 .product(name: "Crypto", package: "swift-crypto"),
             ],
             path: "Runtime/Servers",
@@ -308,7 +313,7 @@ let package = Package(
         .target(
             name: "NodeConfig",
             dependencies: [
-                "Cluster", "EventLoop", "Servers", "Storage", "Token", "Yams",
+                "Cluster", "EventLoop", "Servers", "Storage", "Token", "Wire", "Yams",
                 .product(name: "Logging", package: "swift-log"),
             ],
             path: "Runtime/NodeConfig",

@@ -21,6 +21,10 @@ class Connection: StreamOwner {
 
     /// The beginning of a PROXY header; nil where none is due any more.
     final var preface: [UInt8]?
+    /// The unfinished TLS handshake, if there is one.
+    final var handshake: Handshake?
+    /// Nil without TLS, and until the handshake is complete.
+    final var tls: TLSSession?
     /// What has come and is not served yet.
     final var input: [UInt8] = []
     /// What is said in this turn.
@@ -30,7 +34,7 @@ class Connection: StreamOwner {
     final var request: UInt64 = 0
     private(set) final var hasPeerFinished = false
 
-    private let home: Server
+    final let home: Server
     private var isListed = false
     private var isDirty = false
     private var hasShutDown = false
@@ -77,6 +81,9 @@ class Connection: StreamOwner {
 
     /// True while an answer goes on as soon as its reader takes more.
     var isSending: Bool { false }
+
+    /// The response to a client that sends plain text to a TLS listener.
+    var plaintextRefusal: String { "" }
 
     /// Nothing more will be answered: whoever was to do so is told.
     func abandon() {}
@@ -155,12 +162,13 @@ class Connection: StreamOwner {
         isDirty = false
         guard !stream.isClosing else { return giveBack() }
         home.traffic.sentBytes += output.count
-        stream.write(output.span)
+        if let tls { tls.write(output, to: stream) } else { stream.write(output.span) }
         output.removeAll(keepingCapacity: true)
         watch.wrote(queued: stream.queuedBytes, limit: home.after(Limits.stallMilliseconds))
         if isSending, stream.queuedBytes < Limits.writeQueueBytes { list() }
         if phase == .leaving, !hasShutDown {
             hasShutDown = true
+            tls?.close(stream)
             stream.shutdown()
             closeIfDone()
         }
@@ -178,6 +186,12 @@ class Connection: StreamOwner {
         abandon()
     }
 
+    /// Closes a connection that owes no response.
+    final func closeIdle() {
+        tls?.close(stream)
+        stream.close()
+    }
+
     /// What was to come will not come any more; earlier answers still leave.
     final func leaveUnread() {
         if stream.queuedBytes == 0 { stream.close() } else { leave() }
@@ -185,11 +199,15 @@ class Connection: StreamOwner {
 
     /// Ends at the next chance: now if nothing is in flight, else with the next answer.
     final func drain() {
-        if phase == .reading, isIdle, output.isEmpty, stream.queuedBytes == 0 { stream.close() }
+        if phase == .reading, isIdle, output.isEmpty, stream.queuedBytes == 0 { closeIdle() }
     }
 
     /// Ends what is over time.
     final func sweep() {
+        if let deadline = handshake?.deadline {
+            if home.now > deadline { abortHandshake(.timedOut) }
+            return
+        }
         let queued = stream.queuedBytes
         let limit = home.after(Limits.stallMilliseconds)
         if watch.hasStalled(queued: queued, now: home.now, limit: limit) {
@@ -213,6 +231,14 @@ class Connection: StreamOwner {
 
     final func stream(_ stream: Stream, received bytes: Span<UInt8>) {
         guard preface == nil else { return readPreface(bytes) }
+        guard handshake == nil else { return readHandshake(bytes) }
+        if let tls, phase != .leaving { return decrypt(bytes, with: tls) }
+        receive(bytes)
+        pauseAfterFullRead(bytes.count)
+    }
+
+    /// Takes the bytes of the protocol itself.
+    final func receive(_ bytes: Span<UInt8>) {
         home.traffic.receivedBytes += bytes.count
         if phase == .leaving {
             dropped += bytes.count
@@ -224,9 +250,12 @@ class Connection: StreamOwner {
             unsafe bytes.withUnsafeBufferPointer { unsafe input.append(contentsOf: $0) }
             readOn(isFirst: isFirst)
         }
-        // After a read that filled its buffer libuv reads on, 32 times: with some hundred senders
-        // of large bodies everybody else would wait for 2 MiB of each. The next turn goes on.
-        if bytes.count >= Limits.readBytesPerTurn {
+    }
+
+    /// After a read that filled its buffer libuv reads on, 32 times: with some hundred senders of
+    /// large bodies everybody else would wait for 2 MiB of each. The next turn goes on.
+    final func pauseAfterFullRead(_ count: Int) {
+        if count >= Limits.readBytesPerTurn {
             stream.stopReading()
             list()
         }
@@ -267,6 +296,7 @@ class Connection: StreamOwner {
 
     final func streamEnded(_ stream: Stream, reason: EndReason) {
         if reason == .overflow { home.traffic.stalled += 1 }
+        endHandshake(nil)
         phase = .leaving
         output.removeAll(keepingCapacity: true)
         giveBack()

@@ -12,6 +12,9 @@ enum Limits {
     /// Fields of one request; browsers send 12 to 20, proxies add up to ten.
     static let headerFields = 64
 
+    /// A client's `X-Request-Id`: a UUID has 36 characters, and a W3C trace parent 55.
+    static let requestIDBytes = 64
+
     /// Hex digits of one chunk size: 8 reach 4 GiB, above any body we take.
     static let chunkSizeDigits = 8
 

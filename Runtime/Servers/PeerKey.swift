@@ -15,6 +15,16 @@ public struct PeerKey: Hashable, Sendable {
     /// 127.0.0.0/8 or ::1, where load generators and proxies sit.
     public var isLoopback: Bool { bits == 6 || bits & 0xFF == 4 && bits >> 32 == 127 }
 
+    /// The IPv4 address or the IPv6 network, for the log.
+    var text: String {
+        if bits & 0xFF == 4 {
+            return [32, 24, 16, 8].map { String(bits >> $0 & 0xFF) }.joined(separator: ".")
+        }
+        guard !isLoopback else { return "::1" }
+        let groups = [48, 32, 16, 0].map { String((bits & ~0xFF) >> $0 & 0xFFFF, radix: 16) }
+        return groups.joined(separator: ":") + "::/56"
+    }
+
     /// Reads `address:port`, as streams tell their peer; nil if it is none.
     public init?(_ text: Span<UInt8>) {
         guard let address = IPAddress(text) else { return nil }

@@ -101,7 +101,12 @@ public class Server: ListenerOwner {
     /// Milliseconds of the last sweep.
     private(set) final var now = Clock.bootNanoseconds() / 1_000_000
 
-    private let bounds: ServerBounds
+    /// Nil for a server that neither counts nor logs its requests.
+    package private(set) final var recorder: RequestRecorder?
+    /// Nil without TLS.
+    private(set) final var handshakes: Handshakes?
+
+    private var bounds: ServerBounds
     private var timer: Timer?
     private var listeners: [Listener] = []
     private(set) var slots: [Connection?] = []
@@ -129,6 +134,18 @@ public class Server: ListenerOwner {
     /// Makes the connection that speaks the server's protocol.
     func connection(at place: Place, _ stream: Stream) -> Connection {
         preconditionFailure("each protocol makes its own")
+    }
+
+    /// Gives the server its listener's TLS and counters; call it before `listen`.
+    package final func serve(_ listener: ListenerState) throws(LoopError) {
+        recorder = RequestRecorder(listener)
+        if let acceptor = listener.tls { handshakes = try Handshakes(acceptor, on: loop) }
+    }
+
+    /// Changes which proxies are trusted; open connections keep what they began with.
+    package final func trust(proxies: Networks, proxyHeaders: Networks) {
+        bounds.proxies = proxies
+        bounds.proxyHeaders = proxyHeaders
     }
 
     // MARK: doors
@@ -173,6 +190,10 @@ public class Server: ListenerOwner {
         let connection = connection(at: place, stream)
         if isAnnounced { connection.preface = [] }
         slots[Int(slot)] = connection
+        if let handshakes {
+            connection.handshake = Handshake(deadline: after(Limits.handshakeMilliseconds))
+            handshakes.begin(connection, on: self)
+        }
         stream.owner = connection
         stream.startReading()
     }
@@ -237,6 +258,7 @@ public class Server: ListenerOwner {
     /// Serves every connection that has something to serve, up to a bound of work; part of the
     /// turn.
     public final func serveReady() {
+        handshakes?.deliver(on: self)
         guard !ready.isEmpty else { return }
         var serving: [Connection] = []
         swap(&ready, &serving)
@@ -301,6 +323,7 @@ public class Server: ListenerOwner {
         closeListeners()
         timer?.close()
         timer = nil
+        handshakes?.results.close()
         for connection in slots { connection?.stream.close() }
         ready.removeAll()
         dirtied.removeAll()

@@ -40,12 +40,14 @@ enum ImportTable {
         "Runtime/EventLoop": platform.union(["CUV"]),
         "Runtime/Servers": platform.union([
             "EventLoop", "Wire", "Suppression", "CLLHTTP", "Cipher", "Crypto", "Foundation",
+            "CTLSServer",
         ]),
         "Runtime/FunctionHost": platform.union([
             "ChildProcess", "FunctionKit", "CWasmtime", "Crypto", "Foundation",
         ]),
         "Runtime/NodeConfig": platform.union([
             "Cluster", "EventLoop", "Foundation", "Logging", "Servers", "Storage", "Token", "Yams",
+            "Wire",
         ]),
         "Runtime/NodeAPI": [
             "Cluster", "FunctionKit", "NodeConfig", "Servers", "Suppression", "Token", "Wire",

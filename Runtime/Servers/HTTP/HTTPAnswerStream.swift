@@ -43,6 +43,7 @@ extension HTTPConnection {
         write(&answer)
         precondition(answer.isStreaming, "begin() must open a stream")
         output = answer.finish()
+        recordResponse()
         let form: AnswerStream.Form = head.minorVersion == 0 ? .plain : .chunks
         sending = AnswerStream(form: head.method == .head ? .headOnly : form, isLast: isLast)
         isOwed = true

@@ -31,6 +31,7 @@ extension HTTPConnection {
         // Moved out and back, as for `serve`.
         var bytes: [UInt8] = []
         swap(&bytes, &input)
+        recordRequest(bytes.span)
         let disposition = server.service.begin(
             head: framing.head,
             bytes: bytes.span,

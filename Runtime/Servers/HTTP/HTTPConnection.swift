@@ -20,6 +20,12 @@ final class HTTPConnection: Connection {
     /// The service is to hear of it if the request that waits is never answered.
     var isOwed = false
     var clock = BodyClock(now: 0)
+    /// Where the current response begins in the output.
+    private(set) var answerStart: Int = 0
+    /// The tenant of the current request, as the recorder numbers it.
+    var tenant: Int = 0
+    /// Nil unless the current request has an ID.
+    var trace: RequestTrace?
     /// When a head must be whole, or silence ends, in the server's milliseconds.
     private var deadline: UInt64
     /// Silence on a connection is over sooner while its server fills.
@@ -66,6 +72,7 @@ final class HTTPConnection: Connection {
         write(&answer)
         precondition(answer.isComplete, "complete() must complete the answer")
         output = answer.finish()
+        recordResponse()
         endExchange(isLast: isLast)
         if phase == .ready { list() }
         settle()
@@ -81,6 +88,7 @@ final class HTTPConnection: Connection {
     /// Begins an answer behind those that have not left yet.
     func startAnswer(closes: Bool) -> HTTPAnswer {
         let head = framing.head
+        answerStart = output.count
         return HTTPAnswer(
             after: takeOutput(),
             isHead: head.method == .head,
@@ -120,6 +128,8 @@ final class HTTPConnection: Connection {
             isOwed = true
         }
         output = answer.finish()
+        tenant = server.recorder?.tenant ?? 0
+        if disposition == .answered { recordResponse() }
     }
 
     /// Answers that the framing is broken, and ends; without an answer who does so all the time.
@@ -131,6 +141,7 @@ final class HTTPConnection: Connection {
             abandon()
             return stream.close()
         }
+        answerStart = output.count
         var answer = HTTPAnswer(
             after: takeOutput(),
             isHead: false,
@@ -141,6 +152,7 @@ final class HTTPConnection: Connection {
         if refusal == .unfinished { answer.field("Retry-After", "2") }
         answer.problem(refusal.status, detail: framing.detail(of: refusal))
         output = answer.finish()
+        recordResponse()
         leave()
     }
 
@@ -179,6 +191,7 @@ final class HTTPConnection: Connection {
         // Moved out and back, not copied: the service's span must not depend on this object.
         var bytes: [UInt8] = []
         swap(&bytes, &input)
+        recordRequest(bytes.span)
         let disposition =
             framing.head.isPing
             ? answer.pong()
@@ -283,6 +296,12 @@ final class HTTPConnection: Connection {
 
     override var isSending: Bool { sending.waits }
 
+    override var plaintextRefusal: String {
+        var answer = HTTPAnswer(after: [], isHead: false, closes: true, keepsOldAlive: false)
+        answer.problem(.badRequest, detail: "This port requires TLS; use an https:// URL.")
+        return String(decoding: answer.finish(), as: UTF8.self)
+    }
+
     override func readOn(isFirst: Bool) {
         if isFirst { deadline = server.after(server.options.headMilliseconds) }
         parse()
@@ -304,9 +323,9 @@ final class HTTPConnection: Connection {
         case .reading where framing.isInBody: endSlowBody()
         // Whoever still reads the last answer is not idle; one that stalls ends by another clock.
         case .reading where isIdle && stream.queuedBytes > 0: beginIdling()
-        case .reading where isIdle && server.isFilling && server.now > patience: stream.close()
+        case .reading where isIdle && server.isFilling && server.now > patience: closeIdle()
         case .reading where server.now > deadline:
-            if isIdle { stream.close() } else { refuse(.headTime) }
+            if isIdle { closeIdle() } else { refuse(.headTime) }
         case .waiting where isBodyMissing: endSlowBody()
         default: break  // the service has deadlines of its own
         }
@@ -326,6 +345,7 @@ final class HTTPConnection: Connection {
     override func abandon() {
         body = .none
         sending = .none
+        recordAbandoned()
         guard isOwed else { return }
         isOwed = false
         server.service.abandoned(exchange)

@@ -27,6 +27,9 @@ struct HTTPFields {
     /// The lines before it, the first one first: all of them are one list (RFC 9110, 5.3).
     private(set) var forwardedBefore: [HTTPRange] = []
 
+    /// X-Request-Id.
+    private(set) var requestID = HTTPRange.absent
+
     /// A Content-Length has been seen.
     var hasLength: Bool { lengths > 0 }
     /// A Transfer-Encoding has been seen.
@@ -56,6 +59,8 @@ struct HTTPFields {
             head.userAgent = value
         case 12 where isNamed("content-type"):
             head.contentType = once(value, over: head.contentType)
+        case 12 where isNamed("x-request-id"):
+            requestID = value
         case 13 where isNamed("authorization"):
             head.authorization = once(value, over: head.authorization)
         case 14 where isNamed("content-length"):

@@ -58,6 +58,9 @@ struct HTTPFraming: ~Copyable {
     /// The field X-Forwarded-For of the current request, as `head`.
     var forwardedFor: HTTPRange { unsafe cell.pointee.fields.forwardedFor }
 
+    /// X-Request-Id of the current request.
+    var requestID: HTTPRange { unsafe cell.pointee.fields.requestID }
+
     /// The lines of it before the last.
     var forwardedBefore: [HTTPRange] { unsafe cell.pointee.fields.forwardedBefore }
 

@@ -9,7 +9,7 @@ public final class HTTPServer: Server {
     public internal(set) var counters = HTTPCounters()
 
     let service: any HTTPService
-    let options: HTTPOptions
+    private(set) var options: HTTPOptions
 
     private var budget = PeerBudget()
 
@@ -30,6 +30,9 @@ public final class HTTPServer: Server {
     override func connection(at place: Place, _ stream: Stream) -> Connection {
         HTTPConnection(self, place, stream)
     }
+
+    /// Changes the idle timeout; an open connection uses it after its next response.
+    package func setIdleTimeout(milliseconds: UInt64) { options.idleMilliseconds = milliseconds }
 
     /// Answers a request that was promised `.later`; before `flush` in a turn.
     ///

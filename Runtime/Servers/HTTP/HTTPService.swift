@@ -85,6 +85,9 @@ public protocol HTTPService: AnyObject {
     /// A streamed answer may go on: less than 64 KiB of it wait now. In the turn, after a `send`
     /// that said false.
     func drained(_ exchange: Exchange)
+
+    /// The pattern of a request's route for the access log, with no part of the request in it.
+    func routeName(head: borrowing RequestHead, bytes: Span<UInt8>) -> String
 }
 
 /// For services that stream nothing.
@@ -116,6 +119,9 @@ extension HTTPService {
 
     /// Nothing to do.
     public func drained(_ exchange: Exchange) {}
+
+    /// The service has no named routes.
+    public func routeName(head: borrowing RequestHead, bytes: Span<UInt8>) -> String { "-" }
 }
 
 /// What a server may be told to do differently. The defaults are the module's limits.

@@ -86,7 +86,12 @@ extension RESPConnection {
     }
 
     private func wrongKey(_ replies: inout RESPReplies) {
+        // Clients retry after LOADING, but take WRONGPASS for a wrong configuration.
+        guard !server.service.lacksSettings else {
+            return replies.error("LOADING this node does not have all keys yet; try again")
+        }
         server.counters.wrongKeys += 1
+        server.recorder?.refusedKey(.invalid, client: client)
         replies.error("WRONGPASS invalid username-password pair or user is disabled.")
     }
 

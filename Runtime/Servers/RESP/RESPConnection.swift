@@ -143,7 +143,7 @@ final class RESPConnection: Connection {
         } else if phase == .reading, stream.queuedBytes > 0 {
             deadline = server.after(server.options.idleMilliseconds)
         } else if phase == .reading, now > deadline {
-            stream.close()
+            closeIdle()
         }
     }
 
@@ -308,6 +308,10 @@ final class RESPConnection: Connection {
     // MARK: what its server and its stream ask
 
     override var isIdle: Bool { partialSince == nil }
+
+    override var plaintextRefusal: String {
+        "-REFUSED this port requires TLS; use rediss:// or redis-cli --tls\r\n"
+    }
 
     override func readOn(isFirst: Bool) {
         if phase == .reading { phase = .ready }

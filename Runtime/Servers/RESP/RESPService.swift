@@ -55,6 +55,9 @@ public protocol RESPService: AnyObject {
     ///   nil for `-WRONGPASS`.
     func authenticate(user: Span<UInt8>, key: Span<UInt8>) -> UInt64?
 
+    /// Whether a key may be unknown only because the node does not have all settings yet.
+    var lacksSettings: Bool { get }
+
     /// A client begins to keep answers, or ends it: nil.
     ///
     /// - Parameters:
@@ -77,6 +80,11 @@ public protocol RESPService: AnyObject {
         session: inout RESPSession,
         into replies: inout RESPReplies
     ) -> Disposition
+}
+
+extension RESPService {
+    /// The service knows every key.
+    public var lacksSettings: Bool { false }
 }
 
 /// What a server may be told to do differently. The defaults are the module's limits.
