@@ -40,18 +40,25 @@ cache_memory: 64MiB
 
 # --- Listeners -----------------------------------------------------------------------------------
 
-# IP address that the public HTTP, RESP and peer listeners bind.
+# Default IP address of the public HTTP, admin, RESP and peer listeners.
 listen: 127.0.0.1
-# IP address of the admin listener. Keep it on loopback, because admin keys are sent unencrypted.
-# Default: the value of listen.
+# Each listener can have its own IP address, or be `off`. Default: the value of listen.
+# http_listen: 0.0.0.0
+# resp_listen: "off"
+# peer_listen: 10.0.0.1
+# Without TLS, keep the admin listener on loopback, because its requests contain admin keys.
 admin_listen: 127.0.0.1
+# IP address of a listener that serves only metrics and health checks.
+metrics_listen: "off"
+# IP address of a plain listener that serves only the ACME challenges in acme_dir.
+acme_listen: "off"
 # IP address of the Postfix policy and socketmap listeners. Default: disabled.
 # postfix_listen: 127.0.0.1
 # IP address of the LMTP listener for inbound mail. Default: disabled.
 # lmtp_listen: 127.0.0.1
-# Address or host name at which other nodes reach this node. Default: the value of listen.
+# Address or host name at which other nodes reach this node. Default: that of peer_listen.
 # advertise: 10.0.0.1
-# Allow listeners on addresses other than loopback. They do not use TLS; put a TLS proxy in front.
+# Allow listeners that carry keys or email addresses to bind beyond loopback without TLS.
 insecure_listen: false
 
 # Each port that you do not set individually is base_port plus an offset.
@@ -63,6 +70,25 @@ base_port: 8100
 # policy_port: 8104      # + 4: Postfix policy, if postfix_listen is set
 # socketmap_port: 8105   # + 5: Postfix socketmap, if postfix_listen is set
 # lmtp_port: 8106        # + 6: LMTP, if lmtp_listen is set
+# metrics_port: 8107     # + 7: metrics and health checks, if metrics_listen is set
+# acme_port: 80          # ACME challenges, if acme_listen is set; base_port does not move it
+
+# --- TLS -----------------------------------------------------------------------------------------
+
+# PEM certificate chains; they turn on TLS. The first is the default, the others are chosen by SNI.
+# The node reloads them when the files change.
+# tls_cert: [/etc/quell/tls/cert.pem]
+# Their keys, in the same order. Default: each key is in its certificate's file.
+# tls_key: [/etc/quell/tls/key.pem]
+# Listeners that use TLS. Default: all four.
+# tls_listeners: [http, admin, resp, metrics]
+# Oldest version of TLS that the node accepts: 1.2 or 1.3.
+tls_min_version: 1.2
+# Authorities of client certificates, and the listeners that require one. Set both or neither.
+# tls_client_ca: /etc/quell/tls/clients-ca.pem
+# tls_client_auth: [admin, resp]
+# Web root into which an ACME client, such as certbot, writes its HTTP challenges.
+# acme_dir: /etc/quell/acme
 
 # --- Proxies and load balancers ------------------------------------------------------------------
 
@@ -145,3 +171,7 @@ state_memory: 64MiB
 # busy_wait_us: 1000
 # One of debug, info, notice, warning or error.
 log_level: info
+# `text`, or `json` for one object per line.
+log_format: text
+# Where to log each HTTP request: `off`, `stdout` or a file, which SIGHUP reopens.
+access_log: "off"

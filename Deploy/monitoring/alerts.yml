@@ -343,8 +343,28 @@ groups:
           summary: 'the admin port of {{ $labels.instance }} is open to other hosts'
           description: >-
             Admin keys are sent to this port unencrypted, and an intercepted key gives full control.
-            Set `admin_listen: 127.0.0.1` and restart the node. Docs/operating/tls.md shows how to
-            reach the port from other hosts. First: `ss -ltnp | grep quell` on the node.
+            Turn on TLS (Docs/operating/tls.md) or set `admin_listen: 127.0.0.1`, and restart the
+            node. First: `ss -ltnp | grep quell` on the node.
+
+      - alert: QuellNodeCertificateExpires
+        expr: quell_tls_expiry_seconds - time() < 14 * 86400
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: 'a certificate of {{ $labels.instance }} expires within 14 days'
+          description: >-
+            Clients will refuse the node once {{ $labels.file }} has expired. Replace the file; the
+            node loads it without a restart. First: `quell config check` on the node.
+
+      - alert: QuellReloadFailed
+        expr: quell_config_reload_failed_state == 1 or quell_tls_reload_failed_state == 1
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} cannot use its changed configuration or certificate'
+          description: >-
+            The node runs with what it had before, but may not start again with these files. Correct
+            them and reload. First: `quell config check` on the node.
 
       - alert: QuellAllWereOff
         # Each was off from its start less that time on; a new node, +Inf, was never off.

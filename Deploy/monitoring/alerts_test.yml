@@ -400,6 +400,24 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuellRestoreWaits", instance="n1"}', value: 1}
 
+  - name: certificates that expire, and reloads that fail
+    interval: 1m
+    input_series:
+      # In 13 and in 15 days.
+      - {series: 'quell_tls_expiry_seconds{instance="n1",file="a"}', values: '1123200x20'}
+      - {series: 'quell_tls_expiry_seconds{instance="n2",file="a"}', values: '1296000x20'}
+      - {series: 'quell_config_reload_failed_state{instance="n1"}', values: '0x20'}
+      - {series: 'quell_config_reload_failed_state{instance="n2"}', values: '1x20'}
+      - {series: 'quell_config_reload_failed_state{instance="n3"}', values: '0x20'}
+      - {series: 'quell_tls_reload_failed_state{instance="n3"}', values: '1x20'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="QuellNodeCertificateExpires", instance="n1"}', value: 1}
+          - {labels: '{alertname="QuellReloadFailed", instance="n2"}', value: 1}
+          - {labels: '{alertname="QuellReloadFailed", instance="n3"}', value: 1}
+
   - name: an admin port that others reach
     interval: 1m
     input_series:

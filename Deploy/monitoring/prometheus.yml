@@ -11,11 +11,11 @@ alerting:
     - static_configs: [{targets: ["127.0.0.1:9093"]}]
 
 scrape_configs:
-  # The admin port of each node, through the proxy beside it (Docs/operating/deploy.md).
+  # The metrics listener of each node. For a private CA, add `tls_config: {ca_file: ca.pem}`.
   - job_name: quell
     scheme: https
     static_configs:
-      - targets: ["n1.example.com:8444", "n2.example.com:8444", "n3.example.com:8444"]
+      - targets: ["n1.example.com:8107", "n2.example.com:8107", "n3.example.com:8107"]
 
   # node_exporter of the machine where probe.sh runs, with --collector.textfile.directory=FOLDER.
   - job_name: quell-probe

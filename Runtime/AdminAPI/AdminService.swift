@@ -148,6 +148,10 @@ package final class AdminService: HTTPService {
         return .answered
     }
 
+    package func routeName(head: borrowing RequestHead, bytes: Span<UInt8>) -> String {
+        AdminRoute.find(bytes.extracting(head.path.range), head.method)?.row.path.description ?? "-"
+    }
+
     /// What anybody who reaches the port may ask.
     private func serve(
         _ route: AdminRoute,

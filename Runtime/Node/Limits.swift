@@ -7,6 +7,8 @@ import Suppression
 
 /// Bounds of the shell.
 enum Limits {
+    /// Between two looks for SIGHUP and for changed certificates; two looks load a renewal.
+    static let reloadPollSeconds: Double = 0.25
     /// Messages that wait for the node loop: every serving loop may fill the gate at once.
     static let nodeMailboxCount = 4 * Cluster.Limits.waitingWritesCount
     /// Reports of the storage threads that wait for the node loop: one a commit, 2,000 a second, so

@@ -29,7 +29,8 @@ struct NodeParts {
     let mailbox: Mailbox<NodeMessage>
     let reports: Mailbox<StoreEvent>
     let doors: [LoopDoor]
-    let metrics = NodeMetrics()
+    let metrics: NodeMetrics
+    let live: LiveConfig
     /// To what functions keep.
     let state = StateDoor()
     let opening: Opening
@@ -52,7 +53,8 @@ struct NodeParts {
         doors: [LoopDoor],
         keyFile: ClusterKeyFile,
         identity: Opened,
-        log: NodeLog
+        live: LiveConfig,
+        metrics: NodeMetrics
     ) throws {
         self.config = config
         self.loop = loop
@@ -63,13 +65,20 @@ struct NodeParts {
         opening = Opening(loopsCount: doors.count + 1)
         self.keyFile = keyFile
         self.identity = identity
-        self.log = log
+        self.live = live
+        self.metrics = metrics
+        log = live.log
         var signatories = Signatories()
         refused = signatories.keep(identity.registers.map(\.unfiled)) { $0.isWhollySigned }
         self.signatories = signatories
         catalog = Catalog(signatories, keyFile, opened: nil)
         firstRegisters = try Keys.firstRegisters(config, identity, catalog.clusterKeys)
         let voters = try NodeParts.voters(config, catalog, firstRegisters)
+        if config.peerHost == nil, !config.isCache, voters.slots.count > 1 {
+            throw NodeFailure.configuration(
+                "this cluster has other voters, so peer_listen cannot be off; set an IP address"
+            )
+        }
         life = LifeWatch(
             last: identity.lastNote,
             nowMillis: Clock.wallMilliseconds(),
@@ -127,13 +136,24 @@ public enum Node {
     /// - Throws: `.configuration` when it could not start, `.broken` when it had to stop.
     public static func run(_ config: Config) throws(NodeFailure) {
         ignoreBrokenPipe()
+        Hangup.listen()
         Crash.nameCorruption()
         boundLookups()
-        let log = NodeLog(name: config.name, level: config.logLevel)
         let keyFile = try Keys.clusterKeys(config)
+        let metrics = NodeMetrics()
+        let live: LiveConfig
+        do {
+            try config.checkACMEFolder()
+            live = try LiveConfig(config)
+            try Reloader(live, metrics: metrics.listeners).start()
+        } catch { throw .configuration(error.description) }
+        metrics.listeners.listeners.withLock {
+            $0 = ListenerKind.allCases.compactMap { live.listeners[$0] }
+        }
+        defer { live.requests.flush() }
         let ending: Ending?
         do {
-            ending = try start(config, keyFile, log)
+            ending = try start(config, keyFile, live, metrics)
         } catch let failure as NodeFailure {
             throw failure
         } catch let error as LoopError {
@@ -157,13 +177,14 @@ public enum Node {
     private static func start(
         _ config: Config,
         _ keyFile: ClusterKeyFile,
-        _ log: NodeLog
+        _ live: LiveConfig,
+        _ metrics: NodeMetrics
     ) throws -> Ending? {
         let loop = try Loop()
         let mailbox = try Mailbox<NodeMessage>(loop: loop, bound: Limits.nodeMailboxCount)
         let reports = try Mailbox<StoreEvent>(loop: loop, bound: Limits.storeReportsCount)
         do {
-            return try serve(config, keyFile, log, loop, mailbox, reports)
+            return try serve(config, keyFile, live, metrics, loop, mailbox, reports)
         } catch {
             // A loop must close empty; on this path nothing but the mailboxes is open.
             mailbox.close()
@@ -176,17 +197,17 @@ public enum Node {
     private static func serve(
         _ config: Config,
         _ keyFile: ClusterKeyFile,
-        _ log: NodeLog,
+        _ live: LiveConfig,
+        _ metrics: NodeMetrics,
         _ loop: Loop,
         _ mailbox: Mailbox<NodeMessage>,
         _ reports: Mailbox<StoreEvent>
     ) throws -> Ending? {
-        for door in PublicListener.opened(by: config) {
-            try PortOwner.probe(host: door.host, port: door.port)
+        // A cache node only dials its peers.
+        for (kind, host, port) in config.listeners where kind != .peer || !config.isCache {
+            try PortOwner.probe(host: host, port: port)
+            if kind == .peer { try PortOwner.probe(host: host, port: port, SOCK_DGRAM) }
         }
-        try PortOwner.probe(host: config.listenHost, port: config.peerPort)
-        try PortOwner.probe(host: config.adminHost, port: config.adminPort)
-        try PortOwner.probe(host: config.listenHost, port: config.peerPort, SOCK_DGRAM)
         giveMemoryBack()
         var options = StoreOptions()
         options.format = UInt64(config.release.format)
@@ -222,7 +243,8 @@ public enum Node {
                 doors: threads.map(\.door),
                 keyFile: keyFile,
                 identity: opened,
-                log: log
+                live: live,
+                metrics: metrics
             )
             return try run(parts, threads, keeper)
         } catch {
@@ -261,6 +283,7 @@ public enum Node {
                     functions: functions.runtime,
                     state: parts.state,
                     desk: desk,
+                    live: parts.live,
                     opening: parts.opening
                 )
             )
@@ -281,10 +304,10 @@ public enum Node {
                 "marks.count": "\(opened.marksCount)",
             ]
         )
-        if parts.config.isAdminOpen {
+        if parts.config.isAdminOpen, let host = parts.config.adminHost {
             log.warning(
-                "the admin port is open to other hosts: set admin_listen to 127.0.0.1",
-                ["admin.address": "\(parts.config.adminHost):\(parts.config.adminPort)"]
+                "the admin port is open to other hosts: use TLS, or set admin_listen to 127.0.0.1",
+                ["admin.address": "\(host):\(parts.config.adminPort)"]
             )
         }
         if let why = opened.restored {

@@ -16,10 +16,24 @@ public struct Config: Sendable {
     public var name: String
     /// Absolute path of the data directory.
     public var dataDirectory: String
-    /// The address that listeners bind.
-    public var listenHost: String
+    /// The default address of the next four listeners; nil, here and there, for `off`.
+    public var listenHost: String?
+    /// The address that the public HTTP listener binds.
+    public var httpHost: String?
     /// The address that the admin listener binds.
-    public var adminHost: String
+    public var adminHost: String?
+    /// The address that the RESP listener binds.
+    public var respHost: String?
+    /// The address that the peer listener binds.
+    public var peerHost: String?
+    /// The address that the metrics listener binds.
+    public var metricsHost: String?
+    /// The address that the ACME listener binds.
+    public var acmeHost: String?
+    /// Absolute path of the web root with ACME challenges.
+    public var acmeFolder: String?
+    /// Nil if no listener uses TLS.
+    public var tls: TLSConfig?
     /// The address that the doors for mail servers bind; nil: they stay closed.
     public var mailHost: String?
     /// The address that the door for mails binds; nil: it stays closed.
@@ -110,6 +124,10 @@ public struct Config: Sendable {
     public var socketmapPort: Int
     /// LMTP.
     public var lmtpPort: Int
+    /// Metrics and health checks.
+    public var metricsPort: Int
+    /// ACME challenges.
+    public var acmePort: Int
     /// Run functions as wasm modules; false: the built-ins.
     public var runsWasm: Bool
     /// Absolute path of the folder with `NAME.wasm`; nil: what ships beside the program.
@@ -118,6 +136,12 @@ public struct Config: Sendable {
     public var stateMemoryBytes: Int
     /// Least severe level that is logged.
     public var logLevel: String
+    /// Whether log lines are JSON objects.
+    public var logsJSON: Bool
+    /// Where each HTTP request is logged.
+    public var accessLog: AccessLogTarget
+    /// What a reload reads again and compares with.
+    var source = ConfigSource(file: nil, environment: [:], flags: [:], aliasFlags: [:])
 
     /// Joins the layers and checks the result.
     ///
@@ -134,6 +158,7 @@ public struct Config: Sendable {
     ) throws(ConfigError) {
         var values: [ConfigKey: ConfigValue] = [:]
         if let file { values = try ConfigFile.read(path: file) }
+        let written: [ConfigKey: String] = values.mapValues(\.text)
         for key in ConfigKey.allCases {
             let variable = try Config.value(
                 (key.variable, environment[key.variable]),
@@ -147,6 +172,14 @@ public struct Config: Sendable {
             if let flag { values[key] = flag }
         }
         try self.init(ConfigReader(values: values), Release(environment: environment))
+        source = ConfigSource(
+            file: file,
+            environment: environment,
+            flags: flags,
+            aliasFlags: aliasFlags,
+            written: written,
+            texts: values.mapValues(\.text)
+        )
     }
 
     /// The value that one layer gives a key, under its name or under its alias but not both.
@@ -166,15 +199,22 @@ public struct Config: Sendable {
         name = try reader.word(.name, default: "n1")
         dataDirectory = absolute(reader.text(.dataDirectory, default: "quell-data"))
         let base = try reader.number(.basePort, default: 8_100, in: 1...65_529)
-        listenHost = reader.text(.listen, default: "127.0.0.1")
-        adminHost = reader.text(.adminListen, default: listenHost)
-        mailHost = reader.isSet(.mailListen) ? reader.text(.mailListen, default: "") : nil
-        lmtpHost = reader.isSet(.lmtpListen) ? reader.text(.lmtpListen, default: "") : nil
+        listenHost = try reader.host(.listen, default: "127.0.0.1")
+        httpHost = try reader.host(.httpListen, default: listenHost)
+        adminHost = try reader.host(.adminListen, default: listenHost)
+        respHost = try reader.host(.respListen, default: listenHost)
+        peerHost = try reader.host(.peerListen, default: listenHost)
+        metricsHost = try reader.host(.metricsListen, default: nil)
+        acmeHost = try reader.host(.acmeListen, default: nil)
+        mailHost = try reader.host(.mailListen, default: nil)
+        lmtpHost = try reader.host(.lmtpListen, default: nil)
+        acmeFolder = reader.path(.acmeFolder)
+        tls = try reader.tls()
         let server = reader.text(.authservID, default: "").lowercased()
         authservID = server.isEmpty ? nil : server
         let review = reader.text(.mailReviewFolder, default: "")
         mailReviewFolder = review.isEmpty ? dataDirectory + "/review" : absolute(review)
-        advertiseHost = reader.text(.advertise, default: listenHost)
+        advertiseHost = reader.text(.advertise, default: peerHost ?? "127.0.0.1")
         zone = try reader.word(.zone, default: "z1")
         region = try reader.word(.region, default: "local")
         bootstrap = try reader.flag(.bootstrap)
@@ -276,9 +316,14 @@ public struct Config: Sendable {
         policyPort = try reader.port(.policyPort, base, 4)
         socketmapPort = try reader.port(.socketmapPort, base, 5)
         lmtpPort = try reader.port(.lmtpPort, base, 6)
+        metricsPort = try reader.port(.metricsPort, base, 7)
+        acmePort = try reader.port(.acmePort, 80, 0)
+        var linkHost: String = advertiseHost
+        if let httpHost, !reader.isSet(.advertise), !isWildcard(httpHost) { linkHost = httpHost }
+        let scheme: String = tls?.listeners.contains(.http) == true ? "https" : "http"
         listUnsubscribe = try reader.links(
             .publicURL,
-            default: "http://\(addressText(advertiseHost, httpPort))"
+            default: "\(scheme)://\(addressText(linkHost, httpPort))"
         )
         runsWasm = try reader.choice(
             .functions,
@@ -299,6 +344,15 @@ public struct Config: Sendable {
             default: "info",
             Dictionary(uniqueKeysWithValues: levels.map { ($0, $0) })
         )
+        logsJSON = try reader.choice(.logFormat, default: "text", ["text": false, "json": true])
+        switch reader.text(.accessLog, default: "") {
+        case let text where text.isEmpty || reader.isOff(.accessLog): accessLog = .off
+        case "stdout", "/dev/stdout": accessLog = .standardOutput
+        case "on", "true":
+            throw ConfigError("\(reader.place(.accessLog)): write off, stdout or a file's path")
+        case let path: accessLog = .file(absolute(path))
+        }
+        try checkListeners(reader)
         try checkTogether(reader)
     }
 
@@ -310,29 +364,8 @@ public struct Config: Sendable {
         return bounds
     }
 
-    /// Whether others than this machine reach the admin port, where keys travel in clear.
-    package var isAdminOpen: Bool { !isLoopback(adminHost) }
-
     /// Rules that concern more than one key.
     private func checkTogether(_ reader: ConfigReader) throws(ConfigError) {
-        let doors = [
-            (ConfigKey.listen, listenHost), (.adminListen, adminHost),
-            (.mailListen, mailHost ?? listenHost), (.lmtpListen, lmtpHost ?? listenHost),
-        ]
-        for (key, host) in doors where !isNumericHost(host) {
-            throw ConfigError(
-                "\(reader.place(key)): `\(host)` is not an IP address; use an address of "
-                    + "this machine or 0.0.0.0, and put the host name in advertise"
-            )
-        }
-        let isConsented = try reader.flag(.insecureListen)
-        for (key, host) in doors where !isConsented && !isLoopback(host) {
-            throw ConfigError(
-                "\(reader.place(key)): \(host) is not loopback and Quell's listeners do not "
-                    + "support TLS; put a TLS proxy in front and listen on loopback, or pass "
-                    + "--insecure-listen"
-            )
-        }
         guard isNumericHost(advertiseHost) || isHostName(advertiseHost) else {
             throw ConfigError(
                 "\(reader.place(.advertise)): `\(advertiseHost)` is neither an address nor a name "
@@ -341,9 +374,9 @@ public struct Config: Sendable {
         }
         if !isCache, isWildcard(advertiseHost), voters.count > 1 || !join.isEmpty {
             throw ConfigError(
-                "\(reader.place(reader.isSet(.advertise) ? .advertise : .listen)): other "
-                    + "nodes cannot reach this node at \(advertiseHost); set advertise to its "
-                    + "address or host name"
+                "\(reader.place([.advertise, .peerListen].first(where: reader.isSet) ?? .listen)): "
+                    + "other nodes cannot reach this node at \(advertiseHost); set advertise to "
+                    + "its address or host name"
             )
         }
         if isCache, bootstrap {
@@ -374,12 +407,6 @@ public struct Config: Sendable {
                 "\(reader.place(.darkAfter)): must be at least staleness_bound, or an "
                     + "offline node could miss opt-outs"
             )
-        }
-        let ports = [
-            httpPort, adminPort, respPort, peerPort, policyPort, socketmapPort, lmtpPort,
-        ]
-        if Set(ports).count != ports.count {
-            throw ConfigError("two listeners share a port; give each of the *_port keys its own")
         }
     }
 }
@@ -416,17 +443,17 @@ public struct PeerAddress: Hashable, Sendable {
     }
 }
 
-private func isLoopback(_ host: String) -> Bool {
+func isLoopback(_ host: String) -> Bool {
     host == "::1" || host == "localhost" || host.hasPrefix("127.") && isNumericHost(host)
 }
 
 /// Every address of the machine, so none that others could dial.
-private func isWildcard(_ host: String) -> Bool {
+func isWildcard(_ host: String) -> Bool {
     // `::` has many spellings, all of zeros and colons.
     host == "0.0.0.0" || host.contains(":") && host.allSatisfy { $0 == "0" || $0 == ":" }
 }
 
-private func absolute(_ path: String) -> String {
+func absolute(_ path: String) -> String {
     if path.hasPrefix("/") { return path }
     return FileManager.default.currentDirectoryPath + "/" + path
 }

@@ -16,6 +16,30 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case basePort = "base_port"
     /// The address that listeners bind.
     case listen = "listen"
+    /// The address of the public HTTP listener.
+    case httpListen = "http_listen"
+    /// The address of the RESP listener.
+    case respListen = "resp_listen"
+    /// The address of the peer listener.
+    case peerListen = "peer_listen"
+    /// The address of the listener for metrics and health checks.
+    case metricsListen = "metrics_listen"
+    /// The address of the plain listener for ACME challenges.
+    case acmeListen = "acme_listen"
+    /// The web root with those challenges.
+    case acmeFolder = "acme_dir"
+    /// The files with certificate chains.
+    case tlsCert = "tls_cert"
+    /// The files with their keys.
+    case tlsKey = "tls_key"
+    /// The listeners that use TLS.
+    case tlsListeners = "tls_listeners"
+    /// The file with the authorities of client certificates.
+    case tlsClientCA = "tls_client_ca"
+    /// The listeners that require a client certificate.
+    case tlsClientAuth = "tls_client_auth"
+    /// The oldest version of TLS that is accepted.
+    case tlsMinVersion = "tls_min_version"
     /// The address that the admin listener binds.
     case adminListen = "admin_listen"
     /// The address that the doors for mail servers bind.
@@ -30,7 +54,7 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case mailReviewFolder = "mail_review_dir"
     /// The host under which others reach this node.
     case advertise = "advertise"
-    /// Allows listeners beyond loopback without TLS in front.
+    /// Allows listeners beyond loopback without TLS.
     case insecureListen = "insecure_listen"
     /// The failure domain.
     case zone = "zone"
@@ -106,6 +130,10 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case socketmapPort = "socketmap_port"
     /// LMTP, B + 6.
     case lmtpPort = "lmtp_port"
+    /// Metrics, B + 7.
+    case metricsPort = "metrics_port"
+    /// ACME challenges, 80.
+    case acmePort = "acme_port"
     /// Whether functions run as wasm.
     case functions = "functions"
     /// Where their modules are.
@@ -114,6 +142,10 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case stateMemory = "state_memory"
     /// Least severe level that is logged.
     case logLevel = "log_level"
+    /// Text or JSON.
+    case logFormat = "log_format"
+    /// Where each HTTP request is logged.
+    case accessLog = "access_log"
 
     /// The flag, without value.
     public var flag: String { ConfigKey.flag(named: rawValue) }

@@ -15,6 +15,22 @@ package enum Limits {
     ///
     /// Ten minutes are the longest such bound, and more than any restart takes.
     package static let darkAfterNanos: ClosedRange<UInt64> = 5_000_000_000...86_400_000_000_000
+    /// Bytes of a PEM file: a bundle of all public authorities has 220 KiB.
+    static let pemFileBytes: Int = 1 << 20
+    /// Certificates of a node. Each handshake compares its name with all of them, and the node
+    /// reads all their files four times a second.
+    static let certificatesCount: Int = 256
+    /// Bytes of access log that may wait for a slow destination: 40,000 lines.
+    static let accessBufferBytes: Int = 8 << 20
+    /// How long access lines are collected before one write.
+    static let accessBatchSeconds: Double = 0.02
+    /// How long a node that stops waits for its access log.
+    static let accessFlushSeconds: Double = 1
+    /// Log lines about refused keys in each interval, and as many about failed handshakes. The
+    /// counters have the rest.
+    static let refusalLinesCount: Int = 10
+    /// That interval.
+    static let refusalLinesNanos: UInt64 = 5_000_000_000
     /// Bytes of a key file: 64 hex digits or a bearer text, and a line end.
     static let keyFileBytes = 1_024
     /// Bytes that a cache takes unless it is told: 131,072 people, three times what 20,000 misses a

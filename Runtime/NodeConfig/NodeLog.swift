@@ -2,35 +2,90 @@
 //
 // Error pages somebody, warning waits for today, notice is the life of the node, info is change.
 
+import EventLoop
 import Logging
+import Synchronization
+import Wire
 
-/// What the node writes to standard output.
-package struct NodeLog: Sendable {
+/// What the node writes to standard output; a reload changes its level and format.
+package final class NodeLog: Sendable {
     /// The word in brackets in each line; by default it would be the name of this module.
     private static let source: String = "Node"
-    private let logger: Logger
+    let name: String
+    private let text: Logger
+    private let settings: Mutex<(level: Logger.Level, isJSON: Bool)> = Mutex((.info, false))
 
     /// - Parameter level: one of the configuration's words.
-    package init(name: String, level: String) {
+    package init(name: String, level: String, isJSON: Bool = false) {
         var logger = Logger(label: "quell") { StreamLogHandler.standardOutput(label: $0) }
-        logger.logLevel = Logger.Level(rawValue: level) ?? .info
+        logger.logLevel = .trace
         logger[metadataKey: "node"] = "\(name)"
-        self.logger = logger
+        text = logger
+        self.name = name
+        set(level: level, isJSON: isJSON)
     }
 
+    func set(level: String, isJSON: Bool) {
+        settings.withLock { $0 = (Logger.Level(rawValue: level) ?? .info, isJSON) }
+    }
+
+    var isJSON: Bool { settings.withLock { $0.isJSON } }
+
     package func error(_ message: StaticString, _ cause: some Error) {
-        logger.error("\(message)", metadata: ["cause": "\(cause)"], source: Self.source)
+        write(.error, message, ["cause": "\(cause)"])
     }
 
     package func warning(_ message: StaticString, _ cause: some Error) {
-        logger.warning("\(message)", metadata: ["cause": "\(cause)"], source: Self.source)
+        write(.warning, message, ["cause": "\(cause)"])
     }
 
     package func warning(_ message: StaticString, _ facts: [String: String] = [:]) {
-        logger.warning("\(message)", metadata: facts.mapValues { "\($0)" }, source: Self.source)
+        write(.warning, message, facts)
     }
 
     package func notice(_ message: StaticString, _ facts: [String: String] = [:]) {
-        logger.notice("\(message)", metadata: facts.mapValues { "\($0)" }, source: Self.source)
+        write(.notice, message, facts)
+    }
+
+    package func debug(_ message: StaticString, _ facts: [String: String] = [:]) {
+        write(.debug, message, facts)
+    }
+
+    private func write(_ level: Logger.Level, _ message: StaticString, _ facts: [String: String]) {
+        let (least, isJSON) = settings.withLock { $0 }
+        guard level >= least else { return }
+        guard isJSON else {
+            let metadata: Logger.Metadata = facts.mapValues { "\($0)" }
+            return text.log(level: level, "\(message)", metadata: metadata, source: Self.source)
+        }
+        var line: [UInt8] = []
+        appendJSON(level: level.rawValue, message, to: &line) { json in
+            for (key, value) in facts.sorted(by: { $0.key < $1.key }) {
+                // A fact must not repeat a member that every line has.
+                json.key(["time", "level", "node", "message"].contains(key) ? "fact." + key : key)
+                json.string(value)
+            }
+        }
+        _ = LogOutput.standard.write(line)  // there is nowhere else to report a failure
+    }
+
+    /// Appends one line with the members that every line has, followed by those of `members`.
+    func appendJSON(
+        level: String,
+        _ message: StaticString,
+        to line: inout [UInt8],
+        members: (inout JSONWriter) -> Void
+    ) {
+        line.appendJSON { json in
+            json.beginObject()
+            json.key("time")
+            json.time(millis: Clock.wallMilliseconds())
+            json.field("level", level)
+            json.field("node", name)
+            json.field("message", message)
+            members(&json)
+            json.endObject()
+        }
+        line.append(0x0A)
     }
 }

@@ -9,6 +9,7 @@ public enum Variables {
     private static let others = [
         "QUELL_URL", "QUELL_API_KEY", "QUELL_ADMIN_URL", "QUELL_ADMIN_KEY", "QUELL_DEPLOYER_KEY",
         "QUELL_WASM_ENGINE", "QUELL_FUNCTION_KIT", Release.variable,
+        "QUELL_CA_FILE", "QUELL_CLIENT_CERT", "QUELL_CLIENT_KEY",
     ]
 
     /// Variables that nothing reads, each with the one that was probably meant.

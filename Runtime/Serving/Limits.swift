@@ -3,6 +3,8 @@
 import Cluster
 
 enum Limits {
+    /// The file of an ACME challenge, which has 87 bytes.
+    static let challengeBytes: Int = 4_096
     /// Nanoseconds for which an undo offers a part again: a checkpoint makes room within seconds.
     static let undoPatienceNanos: UInt64 = 30_000_000_000
     /// Answers that follow the feed on one loop; each costs its place and what its client has not

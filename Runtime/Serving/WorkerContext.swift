@@ -51,6 +51,8 @@ final class WorkerContext {
     /// The listeners; nil before and after the thread serves.
     var http: (any HTTPResponder)?
     var resp: RESPServer?
+    /// Counts the responses of the HTTP listener by tenant.
+    var httpRecorder: RequestRecorder?
     var mail: [MailSpeech: MailServer] = [:]
     var lmtp: LMTPServer?
 
@@ -139,12 +141,22 @@ final class WorkerContext {
     ///
     /// - Returns: whether it has responded.
     func refusesForMissingSettings(into answer: inout HTTPAnswer) -> Bool {
-        guard let cause = readiness.unready(now: Clock.bootNanoseconds()) else { return false }
-        let isJoining: Bool =
-            !config.join.isEmpty && [.starting, .noCatalog, .unlinked, .joining].contains(cause)
-        guard isJoining || cause == .damagedSettings else { return false }
+        guard let cause = missingSettings else { return false }
         answer.unavailable("This node does not have all settings (\(cause.words)). Try another.")
         return true
+    }
+
+    /// Why this node may lack settings that the cluster has; nil if it has them.
+    var missingSettings: Unready? {
+        guard let cause = readiness.unready(now: Clock.bootNanoseconds()) else { return nil }
+        let isJoining: Bool =
+            !config.join.isEmpty && [.starting, .noCatalog, .unlinked, .joining].contains(cause)
+        return isJoining || cause == .damagedSettings ? cause : nil
+    }
+
+    /// Counts the HTTP request that is being served for this tenant.
+    func attribute(to tenant: KnownTenant) {
+        httpRecorder?.attribute(to: tenant.id.raw, name: tenant.name)
     }
 
     /// Opens a link as it came, or one of the few texts that it may have been.
@@ -160,7 +172,11 @@ final class WorkerContext {
         guard let tenant = LinkToken.tenant(of: token.span).flatMap(catalog.tenant) else {
             return nil
         }
-        do { return (tenant, try tenant.ring.open(token.span)) } catch { return nil }
+        do {
+            let claims: LinkClaims = try tenant.ring.open(token.span)
+            attribute(to: tenant)
+            return (tenant, claims)
+        } catch { return nil }
     }
 
     /// Gives an answer back; where there is no room, whoever asked times out and asks again.

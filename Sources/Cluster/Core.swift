@@ -102,7 +102,7 @@ public struct Core: Sendable {
     public private(set) var isDamaged: Bool
     /// The state does not have yet what others hold.
     public internal(set) var isJoining: Bool
-    let bounds: Bounds
+    var bounds: Bounds
     let bugs: SeededBugs
     var gate: AckGate
     var freshness: Freshness

@@ -231,6 +231,11 @@ extension Core {
         carryOut(step, into: &effects)
     }
 
+    /// Changes how fast this node downloads from its peers, from the next page on.
+    package mutating func limitPulls(toBytesPerSecond rate: UInt64) {
+        bounds.pullBytesPerSecond = rate
+    }
+
     /// Asks for the next page, or closes the pull, once the log and the state have what came.
     mutating func goOnPulling(now: Instant, into effects: inout [Effect]) {
         guard !pulling.isIdle else { return }

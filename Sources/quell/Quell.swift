@@ -36,8 +36,8 @@ import NodeConfig
             CommandGroup(
                 name: "Cluster",
                 subcommands: [
-                    Init.self, Serve.self, Doctor.self, Members.self, Voters.self, Leave.self,
-                    Evict.self, UpgradeVerb.self, ContextVerb.self,
+                    Init.self, Serve.self, ConfigVerb.self, Doctor.self, Members.self, Voters.self,
+                    Leave.self, Evict.self, UpgradeVerb.self, ContextVerb.self,
                 ]
             ),
             CommandGroup(

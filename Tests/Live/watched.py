@@ -99,7 +99,7 @@ class Watched:
             shutil.copy(path, folder)
         (folder / "prometheus.yml").write_text(changed("prometheus.yml", [
             ("scheme: https", "scheme: http"),
-            ('"n1.example.com:8444", "n2.example.com:8444", "n3.example.com:8444"',
+            ('"n1.example.com:8107", "n2.example.com:8107", "n3.example.com:8107"',
              ", ".join(f'"{node}"' for node in nodes)),
             ("127.0.0.1:9093", ports["alertmanager"]), ("probe.example.com:9100", ports["node"]),
             ("127.0.0.1:9115", ports["blackbox"]), ("https://unsubscribe.example.com", link)]))

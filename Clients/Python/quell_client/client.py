@@ -78,12 +78,12 @@ class Awaited(Generic[Result], Awaitable[Result]):
 class AsyncClient:
     """Asks several nodes as if they were one. For one event loop at a time; not for threads.
 
-    - `nodes`: `http://HOST:PORT` of each public listener, or `https://` of the proxy before it
+    - `nodes`: `https://HOST:PORT` or `http://HOST:PORT` of each public listener
     - `key`: an API key with the scopes `check`, `link` and `suppress`, as far as they are used
     - `deadline`: seconds for a whole question, whatever happens; of a long list, for each 10,000
     - `hedge_after`: seconds without an answer after which the next node is asked as well
     - `fresh_for`: seconds for which an answer may say that a message may be sent
-    - `tls`: for `https://`, where the system's certificates are not the right ones
+    - `tls`: for a private authority, `ssl.create_default_context(cafile=...)`
     - `cache`: keeps allows in this process until a node takes them back
     """
 

@@ -18,7 +18,7 @@ struct BounceBreaker {
         fileprivate var triesLeft: Int = Limits.probationTriesCount
     }
 
-    private let mostCount: Int
+    var mostCount: Int
     private let own: NodeID
     /// Oldest first, one for each person and scope.
     private var recent: ArraySlice<ReportedBounce> = []

@@ -27,6 +27,9 @@ final class BounceProbation {
         bounces = BounceBreaker(mostCount: node.config.massBouncesCount, own: node.identity.nodeID)
     }
 
+    /// Changes how many bounces put a domain on probation.
+    func setThreshold(_ count: Int) { bounces.mostCount = count }
+
     /// A write as it is minted: unchanged where it reports no hard bounce.
     func judgedBounce(_ drafts: [Draft], actor: UInt64) -> (drafts: [Draft], actor: UInt64) {
         guard actor != 0, case .suppress(let key, let source, _)? = drafts.last,

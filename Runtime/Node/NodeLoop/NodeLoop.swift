@@ -26,7 +26,10 @@ enum Ending: Equatable {
 }
 
 final class NodeLoop: Turn {
-    let config: Config
+    private(set) var config: Config
+    let live: LiveConfig
+    /// The generation of `live` that `config` is; nil before the first turn.
+    private var configGeneration: Int?
     let loop: Loop
     let store: Store
     let mailbox: Mailbox<NodeMessage>
@@ -50,6 +53,8 @@ final class NodeLoop: Turn {
     private(set) var provenMillis: UInt64?
     var view: View
     private var admin: HTTPServer?
+    /// The server of the metrics listener, if that is on.
+    private var exporter: HTTPServer?
     private(set) lazy var adminService: AdminService = AdminService(
         config: config,
         log: log,
@@ -150,6 +155,7 @@ final class NodeLoop: Turn {
     ) {
         self.keeper = keeper
         config = parts.config
+        live = parts.live
         loop = parts.loop
         store = parts.store
         mailbox = parts.mailbox
@@ -205,7 +211,13 @@ final class NodeLoop: Turn {
         peers.takeHandover = { [unowned self] in takeHandover($0, from: $1) }
         let key = catalog.clusterKeys.links
         do {
-            try admin.listen(host: config.adminHost, port: config.adminPort)
+            try open(admin, as: .admin)
+            if config.metricsHost != nil {
+                let service = MetricsService(adminService)
+                let server = try HTTPServer(loop: loop, service: service, options: options)
+                exporter = server
+                try open(server, as: .metrics)
+            }
             if config.isCache {
                 holders = try HolderDoor(on: self, ownIdentity, key)
                 peers.tellOther = { [unowned self] in holders?.send($0, to: $1) }
@@ -218,6 +230,7 @@ final class NodeLoop: Turn {
         } catch {
             // A loop closes only once all on it is closed; peers that did not open are.
             admin.close()
+            exporter?.close()
             signals?.close()
             throw error
         }
@@ -243,7 +256,27 @@ final class NodeLoop: Turn {
         loop.close()
     }
 
+    private func open(_ server: HTTPServer, as kind: ListenerKind) throws(LoopError) {
+        guard let (host, port) = config.address(of: kind), let state = live.listeners[kind] else {
+            return
+        }
+        try server.serve(state)
+        try server.listen(host: host, port: port)
+    }
+
+    /// Takes over what a reload has changed.
+    private func adoptConfig() {
+        configGeneration = live.generation
+        config = live.config
+        core.limitPulls(toBytesPerSecond: config.pullBytesPerSecond)
+        probation.setThreshold(config.massBouncesCount)
+        for server in [admin, exporter] {
+            server?.recorder?.logsRequests = config.accessLog != .off
+        }
+    }
+
     func turn(loop: Loop) {
+        if live.generation != configGeneration { adoptConfig() }
         reports.drain(into: &events)
         for event in events { stored(event) }
         earlyConsents.requestEarly()
@@ -263,6 +296,7 @@ final class NodeLoop: Turn {
             progress.settle(held: core.held, now: Clock.bootNanoseconds(), into: metrics.visible)
         }
         admin?.serveReady()
+        exporter?.serveReady()
         deploys.serveAsked()
         state.turn(peers)
         // Peers first: their commits run beside ours, and any majority may answer.
@@ -272,6 +306,7 @@ final class NodeLoop: Turn {
         handover.server?.flush()
         flushDoors()
         admin?.flush()
+        exporter?.flush()
         view.endTurn()
         finishIfDrained()
         let underWay = max(waiters.count, Int(lastPersisted - min(lastPersisted, lastCommitted)))
@@ -721,6 +756,7 @@ final class NodeLoop: Turn {
         deploys.close()
         state.close()
         admin?.close()
+        exporter?.close()
         peers.close()
         holders?.close()
         handover.close()

@@ -43,6 +43,14 @@ extension NodeLoop {
         metrics.unseenNanos.set(Int(clamping: progress.unseenNanos(now: now().bootNanos)))
         metrics.receiptsSent.set(progress.receiptsSent)
         metrics.receiptsReceived.set(progress.receiptsReceived)
+        metrics.listeners.droppedLines.set(live.requests.droppedCount)
+        // In pages: the size, the resident part, and how much of that is backed by files (proc(5)).
+        let pages = KernelFile.text("/proc/self/statm").split(separator: " ").compactMap { Int($0) }
+        if pages.count > 2 {
+            let pageBytes: Int = sysconf(Int32(_SC_PAGESIZE))
+            metrics.listeners.residentBytes.set(pages[1] * pageBytes)
+            metrics.listeners.anonymousBytes.set((pages[1] - pages[2]) * pageBytes)
+        }
         return MetricsPage.write(
             node: metrics,
             loops: doors.map(\.metrics),

@@ -165,7 +165,7 @@ final class PeerDoor: PeerService {
         own = identity.node
         do throws(LoopError) {
             members?.open(server)
-            try server.listen(host: config.listenHost, port: config.peerPort)
+            if let host = config.peerHost { try server.listen(host: host, port: config.peerPort) }
             for peer in config.join { try server.dial(host: peer.host, port: peer.port) }
         } catch {
             server.close()

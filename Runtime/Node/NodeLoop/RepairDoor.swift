@@ -201,7 +201,8 @@ final class RepairDoor: RepairControl {
         let interval = node.config.repairIntervalNanos
         guard interval > 0, mayBegin || nextNanos != nil else { return false }
         let now = Clock.bootNanoseconds()
-        let due = nextNanos ?? now + interval
+        // A reload may have shortened the interval.
+        let due = min(nextNanos ?? .max, now + interval)
         nextNanos = due
         guard now >= due else { return false }
         nextNanos = now + interval

@@ -75,6 +75,7 @@ package final class NodeMetrics: Sendable {
     package let readiness = PublishedReadiness()
     package let writability = PublishedReadiness()
     package let adminOpen = Gauge()
+    package let listeners: ListenerMetrics
     package let closed = Gauge()
     package let offSeconds = Gauge()
     /// Since 1970.
@@ -96,7 +97,7 @@ package final class NodeMetrics: Sendable {
     /// What serves, with its counts; set once, before anything is served.
     package let functions = Mutex(FunctionRuntime.builtIn([]))
 
-    package init() {}
+    package init(listeners: ListenerMetrics = ListenerMetrics()) { self.listeners = listeners }
 }
 
 /// How many writes a peer lacks of this node, and this node of the peer.
@@ -185,6 +186,7 @@ extension MetricsPage {
         page.sum(.refused, "counter", loops.map { UInt64($0.refusedRequests.now) })
         page.sum(.crowded, "counter", loops.map { UInt64($0.crowded.now) })
         page.sum(.turnedAway, "counter", loops.map { UInt64($0.turnedAway.now) })
+        page.listeners(node.listeners)
         page.caches(node, loops)
         page.sum(.badTokens, "counter", loops.map(\.badTokens.total))
         page.mails(loops)

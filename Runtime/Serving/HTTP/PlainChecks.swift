@@ -184,6 +184,7 @@ extension PublicService {
     ) -> Disposition? {
         guard let recipient = worker.recipient(address, asker.tenant) else { return nil }
         worker.view.memory().filter.prefetch(recipient)
+        worker.attribute(to: asker.tenant)
         // Read after the request's last byte: this is the `now` that the lease is held against.
         let asked: Instant = worker.now()
         guard asker.key.refusal(at: asked) == nil else { return nil }

@@ -41,6 +41,8 @@ final class PublicService: HTTPService {
     let imports: ImportService
     let functions: FunctionService
     let feed: FeedService
+    /// Nil without `acme_dir`.
+    let challenges: ChallengeService?
     private let optOuts: OptOutRoute
     private let addresses: AddressRoutes
     private(set) var recognised: [RecognisedKey] = []
@@ -62,6 +64,7 @@ final class PublicService: HTTPService {
         imports = ImportService(worker: worker, writes: writes, jobs: jobs)
         functions = FunctionService(worker: worker, writes: writes)
         feed = FeedService(worker: worker)
+        challenges = worker.config.acmeFolder.map(ChallengeService.init)
         optOuts = OptOutRoute(worker: worker, writes: writes)
         addresses = AddressRoutes(worker: worker, jobs: jobs)
         plain = PlainChecks(node: worker.config.name)
@@ -184,6 +187,9 @@ final class PublicService: HTTPService {
         into answer: inout HTTPAnswer
     ) -> Disposition {
         if let plain = plainCheck(head, bytes, exchange, into: &answer) { return plain }
+        if let challenges, ChallengeService.matches(head, bytes) {
+            return challenges.serve(head: head, bytes: bytes, exchange: exchange, into: &answer)
+        }
         do {
             let (route, asker) = try admitted(head, bytes)
             if let refusal = asker?.key.refusal(at: worker.now()) { throw refusal.refused }
@@ -214,6 +220,13 @@ final class PublicService: HTTPService {
             answer.unavailable("This node cannot read its state. Try another node.")
         }
         return .answered
+    }
+
+    func routeName(head: borrowing RequestHead, bytes: Span<UInt8>) -> String {
+        if let challenges, ChallengeService.matches(head, bytes) {
+            return challenges.routeName(head: head, bytes: bytes)
+        }
+        do { return try route(head, bytes).row.path.description } catch { return "-" }
     }
 
     private func refuse(_ refused: Refused, into answer: inout HTTPAnswer) {
@@ -353,6 +366,7 @@ final class PublicService: HTTPService {
             )
         }
         let asker = try recognise(text)
+        worker.attribute(to: asker.tenant)
         guard asker.key.scopes.contains(scope) else {
             let word = scope.words[0]
             guard !asker.key.asleep.contains(scope) else {
@@ -374,7 +388,11 @@ final class PublicService: HTTPService {
     /// Whose key a request brings that needs none; nil for none, and for one that opens nothing.
     private func presented(_ text: [UInt8]?) -> RecognisedKey? {
         guard let text else { return nil }
-        do { return try recognise(text) } catch { return nil }
+        do {
+            let asker: RecognisedKey = try recognise(text)
+            worker.attribute(to: asker.tenant)
+            return asker
+        } catch { return nil }
     }
 
     /// Whose key this is, unless it has expired.

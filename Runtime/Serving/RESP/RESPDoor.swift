@@ -67,6 +67,8 @@ final class RESPCommands: RESPService {
         return CatalogBuilder.prefix(known.hash)
     }
 
+    var lacksSettings: Bool { worker.missingSettings != nil }
+
     private func isNamed(_ tenant: KnownTenant, _ user: Span<UInt8>) -> Bool {
         guard tenant.name.count == user.count else { return false }
         for i in user.indices where tenant.name[i] != user[i] { return false }
@@ -97,6 +99,10 @@ final class RESPCommands: RESPService {
             session.principal = nil
             for _ in batch.commands { replies.error(RESPDenied.revoked.text) }
             return .answered
+        }
+        if let recorder = worker.resp?.recorder {
+            recorder.attribute(to: tenant.id.raw, name: tenant.name)
+            recorder.count(commands: batch.commands.count)
         }
         // Read after the requests' last byte: the `now` that the lease is held against.
         let asked = worker.now()

@@ -2,41 +2,32 @@
 //
 // Another protocol needs a folder in Runtime/Servers, a service, and a case here.
 
-package import NodeConfig
+import NodeConfig
 import Servers
 
 /// The listeners for clients, in the order in which a turn serves them.
-package enum PublicListener: CaseIterable, Sendable {
-    case http, resp, policy, socketmap, lmtp
+enum PublicListener: CaseIterable, Sendable {
+    case http, resp, policy, socketmap, lmtp, acme
 
-    /// Those that a node opens, and where.
-    package static func opened(by config: Config) -> [(
-        listener: PublicListener, host: String, port: Int
-    )] {
-        allCases.compactMap { listener in
-            let (host, port) = listener.address(config)
-            return host.map { (listener, $0, port) }
-        }
-    }
-
-    /// The limits of this listener's server on one worker thread.
-    func bounds(_ config: Config, connections: Int) -> ServerBounds {
-        var bounds = ServerBounds()
-        bounds.connections = connections
-        bounds.proxies = config.trustedProxies
-        // Mail servers send no PROXY header.
-        if self == .http || self == .resp { bounds.proxyHeaders = config.proxyProtocol }
-        return bounds
-    }
-
-    /// The host is nil for a listener that stays closed.
-    private func address(_ config: Config) -> (host: String?, port: Int) {
+    /// Its name in the configuration.
+    var kind: ListenerKind {
         switch self {
-        case .http: (config.listenHost, config.httpPort)
-        case .resp: (config.listenHost, config.respPort)
-        case .policy: (config.mailHost, config.policyPort)
-        case .socketmap: (config.mailHost, config.socketmapPort)
-        case .lmtp: (config.lmtpHost, config.lmtpPort)
+        case .http: .http
+        case .resp: .resp
+        case .policy: .policy
+        case .socketmap: .socketmap
+        case .lmtp: .lmtp
+        case .acme: .acme
         }
+    }
+
+    /// Applies the keys that a reload can change to this listener's server.
+    func configure(_ server: Server, _ config: Config) {
+        // Mail servers and certificate authorities send no PROXY header.
+        let headers: Networks = self == .http || self == .resp ? config.proxyProtocol : Networks()
+        server.trust(proxies: config.trustedProxies, proxyHeaders: headers)
+        server.recorder?.logsRequests = config.accessLog != .off
+        guard self == .http else { return }
+        (server as? HTTPServer)?.setIdleTimeout(milliseconds: config.idleMillis)
     }
 }

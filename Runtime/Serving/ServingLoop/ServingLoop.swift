@@ -26,6 +26,11 @@ final class ServingLoop: Turn {
     private let relayed: RelayedRoutes
     /// One for each listener; empty before and after the loop serves.
     private var servers: [Server] = []
+    /// The listener of each server.
+    private let listeners: [PublicListener]
+    private let live: LiveConfig
+    /// The generation of `live` that the servers have.
+    private var configGeneration: Int = 0
     private var httpServer: HTTPServer?
     private var sweeper: EventLoop.Timer?
     private var cacheTimer: EventLoop.Timer?
@@ -42,6 +47,11 @@ final class ServingLoop: Turn {
         )
         self.loop = loop
         self.door = door
+        live = start.live
+        // The HTTP server exists even if it does not listen: a loop without servers takes no turn.
+        listeners = PublicListener.allCases.filter {
+            $0 == .http || config.address(of: $0.kind) != nil
+        }
         worker = WorkerContext(
             index: index,
             config: config,
@@ -70,17 +80,20 @@ final class ServingLoop: Turn {
     /// Binds the public listeners and serves until drained; throws only before it waits for the
     /// other loops.
     func run(_ opening: Opening) throws {
-        let listeners = PublicListener.opened(by: worker.config)
         let share = ConnectionShare.each(
             descriptors: Descriptors.raised(),
             servers: listeners.count * worker.config.loops
         )
         do {
-            for (listener, host, port) in listeners {
+            for listener in listeners {
                 let server = try open(listener, connections: share)
                 servers.append(server)
+                guard let (host, port) = worker.config.address(of: listener.kind) else { continue }
+                if let state = live.listeners[listener.kind] { try server.serve(state) }
                 try server.listen(host: host, port: port, sharePort: true)
             }
+            worker.httpRecorder = httpServer?.recorder
+            adoptConfig()
         } catch {
             closeServers()
             throw error
@@ -103,14 +116,21 @@ final class ServingLoop: Turn {
         loop.close()
     }
 
+    /// Gives the servers the keys that a reload can change.
+    private func adoptConfig() {
+        configGeneration = live.generation
+        let config: Config = live.config
+        for (listener, server) in zip(listeners, servers) { listener.configure(server, config) }
+    }
+
     /// Creates a listener's server, which may use this many of the process's descriptors.
     private func open(_ listener: PublicListener, connections: Int) throws(LoopError) -> Server {
-        let bounds: ServerBounds = listener.bounds(worker.config, connections: connections)
+        var bounds = ServerBounds()
+        bounds.connections = connections
         switch listener {
         case .http:
             var options = HTTPOptions()
             options.bounds = bounds
-            options.idleMilliseconds = worker.config.idleMillis
             let server = try HTTPServer(loop: loop, service: http, options: options)
             httpServer = server
             worker.http = server
@@ -136,6 +156,12 @@ final class ServingLoop: Turn {
             let server = try LMTPServer(loop: loop, service: inbound, bounds: bounds)
             worker.lmtp = server
             return server
+        case .acme:
+            guard let service = http.challenges else { preconditionFailure("it needs acme_dir") }
+            var options = HTTPOptions()
+            options.bounds = bounds
+            options.idleMilliseconds = options.headMilliseconds
+            return try HTTPServer(loop: loop, service: service, options: options)
         }
     }
 
@@ -143,6 +169,7 @@ final class ServingLoop: Turn {
     /// for shadows.
     func turn(loop: Loop) {
         guard !servers.isEmpty else { return }
+        if live.generation != configGeneration { adoptConfig() }
         door.mailbox.drain(into: &messages)
         for message in messages { take(message) }
         http.checks.goOnChecking()

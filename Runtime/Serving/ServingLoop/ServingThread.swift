@@ -23,6 +23,7 @@ package struct ServingStart: Sendable {
     let functions: FunctionRuntime
     let state: StateDoor
     let desk: MailDesk
+    let live: LiveConfig
     let opening: Opening
 
     package init(
@@ -34,6 +35,7 @@ package struct ServingStart: Sendable {
         functions: FunctionRuntime,
         state: StateDoor,
         desk: MailDesk,
+        live: LiveConfig,
         opening: Opening
     ) {
         self.store = store
@@ -44,6 +46,7 @@ package struct ServingStart: Sendable {
         self.functions = functions
         self.state = state
         self.desk = desk
+        self.live = live
         self.opening = opening
     }
 }

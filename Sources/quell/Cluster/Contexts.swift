@@ -7,6 +7,7 @@
 // its file is changed for every context.
 
 import ArgumentParser
+import Client
 import CommandSupport
 import Foundation
 
@@ -17,11 +18,21 @@ struct Context: Codable, Equatable, Sendable {
     var adminNodes: [String] = []
     var adminKey: String?
     var tenant: String?
+    var caFile: String?
+    var clientCert: String?
+    var clientKey: String?
+
+    var tls: ClientTLS {
+        ClientTLS(caFile: caFile, certificateFile: clientCert, keyFile: clientKey)
+    }
 
     enum CodingKeys: String, CodingKey {
         case nodes, key, tenant
         case adminNodes = "admin_nodes"
         case adminKey = "admin_key"
+        case caFile = "ca_file"
+        case clientCert = "client_cert"
+        case clientKey = "client_key"
     }
 }
 
@@ -122,16 +133,21 @@ struct ContextAdd: ParsableCommand {
     var adminKey: String?
     @Option(name: .long, help: "Default tenant for commands that take --tenant.")
     var tenant: String?
+    @OptionGroup var tls: TLSOptions
     @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
 
     func run() throws {
+        let files: ClientTLS = try tls.checkedFlags()
         let context = Context(
             nodes: Target.addresses(url),
             key: try key.map { try kept($0, "--key") },
             adminNodes: Target.addresses(adminURL),
             adminKey: try adminKey.map { try kept($0, "--admin-key") },
-            tenant: tenant
+            tenant: tenant,
+            caFile: files.caFile,
+            clientCert: files.certificateFile,
+            clientKey: files.keyFile
         )
         guard !context.nodes.isEmpty || !context.adminNodes.isEmpty else {
             throw Failure(.usage, "name the nodes with --url, with --admin-url, or with both")
@@ -141,6 +157,10 @@ struct ContextAdd: ParsableCommand {
             (context.adminNodes, context.adminKey, "--admin-url and --admin-key"),
         ] where nodes.isEmpty != (key == nil) {
             throw Failure(.usage, "\(flags) must be used together")
+        }
+        let isSecure = (context.nodes + context.adminNodes).contains { $0.hasPrefix("https://") }
+        guard isSecure || files == ClientTLS() else {
+            throw Failure(.usage, "TLS files need addresses that start with https://")
         }
         var file = try ContextFile.read()
         file.contexts[name] = context

@@ -58,6 +58,8 @@ struct Doctor: ParsableCommand {
 
     func run() throws {
         var found: [Finding] = []
+        // First, because the certificate of `public_url` may come from the cluster's own authority.
+        let nodes = Result { () throws(Failure) in try target.adminDoors() }
         let path = config ?? InstalledNode.configuration
         if config != nil || FileManager.default.fileExists(atPath: path) {
             found += MachineCheck.findings(configuration: path)
@@ -65,7 +67,7 @@ struct Doctor: ParsableCommand {
             note("note: pass --config FILE to also check a node's keys, disk and clock")
         }
         found += MachineCheck.variables() + MachineCheck.engine()
-        do { found += try ClusterCheck.findings(try target.adminDoors()) } catch {
+        do { found += try ClusterCheck.findings(try nodes.get()) } catch {
             guard let failure = error as? Failure else { throw error }
             found.append(.unseen("the cluster: \(failure.description)"))
         }
@@ -89,7 +91,11 @@ enum MachineCheck {
         do { config = try Config(file: path, environment: [:], flags: [:]) } catch {
             return [.bad("\(error)")]
         }
-        var found: [Finding] = [.good("\(path) can be used")]
+        var found: [Finding]
+        do {
+            let warnings: [String] = try Node.checkTLS(config)
+            found = [.good("\(path) can be used")] + warnings.map(Finding.warning)
+        } catch { found = [.bad(error.description)] }
         let folder = (config.clusterKeyFile as NSString).deletingLastPathComponent
         found += keys(in: folder)
         found.append(disk(of: config.dataDirectory))
@@ -189,7 +195,7 @@ enum MachineCheck {
     }
 }
 
-/// Certificates of the proxies before the nodes.
+/// Certificates of the nodes, or of the proxies before them.
 enum CertificateCheck {
     /// Days that are enough to get another one: those of Let's Encrypt are renewed with 30 left.
     private static let fewDays = 14

@@ -42,6 +42,10 @@ struct FirstConfiguration: ParsableArguments {
     var zone: String?
     @Option(name: .long, help: "Base URL of unsubscribe links, such as https://u.example.com.")
     var publicURL: String?
+    @Option(name: .long, help: "PEM file with the node's certificate chain; turns on TLS.")
+    var tlsCert: String?
+    @Option(name: .long, help: "PEM file with the certificate's key.")
+    var tlsKey: String?
     @Option(
         name: .long,
         help: "Configuration file to write. (default: /etc/quell/quell.yaml or ./quell.yaml)"
@@ -67,11 +71,12 @@ struct FirstConfiguration: ParsableArguments {
             clusterKey: keys + "/cluster.key"
         )
         do {
-            _ = try Config(
+            let config = try Config(
                 file: nil,
                 environment: [:],
                 flags: Dictionary(uniqueKeysWithValues: settings)
             )
+            _ = try Node.checkTLS(config)
         } catch { throw Failure(.usage, error.description) }
         guard !FileManager.default.fileExists(atPath: place) else {
             throw Failure(
@@ -165,6 +170,10 @@ struct FirstConfiguration: ParsableArguments {
         if let host = host ?? hosts.first(where: { $0.name == own })?.host {
             settings += doors(at: host)
         }
+        for case (let key, let paths?) in [(ConfigKey.tlsCert, tlsCert), (.tlsKey, tlsKey)] {
+            let files: [String] = paths.split(separator: ",").map { absolute(String($0)) }
+            settings.append((key, files.joined(separator: ",")))
+        }
         if let publicURL { settings.append((.publicURL, publicURL)) }
         return settings
     }
@@ -176,7 +185,7 @@ struct FirstConfiguration: ParsableArguments {
         var doors: [(ConfigKey, String)] = [(.listen, isName ? "0.0.0.0" : host)]
         if isName { doors.append((.advertise, host)) }
         // Several nodes on one machine have an address of 127.0.0.0/8 each, for all ports.
-        if !host.hasPrefix("127."), host != "::1" {
+        if tlsCert == nil, !host.hasPrefix("127."), host != "::1" {
             doors += [(.adminListen, "127.0.0.1"), (.insecureListen, "true")]
         }
         return doors

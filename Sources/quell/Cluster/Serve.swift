@@ -15,6 +15,9 @@ struct Serve: ParsableCommand {
             and a variable overrides the file. Individual ports, scheduled backups and the witness \
             file have no flags; see quell.example.yaml.
 
+            On SIGHUP, the node reloads its certificates, log settings and limits, and logs the \
+            changed keys that need a restart.
+
             On SIGTERM, the node finishes its current requests, writes a checkpoint and exits with \
             code 0. Exit code 75 means a temporary failure, such as a port in use or a full disk. \
             Exit code 78 means an invalid configuration.
@@ -34,16 +37,55 @@ struct Serve: ParsableCommand {
     var directory: String?
     @Option(
         name: .long,
-        help: "Public HTTP port; the other listeners use the next six ports. (default: 8100)"
+        help: "Public HTTP port; the other listeners use the next seven ports. (default: 8100)"
     )
     var basePort: String?
     @Option(name: .long, help: "IP address that the listeners bind. (default: 127.0.0.1)")
     var listen: String?
     @Option(
         name: .long,
-        help: "IP address that the admin listener binds. (default: same as --listen)"
+        help: "IP address of the admin listener, or off. (default: same as --listen)"
     )
     var adminListen: String?
+    @Option(
+        name: .long,
+        help: "IP address of the public HTTP listener, or off. (default: same as --listen)"
+    )
+    var httpListen: String?
+    @Option(
+        name: .long,
+        help: "IP address of the RESP listener, or off. (default: same as --listen)"
+    )
+    var respListen: String?
+    @Option(
+        name: .long,
+        help: "IP address of the peer listener, or off. (default: same as --listen)"
+    )
+    var peerListen: String?
+    @Option(
+        name: .long,
+        help: "IP address of a listener for metrics and health checks. (default: off)"
+    )
+    var metricsListen: String?
+    @Option(name: .long, help: "IP address of a plain listener for ACME challenges. (default: off)")
+    var acmeListen: String?
+    @Option(name: .long, help: "Web root from which ACME HTTP challenges are served.")
+    var acmeDir: String?
+    @Option(
+        name: .long,
+        help: "PEM files with certificate chains, separated by commas; turns on TLS."
+    )
+    var tlsCert: String?
+    @Option(name: .long, help: "PEM files with their keys, in the same order.")
+    var tlsKey: String?
+    @Option(name: .long, help: "Listeners that use TLS. (default: http,admin,resp,metrics)")
+    var tlsListeners: String?
+    @Option(name: .long, help: "PEM file with the authorities of client certificates.")
+    var tlsClientCA: String?
+    @Option(name: .long, help: "Listeners that require a client certificate, such as admin,resp.")
+    var tlsClientAuth: String?
+    @Option(name: .long, help: "Oldest TLS version to accept: 1.2 or 1.3. (default: 1.2)")
+    var tlsMinVersion: String?
     @Option(
         name: .long,
         help: """
@@ -93,7 +135,7 @@ struct Serve: ParsableCommand {
     var advertise: String?
     @Flag(
         name: .long,
-        help: "Allow listeners, which do not use TLS, on addresses other than loopback."
+        help: "Allow listeners without TLS on addresses other than loopback."
     )
     var insecureListen = false
     @Option(
@@ -212,6 +254,13 @@ struct Serve: ParsableCommand {
     var stateMemory: String?
     @Option(name: .long, help: "Log level: debug, info, notice, warning or error. (default: info)")
     var logLevel: String?
+    @Option(name: .long, help: "Log format: text or json. (default: text)")
+    var logFormat: String?
+    @Option(
+        name: .long,
+        help: "Where to log each HTTP request: off, stdout or a file. (default: off)"
+    )
+    var accessLog: String?
 
     // The names before release 0.3.0; see `ConfigKey.alias`.
     @Option(name: .long, help: .hidden) var mailListen: String?
@@ -270,6 +319,11 @@ struct Serve: ParsableCommand {
             (.pullRate, pullRate), (.policy, writePolicy), (.publicURL, publicURL),
             (.functions, functions),
             (.functionsFolder, functionsDir), (.stateMemory, stateMemory), (.logLevel, logLevel),
+            (.logFormat, logFormat), (.accessLog, accessLog), (.httpListen, httpListen),
+            (.respListen, respListen), (.peerListen, peerListen), (.metricsListen, metricsListen),
+            (.acmeListen, acmeListen), (.acmeFolder, acmeDir), (.tlsCert, tlsCert),
+            (.tlsKey, tlsKey), (.tlsListeners, tlsListeners), (.tlsClientCA, tlsClientCA),
+            (.tlsClientAuth, tlsClientAuth), (.tlsMinVersion, tlsMinVersion),
         ]
         return Dictionary(
             uniqueKeysWithValues: given.compactMap { key, value in value.map { (key, $0) } }

@@ -32,12 +32,21 @@ struct ClusterFile: Codable, Equatable, Sendable {
     var apiKey: String
     var adminKey: String
     var nodes: [Node]
+    /// The authority of the nodes' certificate; nil unless their listeners use TLS.
+    var caFile: String?
 
     enum CodingKeys: String, CodingKey {
         case tenant, nodes
         case apiKey = "api_key"
         case adminKey = "admin_key"
+        case caFile = "ca_file"
     }
+
+    /// The address of an HTTP or admin listener, as a client takes it.
+    func url(_ address: String) -> String { caFile == nil ? address : "https://" + address }
+
+    /// The same for one listener of every node.
+    func urls(_ listener: (Node) -> String) -> [String] { nodes.map { url(listener($0)) } }
 
     /// Reads and checks the file.
     static func read(_ path: String) throws(Failure) -> ClusterFile {

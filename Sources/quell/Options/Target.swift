@@ -9,6 +9,7 @@
 // none speaks for the others that was evicted, or is cut off from them.
 
 import ArgumentParser
+import Client
 import CommandSupport
 import Foundation
 
@@ -27,6 +28,7 @@ struct Target: ParsableArguments {
         help: "Name of a cluster saved with `quell context`. (default: the current context)"
     )
     var context: String?
+    @OptionGroup var tls: TLSOptions
 
     private static let localPath = ".quell/dev/cluster.json"
 
@@ -36,14 +38,14 @@ struct Target: ParsableArguments {
     /// The public listeners.
     func publicDoors() throws(Failure) -> Endpoints {
         try doors(url: "QUELL_URL", key: "QUELL_API_KEY") { file in
-            Endpoints(addresses: file.nodes.map(\.http), key: file.apiKey, tenant: file.tenant)
+            Endpoints(addresses: file.urls(\.http), key: file.apiKey, tenant: file.tenant)
         }
     }
 
     /// The admin listeners.
     func adminDoors() throws(Failure) -> Endpoints {
         try doors(url: "QUELL_ADMIN_URL", key: "QUELL_ADMIN_KEY") { file in
-            Endpoints(addresses: file.nodes.map(\.admin), key: file.adminKey, tenant: file.tenant)
+            Endpoints(addresses: file.urls(\.admin), key: file.adminKey, tenant: file.tenant)
         }
     }
 
@@ -57,7 +59,11 @@ struct Target: ParsableArguments {
         key: String,
         _ from: (ClusterFile) -> Endpoints
     ) throws(Failure) -> Endpoints {
-        if let cluster { return from(try ClusterFile.read(cluster)) }
+        func listed(in path: String) throws(Failure) -> Endpoints {
+            let file = try ClusterFile.read(path)
+            return try tls.apply(to: from(file), saved: ClientTLS(caFile: file.caFile))
+        }
+        if let cluster { return try listed(in: cluster) }
         let isAdmin = url == "QUELL_ADMIN_URL"
         if let context { return try doors(of: context, try ContextFile.read(), isAdmin: isAdmin) }
         let environment = ProcessInfo.processInfo.environment
@@ -69,10 +75,11 @@ struct Target: ParsableArguments {
             guard !addresses.isEmpty else {
                 throw Failure(.configuration, "\(url) lists no node; write n1:8100,n2:8100")
             }
-            return Endpoints(addresses: addresses, key: try Given.key(secret, in: key), tenant: nil)
+            let own: String = try Given.key(secret, in: key)
+            return try tls.apply(to: Endpoints(addresses: addresses, key: own, tenant: nil))
         }
         if FileManager.default.fileExists(atPath: Target.localPath) {
-            return from(try ClusterFile.read(Target.localPath))
+            return try listed(in: Target.localPath)
         }
         let file = try ContextFile.read()
         if let current = file.current {
@@ -89,7 +96,9 @@ struct Target: ParsableArguments {
             let own = try Given.key(secret, in: key)
             return Endpoints(addresses: found.addresses, key: own, tenant: nil)
         }
-        if isAdmin, let own = InstalledNode.adminDoors { return own }
+        if isAdmin, let own = try InstalledNode.admin() {
+            return try tls.apply(to: own.nodes, saved: own.tls)
+        }
         throw Failure(
             .configuration,
             "no cluster named; pass --cluster FILE, set \(url) and \(key), add one with "
@@ -111,11 +120,12 @@ struct Target: ParsableArguments {
                     + "with \(isAdmin ? "--admin-url and --admin-key" : "--url and --key")"
             )
         }
-        return Endpoints(
+        let nodes = Endpoints(
             addresses: addresses,
             key: try Given.key(key, in: "context \(name)"),
             tenant: context.tenant
         )
+        return try tls.apply(to: nodes, saved: context.tls)
     }
 }
 

@@ -11,7 +11,8 @@ REFERENCE = ROOT / "Docs" / "reference"
 COMMANDS = (REFERENCE / "command-line.md").read_text()
 KEYS = (REFERENCE / "configuration.md").read_text()
 # Said once for all verbs, and what every program has.
-COMMON = {"cluster", "context", "file", "json", "help", "version"}
+COMMON = {"cluster", "context", "file", "json", "help", "version", "ca-file", "client-cert",
+          "client-key"}
 # `add`, `list` and `rm` of these are said in one sentence.
 REGISTERS = {"tenant", "stream", "topic", "key", "link-key", "deployer"}
 

@@ -1,14 +1,11 @@
 """The admin port keeps to its machine, and says so where it does not.
 
-An admin key opens everything and travels in clear, so `admin_listen` has an address of its own. The
-proxy of Docs/operating/tls.md, which lets others in over TLS, is started here as printed there.
+An admin key opens everything, and without TLS it travels in clear.
 """
 
 import contextlib
-import http.client
 import re
 import socket
-import ssl
 import subprocess
 
 import pytest
@@ -16,7 +13,6 @@ import pytest
 from cluster import BINARY, ROOT, call, eventually, free_block, quell
 
 WARNING = "the admin port is open to other hosts"
-PAGE = ROOT / "Docs" / "operating" / "tls.md"
 
 
 @pytest.fixture
@@ -99,61 +95,3 @@ def test_example_follows_its_base_port(tmp_path, keys):
     with served(tmp_path, keys, "--config", ROOT / "quell.example.yaml") as (base, log):
         assert set(listeners(base)) == {0, 1, 2, 3}, log.read_text()
         assert set(listeners(base).values()) == {"127.0.0.1"}
-
-
-@pytest.fixture
-def proxy(tmp_path, cluster):
-    """The nginx of Docs/operating/tls.md before the shared node; its port and certificate."""
-    port = free_block()
-    block = re.search(r"```nginx\n(.*?)```", PAGE.read_text(), re.S)[1]
-    for printed, ours in (
-            ("listen 8444", f"listen 127.0.0.1:{port}"), ("/etc/nginx/quell", f"{tmp_path}/quell"),
-            ("127.0.0.1:8101", cluster.node.admin), ("10.0.0.0/24", "127.0.0.1")):
-        assert printed in block, printed
-        block = block.replace(printed, ours)
-    subprocess.run(
-        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-         "-nodes", "-subj", "/CN=localhost", "-addext", "subjectAltName=IP:127.0.0.1", "-days", "2",
-         "-keyout", tmp_path / "quell.key", "-out", tmp_path / "quell.crt"],
-        check=True, capture_output=True, timeout=30)
-    folders = "".join(
-        f"{kind}_temp_path {tmp_path}/{kind};"
-        for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-    (tmp_path / "nginx.conf").write_text(
-        f"daemon off; master_process off; pid {tmp_path}/pid; events {{}}"
-        f"http {{ access_log off; {folders} {block} }}")
-    nginx = subprocess.Popen(
-        ["/usr/sbin/nginx", "-p", tmp_path, "-e", "stderr", "-c", tmp_path / "nginx.conf"],
-        stdin=subprocess.DEVNULL)
-    try:
-        def is_heard():
-            assert nginx.poll() is None, "nginx refuses the configuration"
-            with socket.socket() as caller:
-                return caller.connect_ex(("127.0.0.1", port)) == 0
-        eventually(is_heard, "nginx listens")
-        yield port, tmp_path / "quell.crt"
-    finally:
-        nginx.terminate()
-        nginx.wait(timeout=10)
-
-
-@pytest.mark.integration
-def test_proxy_of_the_manual(proxy, cluster):
-    """Over TLS: metrics for Prometheus, the state with the admin key; strangers are refused."""
-    port, certificate = proxy
-    context = ssl.create_default_context(cafile=certificate)
-
-    def ask(path, key=None, source="127.0.0.1"):
-        link = http.client.HTTPSConnection(
-            "127.0.0.1", port, timeout=10, context=context, source_address=(source, 0))
-        with contextlib.closing(link):
-            link.request("GET", path, headers={"Authorization": f"Bearer {key}"} if key else {})
-            answer = link.getresponse()
-            return answer.status, answer.read().decode()
-
-    status, text = ask("/metrics")
-    assert status == 200 and "quell_node_ready_state 1" in text
-    status, text = ask("/v1/status", cluster.admin_key)
-    assert status == 200 and '"ready":true' in text
-    assert ask("/v1/status")[0] == 401
-    assert ask("/metrics", source="127.0.0.2")[0] == 403

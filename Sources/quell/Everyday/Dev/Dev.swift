@@ -48,6 +48,8 @@ struct DevStart: ParsableCommand {
     var basePort: Int?
     @Flag(name: .long, help: "Run in the background; return when all nodes are ready.")
     var detach = false
+    @Flag(name: .long, help: "Use TLS, with a certificate authority that is created in DIR/tls.")
+    var tls = false
     @Option(
         name: .long,
         help: """
@@ -133,7 +135,7 @@ struct DevStart: ParsableCommand {
             cachesCount: caches,
             forwarded: forwarded
         )
-        try cluster.start()
+        try cluster.start(usesTLS: tls)
         cluster.greet(isMailReady: publicURL?.hasPrefix("https://") == true)
         if !detach { try cluster.watch() }
     }

@@ -9,6 +9,7 @@ import CommandSupport
 import Foundation
 import Glibc
 import Node
+import NodeConfig
 
 struct DevCluster {
     private let directory: String
@@ -47,9 +48,9 @@ struct DevCluster {
     }
 
     /// Starts everything and returns when all nodes are ready.
-    mutating func start() throws {
+    mutating func start(usesTLS: Bool) throws {
         let isFirst = !FileManager.default.fileExists(atPath: clusterPath)
-        try prepare(isFirst: isFirst)
+        try prepare(isFirst: isFirst, usesTLS: usesTLS)
         do {
             for i in file.nodes.indices {
                 let node = file.nodes[i]
@@ -70,7 +71,7 @@ struct DevCluster {
         }
     }
 
-    private mutating func prepare(isFirst: Bool) throws {
+    private mutating func prepare(isFirst: Bool, usesTLS: Bool) throws {
         if !isFirst {
             let old = try ClusterFile.read(clusterPath)
             for node in old.nodes {
@@ -101,7 +102,29 @@ struct DevCluster {
             let text = try Files.read(keys + "/admin.key", limitBytes: 1_024)
             file.adminKey = String(decoding: text.filter { $0 > 0x20 }, as: UTF8.self)
         }
+        file.caFile = usesTLS ? try prepareCertificates() : nil
         file.nodes = try (0..<nodesCount + cachesCount).map { try node(index: $0) }
+        ClientTLS(caFile: file.caFile).register(for: file.urls(\.http) + file.urls(\.admin))
+    }
+
+    private var certificatePath: String { directory + "/tls/cert.pem" }
+    private var keyPath: String { directory + "/tls/key.pem" }
+
+    /// Creates the certificates unless valid ones exist, and returns the authority's file.
+    private func prepareCertificates() throws(Failure) -> String {
+        let authority: String = directory + "/tls/ca.pem"
+        let isKept: Bool =
+            FileManager.default.fileExists(atPath: authority)
+            && LocalCertificates.areValid(chain: certificatePath, key: keyPath)
+        if isKept { return authority }
+        guard let made = LocalCertificates.create() else {
+            throw Failure(.internal, "OpenSSL cannot create a certificate; check openssl.cnf")
+        }
+        try makeDirectory(directory + "/tls")
+        try Files.replace(keyPath, made.key, mode: 0o600)
+        try Files.replace(authority, made.authority, mode: 0o644)
+        try Files.replace(certificatePath, made.chain, mode: 0o644)
+        return authority
     }
 
     /// The first 1, 3 or 5 of the nodes vote.
@@ -121,6 +144,7 @@ struct DevCluster {
             "--cluster-key", directory + "/keys/cluster.key", "--postfix-listen", "127.0.0.1",
             "--lmtp-listen", "127.0.0.1",
         ]
+        if file.caFile != nil { command += ["--tls-cert", certificatePath, "--tls-key", keyPath] }
         if voters.contains(name) {
             command += ["--bootstrap", "--voters", voters.joined(separator: ",")]
         }
@@ -188,7 +212,7 @@ struct DevCluster {
 
     private func complaint(_ node: ClusterFile.Node, _ path: String) -> String? {
         do throws(ClientError) {
-            let client = try QuellClient(address: node.admin, key: "")
+            let client = try QuellClient(address: file.url(node.admin), key: "")
             return try client.complaint(path)
         } catch { return error.description }
     }
@@ -207,7 +231,7 @@ struct DevCluster {
     /// Creates the demo tenant and its API key.
     private func populate() throws -> String {
         guard let node = file.nodes.first else { return "" }
-        let admin = try QuellClient(address: node.admin, key: file.adminKey)
+        let admin = try QuellClient(address: file.url(node.admin), key: file.adminKey)
         try insist { _ = try admin.addTenant("demo") }
         for name in ["marketing", "transactional"] {
             try insist { _ = try admin.addStream(tenant: "demo", name: name, streamClass: name) }
@@ -253,7 +277,7 @@ struct DevCluster {
 
     private func knowsAll(_ node: ClusterFile.Node) -> Bool {
         do {
-            let client = try QuellClient(address: node.http, key: file.apiKey)
+            let client = try QuellClient(address: file.url(node.http), key: file.apiKey)
             for (stream, topic) in DevCluster.topics {
                 _ = try client.links(stream: stream, topic: topic, addresses: ["ada@example.com"])
             }
@@ -276,7 +300,7 @@ struct DevCluster {
         }
         print("\(are) files are in \(directory)\n")
         do {
-            let client = try QuellClient(address: node.http, key: file.apiKey)
+            let client = try QuellClient(address: file.url(node.http), key: file.apiKey)
             let links = try client.links(
                 stream: "marketing",
                 topic: "news",
@@ -291,7 +315,11 @@ struct DevCluster {
         let options = "--stream marketing --topic news --cluster \(clusterPath)"
         print("Ask whether news may be sent to her, before and after:")
         print("  \(quell) check ada@example.com \(options)\n")
-        if !isMailReady {
+        if let authority = file.caFile {
+            print("Other clients must trust \(authority):")
+            print("  curl --cacert \(authority) \(file.url(node.http))/readyz\n")
+        }
+        if !isMailReady, file.caFile == nil {
             print(
                 "Links in real mail need https: pass --public-url https://unsubscribe.example.com"
             )

@@ -1,0 +1,63 @@
+// Checks the files that a configuration names, without opening a port or the data directory.
+
+import Foundation
+import Glibc
+public import NodeConfig
+import Servers
+
+extension Config {
+    /// A certificate that an ACME client has yet to issue, which needs this node to be running.
+    var awaitedCertificate: String? {
+        guard acmeFolder != nil else { return nil }
+        return tls?.chains.first { unsafe access($0, F_OK) != 0 && errno == ENOENT }
+    }
+
+    /// Refuses an `acme_dir` that is no directory, which would fail every renewal unnoticed.
+    func checkACMEFolder() throws(ConfigError) {
+        guard let folder = acmeFolder, unsafe access(folder + "/.", X_OK) != 0 else { return }
+        throw ConfigError("\(folder): acme_dir is not a directory that this user can enter")
+    }
+}
+
+extension Node {
+    /// Checks the certificates, the cluster key and the access log; changes nothing.
+    ///
+    /// - Returns: warnings about what does not prevent a start, or may be provided before it.
+    public static func check(_ config: Config) throws(ConfigError) -> [String] {
+        var warnings: [String] = try checkTLS(config)
+        if case .file(let path) = config.accessLog {
+            let exists: Bool = unsafe access(path, F_OK) == 0
+            let target: String = exists ? path : (path as NSString).deletingLastPathComponent + "/."
+            guard unsafe access(target, W_OK) == 0, unsafe access(path + "/.", F_OK) != 0 else {
+                throw ConfigError("\(path): this user cannot write the access log there")
+            }
+        }
+        let key: String = config.clusterKeyFile
+        // systemd and Kubernetes give the key to the node alone.
+        if unsafe access(key, R_OK) != 0 {
+            warnings.append("\(KeyFile.spoken(key)): the cluster key is missing or not readable")
+        } else if key != "/dev/stdin" {
+            do { _ = try Keys.clusterKeys(config) } catch {
+                guard case .configuration(let line) = error else { throw ConfigError("\(error)") }
+                throw ConfigError(line)
+            }
+        }
+        if config.isAdminOpen {
+            warnings.append("the admin listener is open to other hosts without TLS")
+        }
+        return warnings
+    }
+
+    /// The part of `check` that concerns certificates.
+    public static func checkTLS(_ config: Config) throws(ConfigError) -> [String] {
+        try config.checkACMEFolder()
+        guard let tls = config.tls else { return [] }
+        if let missing = config.awaitedCertificate {
+            return ["\(missing): does not exist; TLS handshakes fail until it is issued"]
+        }
+        for certificate in try CertificateFiles(tls).context().certificates {
+            if let cause = certificate.validityFault { throw ConfigError(cause) }
+        }
+        return []
+    }
+}

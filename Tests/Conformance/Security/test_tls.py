@@ -1,0 +1,370 @@
+"""TLS on the listeners: versions, SNI, client certificates, renewal, and files that are wrong."""
+
+import contextlib
+import json
+import os
+import resource
+import socket
+import ssl
+import subprocess
+
+import pytest
+import redis
+
+from certificates import Authority, client_hello
+from cluster import DEADLINE, ROOT, address, background, call, eventually, exchange, quell, raw
+from configured import ACME, ADMIN, CHECK, HTTP, METRICS, RESP, Configured
+from quell_client import Cache, Client
+
+
+@pytest.fixture(scope="module")
+def root(tmp_path_factory):
+    """The authority that clients trust."""
+    return Authority(tmp_path_factory.mktemp("ca"))
+
+
+@pytest.fixture(scope="module")
+def issued(root):
+    """The node's certificates, from an intermediate authority, in the order of `tls_cert`."""
+    issuer = Authority(root.folder, "intermediate", parent=root)
+    return {
+        "default": issuer.issue("default"), "wildcard": issuer.issue("wildcard", "*.a.example"),
+        "exact": issuer.issue("exact", "u.a.example"),
+        "rsa": issuer.issue("rsa", "u.a.example", rsa_bits=2048)}
+
+
+@pytest.fixture(scope="module")
+def secure(root, issued):
+    """A node with TLS on every listener, and a tenant."""
+    challenges = root.folder / "www" / ".well-known" / "acme-challenge"
+    challenges.mkdir(parents=True)
+    with Configured(
+            root.folder, root, tls_cert=[one.cert for one in issued.values()],
+            tls_key=[one.key for one in issued.values()], metrics_listen="127.0.0.1",
+            acme_listen="127.0.0.1", acme_dir=root.folder / "www", log_level="debug") as node:
+        node.add_tenant()
+        yield node
+
+
+def opened(node, offset=HTTP, name="localhost", context=None, before=b""):
+    """A TLS connection, after `before` in plain text; it insists on close_notify."""
+    link = socket.create_connection(("127.0.0.1", node.base + offset), DEADLINE)
+    link.sendall(before)
+    context = context or node.authority.context()
+    context.options &= ~getattr(ssl, "OP_IGNORE_UNEXPECTED_EOF", 0)
+    return context.wrap_socket(link, server_hostname=name, suppress_ragged_eofs=False)
+
+
+def shown(node, **options):
+    """The certificate that the node presents."""
+    with opened(node, **options) as link:
+        return link.getpeercert(True)
+
+
+def until_closed(link):
+    """Everything that the node sends."""
+    return b"".join(iter(lambda: link.recv(65536), b""))
+
+
+def limited(root, version):
+    """A context for at most this version of TLS."""
+    context = root.context()
+    context.maximum_version = version
+    return context
+
+
+@pytest.mark.parametrize("offset", [HTTP, ADMIN, METRICS])
+@pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
+def test_versions_and_orderly_close(secure, root, offset, version):
+    """Both versions work on every HTTP listener, and a response ends with close_notify."""
+    with opened(secure, offset, context=limited(root, version)) as link:
+        assert link.version() == version.name.replace("_", ".")
+        link.sendall(b"GET /livez HTTP/1.0\r\n\r\n")
+        assert until_closed(link).endswith(b"\r\n\r\nalive\n")
+
+
+def test_old_versions_and_weak_ciphers_are_refused(secure):
+    """The node answers TLS 1.1, and TLS 1.2 without authenticated encryption, with an alert."""
+    for flags, alert in ((["-tls1_1", "-cipher", "ALL:@SECLEVEL=0"], "alert protocol version"),
+                         (["-tls1_2", "-cipher", "ECDHE-ECDSA-AES128-SHA"], "alert handshake")):
+        done = subprocess.run(
+            ["openssl", "s_client", "-connect", f"127.0.0.1:{secure.base}", *flags], input="",
+            capture_output=True, text=True, timeout=DEADLINE, check=False)
+        assert alert in done.stderr, done
+
+
+def test_sni_chooses_the_certificate(secure, root, issued):
+    """An exact name beats an earlier wildcard, and the client's algorithms choose the key type."""
+    assert shown(secure, name="u.a.example") == issued["exact"].der
+    assert shown(secure, name="OTHER.a.example", offset=RESP) == issued["wildcard"].der
+    assert shown(secure, name="127.0.0.1") == issued["default"].der
+    lenient = limited(root, ssl.TLSVersion.TLSv1_2)
+    lenient.check_hostname = False
+    assert shown(secure, name="unknown.example", context=lenient) == issued["default"].der
+    lenient.set_ciphers("ECDHE-RSA-AES128-GCM-SHA256")
+    assert shown(secure, name="u.a.example", context=lenient) == issued["rsa"].der
+
+
+def test_plain_text_is_told_to_use_tls(secure):
+    """A client without TLS gets an error in its own protocol, and is not served."""
+    answer = call(f"127.0.0.1:{secure.base}", "GET", "/livez")
+    assert answer.status == 400 and "requires TLS" in answer.json()["detail"]
+    reply = raw(f"127.0.0.1:{secure.base + RESP}", f"AUTH {secure.key}\r\n".encode())
+    assert reply.startswith(b"-REFUSED this port requires TLS") and b"+OK" not in reply
+
+
+def test_large_and_pipelined_traffic(secure, root, tmp_path):
+    """An import, an export, a batch and a RESP pipeline, each of many TLS records."""
+    readers = [f"reader{number}@large.example" for number in range(6_000)]
+    (tmp_path / "list.csv").write_text("email\n" + "\n".join(readers[::2]))
+    done = quell("import", tmp_path / "list.csv", "--stream", "marketing", env=secure.env)
+    assert done.returncode == 0, done
+    assert quell("export", env=secure.env).stdout.count("\n") >= 3_000
+    body = json.dumps({"stream": "marketing", "addresses": readers})
+    answer = secure.call(
+        "/v1/check", method="POST", body=body, key=secure.key, content_type="application/json")
+    assert [row["decision"] for row in answer.json()["results"]] == ["deny", "allow"] * 3_000
+    with redis.Redis("127.0.0.1", secure.base + RESP, password=secure.key, ssl=True,
+                     ssl_ca_certs=str(root.file)) as client:
+        pipeline = client.pipeline(transaction=False)
+        for reader in readers:
+            pipeline.get(f"allow:marketing:*:{reader}")
+        assert pipeline.execute() == [None, b"1"] * 3_000
+
+
+def test_bytes_in_any_pieces(secure, root):
+    """A handshake that arrives byte by byte, and a request in the packet that finishes it."""
+    incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+    session = root.context().wrap_bio(incoming, outgoing, server_hostname="localhost")
+    with socket.create_connection(("127.0.0.1", secure.base), DEADLINE) as link:
+        link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+
+        def drive(step):
+            while True:
+                try:
+                    return step()
+                except ssl.SSLWantReadError:
+                    for byte in outgoing.read():
+                        link.sendall(bytes([byte]))
+                    received = link.recv(65536)
+                    assert received, "the node closed the connection"
+                    incoming.write(received)
+        drive(session.do_handshake)
+        session.write(b"GET /livez HTTP/1.1\r\nHost: a\r\n\r\n")
+        link.sendall(outgoing.read())
+        assert drive(session.read).endswith(b"alive\n")
+        session.write(b"GET /livez HTTP/1.1\r\nHost: a\r\n\r\n")
+        damaged = bytearray(outgoing.read())
+        damaged[-1] ^= 1
+        link.sendall(damaged)
+        with pytest.raises(ssl.SSLError, match="BAD_RECORD_MAC"):
+            drive(session.read)
+
+
+def test_python_client_with_a_private_ca(secure, root):
+    """HTTP and the cache over TLS; without the CA, no answer allows mail."""
+    reader, cache = address(), Cache([f"rediss://127.0.0.1:{secure.base + RESP}"])
+    with Client([secure.url()], secure.key, tls=root.context(), cache=cache) as client:
+        eventually(lambda: client.check(reader, stream="marketing").may_send and client.cache_hits,
+                   "an answer from the cache")
+    with Client([secure.url()], secure.key) as client:
+        assert not client.check(reader, stream="marketing").may_send
+
+
+@pytest.mark.alone
+def test_swift_client_with_a_private_ca(secure, root):
+    """The cache allows over TLS while HTTP is unreachable, and hears of an opt-out."""
+    program = ROOT / ".build-tests" / "debug" / "worker"
+    if not program.exists():
+        pytest.skip("the Swift worker is not built; run `make test`")
+    reader = address()
+    for settings in ({"QUELL_NODES": secure.url()},
+                     {"QUELL_NODES": f"127.0.0.1:{secure.base + 9}",
+                      "QUELL_CACHE": f"rediss://127.0.0.1:{secure.base + RESP}"}):
+        env = {"QUELL_KEY": secure.key, "QUELL_CA_FILE": str(root.file), **settings}
+        with background([program], env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                        text=True) as worker:
+            def words(worker=worker):
+                print("proof@example.org", reader, file=worker.stdin, flush=True)
+                return [worker.stdout.readline().split()[0] for _ in range(2)]
+            eventually(lambda: words() == ["send", "send"], "both are allowed")
+            if "QUELL_CACHE" in settings:
+                assert quell(
+                    "suppress", reader, "--stream", "marketing", env=secure.env).returncode == 0
+                eventually(lambda: words() == ["send", "unknown"], "the allow is taken back")
+
+
+def test_commands_take_a_private_ca(secure, root, tmp_path):
+    """From a flag, a variable or a context; an unknown or unreadable CA is an error."""
+    check = ("check", address(), "--stream", "marketing")
+    bare = {name: value for name, value in secure.env.items() if name != "QUELL_CA_FILE"}
+    done = quell(*check, env=bare)
+    assert done.returncode == 78 and "needs its CA file" in done.stderr, done
+    assert quell(*check, "--ca-file", root.file, env=bare).returncode == 0
+    assert quell(*check, "--ca-file", Authority(tmp_path).file, env=secure.env).returncode == 78
+    done = quell(*check, "--ca-file", secure.file, env=bare)
+    assert done.returncode == 78 and f"{secure.file}: contains no usable PEM" in done.stderr, done
+    home = {"HOME": str(tmp_path)}
+    assert quell(
+        "context", "add", "prod", "--admin-url", secure.url(ADMIN), "--admin-key", "keys/admin.key",
+        "--ca-file", root.file.name, env=home, cwd=root.folder).returncode == 0
+    assert quell("status", env=home).returncode == 0
+    findings = quell("doctor", "--config", secure.file, env=home).stdout
+    assert "can be used" in findings and "certificate" not in findings, findings
+
+
+def test_acme_challenges(secure):
+    """The ACME and public listeners serve the challenge folder, and no other file or route."""
+    folder = secure.folder / "www" / ".well-known" / "acme-challenge"
+    (folder / "to-ken_1").write_text("to-ken_1.thumb")
+    (folder.parent / "secret").write_text("secret")
+    plain, path = f"127.0.0.1:{secure.base + ACME}", "/.well-known/acme-challenge/"
+    assert call(plain, "GET", path + "to-ken_1").text == "to-ken_1.thumb"
+    assert secure.call(path + "to-ken_1").text == "to-ken_1.thumb"
+    for other in (path, path + "missing", path + "../secret", path + "%2e%2e/secret", "/livez"):
+        assert call(plain, "GET", other).status == 404, other
+
+
+def test_stalled_handshakes_are_bounded(secure):
+    """Beyond the limit the oldest is closed; open and new connections are served all along."""
+    hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    if hard < 10_000:
+        pytest.skip("the limit on open files is below 10,000")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    hello, ended = client_hello(), 'quell_tls_handshakes_total{{listener="http",outcome="{}"}}'
+    with contextlib.ExitStack() as stack:
+        kept = stack.enter_context(contextlib.closing(secure.connect()))
+        assert exchange(kept, "GET", "/livez").status == 200
+        stalled = []
+        for number in range(2_100):
+            stalled.append(stack.enter_context(
+                socket.create_connection(("127.0.0.1", secure.base), DEADLINE)))
+            stalled[-1].sendall(hello if number % 100 == 0 else hello[:number % 3])
+            if number % 500 == 0:
+                assert exchange(kept, "GET", "/livez").status == 200
+        assert secure.call(CHECK + address(), key=secure.key).status == 200
+        assert secure.metric(ended.format("evicted")) >= 52
+        assert until_closed(stalled[3]) == b""
+        if os.environ.get("QUELL_LIVE") == "full":
+            assert until_closed(stalled[-3]) == b"", "after 10 s, the deadline closes the newest"
+            assert secure.metric(ended.format("timed_out")) > 0
+        assert exchange(kept, "GET", "/livez").status == 200
+
+
+def test_client_certificates_version_and_proxy_header(secure, root, tmp_path):
+    """A reload can require certificates, TLS 1.3 and PROXY headers; a second one undoes that."""
+    clients = Authority(tmp_path, "clients")
+    good, stranger = clients.issue("good"), root.issue("stranger")
+    expired = clients.issue("expired", days=(-9, -1))
+    secure.reload(tls_client_ca=clients.file, tls_client_auth=["admin"], tls_min_version=1.3)
+    try:
+        def answer(client):
+            with contextlib.closing(secure.connect(ADMIN, root.context(client))) as link:
+                return exchange(link, "GET", "/livez").status
+        assert answer(good) == 200 and secure.call("/livez").status == 200
+        for client, alert in ((None, "REQUIRED"), (stranger, "UNKNOWN_CA"), (expired, "EXPIRED")):
+            with pytest.raises(ssl.SSLError, match=alert):
+                answer(client)
+        with pytest.raises(ssl.SSLError, match="PROTOCOL_VERSION"):
+            shown(secure, context=limited(root, ssl.TLSVersion.TLSv1_2))
+        done = quell("tenant", "list", env=secure.env)
+        assert done.returncode == 78 and "certificate required" in done.stderr, done
+        flags = ("--client-cert", good.cert, "--client-key", good.key)
+        assert "acme" in quell("tenant", "list", *flags, env=secure.env).stdout
+        assert any("expired" in event["cause"] for event in secure.logged("handshake failed"))
+        secure.reload(proxy_protocol="127.0.0.1")
+        header = b"PROXY TCP4 203.0.113.9 127.0.0.1 1 2\r\n"
+        secure.until(lambda: shown(secure, before=header), "TLS behind a PROXY header")
+    finally:
+        secure.reload(
+            tls_client_ca=None, tls_client_auth=None, tls_min_version=None, proxy_protocol=None)
+    secure.until(lambda: secure.call("/livez", ADMIN) and secure.call("/livez"), "as before")
+
+
+def test_renewal(root, tmp_path):
+    """A replaced link is picked up; bad files keep the old certificate, and say why."""
+    first, second = root.issue("first"), root.issue("second", days=(-1, 60))
+    cert, key = tmp_path / "cert.pem", tmp_path / "key.pem"
+
+    def point(link, target):
+        (tmp_path / "new").symlink_to(target)
+        (tmp_path / "new").replace(link)
+    point(cert, first.cert)
+    point(key, first.key)
+    expiry = f'quell_tls_expiry_seconds{{file="{cert}"}}'
+    with Configured(tmp_path, root, tls_cert=cert, tls_key=key) as node:
+        before = node.until(lambda: node.metric(expiry), "the metrics")
+        kept = node.connect()
+        assert exchange(kept, "GET", "/livez").status == 200
+        old = root.issue("old", days=(-9, -1))
+        for (chain, secret), cause in (
+                ((second.cert, first.key), f"{key}: the key does not match"),
+                ((old.cert, old.key), f"{cert}: the certificate expired")):
+            point(cert, chain)
+            point(key, secret)
+            node.until(lambda cause=cause: cause in str(node.logged("cannot be used")), cause)
+            assert cause in node.reload()["cause"]
+            assert shown(node) == first.der and node.metric("quell_tls_reload_failed_state") == 1
+        point(cert, second.cert)
+        point(key, second.key)
+        node.until(lambda: shown(node, offset=RESP) == second.der, "the new certificate")
+        node.until(lambda: not node.metric("quell_tls_reload_failed_state"), "the alert ends")
+        assert node.metric(expiry) > before + 29 * 86_400
+        assert exchange(kept, "GET", "/livez").status == 200
+        assert kept.sock.getpeercert(True) == first.der
+    kept.close()
+
+
+def test_files_as_people_bring_them(root, tmp_path):
+    """Harmless variations load; every other file is refused with its name and the cause."""
+    good, other = root.issue("good"), root.issue("other")
+    pem, secret = good.cert.read_bytes(), good.key.read_bytes()
+    node, file = Configured(tmp_path), tmp_path / "file"
+
+    def checked(cert, key):
+        node.write(tls_cert=cert, tls_key=key)
+        return quell("config", "check", node.file)
+    for content in (secret + pem, b"\xef\xbb\xbf" + (pem + secret).replace(b"\n", b"\r\n"),
+                    b"Bag Attributes\n" + pem + b"\n\n" + secret):
+        file.write_bytes(content)
+        assert checked(file, None).returncode == 0, content
+    for content, cause in (
+            (b"", "is empty"), (good.der, "contains no PEM certificate"),
+            (pem.decode().encode("utf-16"), "contains no PEM certificate"),
+            (pem + pem[:200], "contains a certificate that is damaged"),
+            (pem * 3_000, "is larger than")):
+        file.write_bytes(content)
+        done = checked(file, good.key)
+        assert done.returncode == 78 and f"{file}: {cause}" in done.stderr, done
+    locked, weak = root.issue("locked", password=b"secret"), root.issue("weak", rsa_bits=1024)
+    early = root.issue("early", days=(2, 9))
+    for cert, key, text in (
+            (good.cert, other.key, f"{other.key}: the key does not match"),
+            (good.cert, None, "set tls_key"), (tmp_path, good.key, "is not a regular file"),
+            (locked.cert, locked.key, f"{locked.key}: the key is encrypted"),
+            (weak.cert, weak.key, f"{weak.cert}: ee key too small"),
+            (early.cert, early.key, f"{early.cert}: the certificate is not valid before"),
+            (good.cert, secret.decode(), "file names, not PEM text"),
+            (good.cert, tmp_path / "absent", "absent: cannot be read: No such file")):
+        done = checked(cert, key)
+        assert done.returncode == 78 and text in done.stderr and "PRIVATE KEY-----\n" not in (
+            done.stderr), done
+    done = quell("serve", "--config", node.file)
+    assert done.returncode == 78 and "absent" in done.stderr and not (tmp_path / "data").exists()
+
+
+def test_dev_makes_its_own_ca(fresh):
+    """Commands trust it through cluster.json, links use https, and a restart keeps the CA."""
+    cluster = fresh("--tls")
+    authority = cluster.dir / "tls" / "ca.pem"
+    before = authority.read_bytes()
+    cluster.stop()
+    cluster.start()
+    assert authority.read_bytes() == before and str(authority) in cluster.output
+    flags = ("ada@example.com", "--stream", "marketing", "--cluster", cluster.file)
+    link = quell("link", *flags).stdout.splitlines()[0]
+    assert link.startswith(f"https://{cluster.node.http}/u/")
+    subprocess.run(
+        ["curl", "-fsS", "--cacert", authority, "-d", "List-Unsubscribe=One-Click", link],
+        check=True, capture_output=True, timeout=DEADLINE)
+    assert quell("check", *flags).returncode == 1
