@@ -30,7 +30,10 @@ class Redis(Server):
 class Nginx(Server):
     """One worker that answers every request with the same body and logs nothing."""
 
-    def __init__(self, folder, port, body):
+    def __init__(self, folder, port, body, certificate=None):
+        tls = "" if certificate is None else (
+            f" ssl; ssl_protocols TLSv1.2 TLSv1.3; ssl_certificate {certificate.cert};"
+            f" ssl_certificate_key {certificate.key}")
         folder.mkdir()
         folder.chmod(0o755)
         assert "'" not in body and "$" not in body
@@ -49,7 +52,7 @@ class Nginx(Server):
                 uwsgi_temp_path {folder}/uwsgi;
                 scgi_temp_path {folder}/scgi;
                 server {{
-                    listen 127.0.0.1:{port};
+                    listen 127.0.0.1:{port}{tls};
                     location / {{ default_type application/json; return 200 '{body}'; }}
                 }}
             }}""")
