@@ -49,12 +49,12 @@ def write_requests(path, paths, method="GET", body="", header=""):
     return path
 
 
-def wrk(port, requests, connections, seconds, scheme="http"):
+def wrk(port, requests, connections, seconds, scheme="http", warm_up=None):
     """One thread of wrk replays a file; every answer must be a 2xx, none may be missing."""
     printed = run([
         tool("wrk"), "-t1", f"-c{connections}", f"-d{seconds}s", "--timeout", "10s",
-        "-s", HERE / "replay.lua", f"{scheme}://127.0.0.1:{port}/", "--", requests],
-        60 + 2 * seconds)
+        "-s", HERE / "replay.lua", f"{scheme}://127.0.0.1:{port}/", "--", requests,
+        *([warm_up] if warm_up else [])], 60 + 2 * seconds)
     said = json.loads(printed[printed.rindex("{"):])
     if said["wrong"] or not said["requests"]:
         raise Failed(f"wrk: {said['requests']} answers, {said['wrong']} wrong or missing")

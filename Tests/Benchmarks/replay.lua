@@ -2,7 +2,30 @@
 -- the same whichever server it asks. The argument names a file: first a line with the method, then
 -- one with the body (may be empty), then one with a header `Name: value` (may be empty), then one
 -- path a line. A run that needs more than the file has starts again at its first.
-local requests, turn = {}, 0
+-- A second argument gives seconds that do not count, such as those of the TLS handshakes.
+local ffi = require("ffi")
+ffi.cdef("int clock_gettime(int clock, long *time);")
+local requests, turn, only = {}, 0, nil
+
+local function now()
+    local time = ffi.new("long[2]")
+    ffi.C.clock_gettime(1, time)
+    return tonumber(time[0]) + tonumber(time[1]) / 1e9
+end
+
+-- Notes the time and the requests so far when the warm-up is over, and then costs nothing more.
+local function warm_up(seconds)
+    local plain, over, sent = request, now() + seconds, 0
+    request = function()
+        sent = sent + 1
+        if now() >= over then warm_at, warm_requests, request = now(), sent, plain end
+        return plain()
+    end
+end
+
+function setup(thread)
+    only = thread
+end
 
 function init(arguments)
     local file = assert(io.open(arguments[1], "rb"))
@@ -16,6 +39,7 @@ function init(arguments)
     end
     file:close()
     assert(#requests > 0, "no request in the file")
+    if arguments[2] then warm_up(tonumber(arguments[2])) end
 end
 
 function request()
@@ -25,10 +49,13 @@ end
 
 -- One JSON object at the end, times in milliseconds.
 function done(summary, latency)
-    local errors = summary.errors
+    local errors, count, seconds = summary.errors, summary.requests, summary.duration / 1e6
+    if only:get("warm_at") then
+        count, seconds = math.max(0, count - only:get("warm_requests")), now() - only:get("warm_at")
+    end
     io.write(string.format(
         '\n{"requests": %d, "seconds": %.6f, "p50": %.6f, "p99": %.6f, "wrong": %d}\n',
-        summary.requests, summary.duration / 1e6,
+        count, seconds,
         latency:percentile(50) / 1e3, latency:percentile(99) / 1e3,
         errors.connect + errors.read + errors.write + errors.status + errors.timeout))
 end

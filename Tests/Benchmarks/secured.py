@@ -21,7 +21,7 @@ MARKS = 100_000
 """Fewer than row b has, so that filling takes a second; the filter answers in either case."""
 
 STALLED = 1_000
-"""A third send nothing, a third half a hello, and a third a whole hello and then nothing."""
+"""A tenth stop after the node's reply to their hello; the others before or within the hello."""
 
 FLOODING = 32
 """Connections that each send a hello, wait for the signed reply, close, and begin again."""
@@ -36,7 +36,9 @@ def stalling(port):
     with contextlib.ExitStack() as stack:
         for number in range(STALLED):
             link = stack.enter_context(socket.create_connection(("127.0.0.1", port), 10))
-            link.sendall((b"", hello[:100], hello)[number % 3])
+            link.sendall(hello[:100 * (number % 2)] if number % 10 else hello)
+            if number % 10 == 0:
+                link.recv(1)
         yield
 
 
@@ -67,8 +69,8 @@ def flooding(port):
 
 def latency_rows(session, node, requests):
     """One kept connection: alone, beside stalled handshakes, and during a flood of them."""
-    # Below the 10 s after which the node closes a stalled handshake.
-    seconds, runs = min(session.seconds, 5), {None: [], stalling: [], flooding: []}
+    # Well below the 10 s after which the node closes a stalled handshake.
+    seconds, runs = min(session.seconds, 2), {None: [], stalling: [], flooding: []}
     for _ in range(min(session.rounds, 3)):
         for disturbance, found in runs.items():
             with disturbance(node.base) if disturbance else contextlib.nullcontext():
@@ -108,7 +110,8 @@ def tls_rows(session):
             folder / "checks.txt", paths, header=f"Authorization: Bearer {key}")
         with session.server(Nginx, "x" * length, issued) as nginx:
             def rate(port):
-                return wrk(port, requests, 50, session.seconds, "https").rate
+                # The first half has the handshakes, which would pull the ratio toward 1.
+                return wrk(port, requests, 50, session.seconds, "https", session.seconds / 2).rate
             measured = alternate(
                 lambda: rate(nginx.port), lambda: rate(node.base), session.rounds, session.say)
         allowed, denied, unknown = (
