@@ -12,7 +12,8 @@ import pytest
 import redis
 
 from certificates import Authority, client_hello
-from cluster import DEADLINE, ROOT, address, background, call, eventually, exchange, quell, raw
+from cluster import (
+    BINARY, DEADLINE, ROOT, address, background, call, eventually, exchange, quell, raw)
 from configured import ACME, ADMIN, CHECK, HTTP, METRICS, RESP, Configured
 from quell_client import Cache, Client
 
@@ -368,3 +369,37 @@ def test_dev_makes_its_own_ca(fresh):
         ["curl", "-fsS", "--cacert", authority, "-d", "List-Unsubscribe=One-Click", link],
         check=True, capture_output=True, timeout=DEADLINE)
     assert quell("check", *flags).returncode == 1
+
+
+def test_key_update(secure, root):
+    """A client may replace its TLS 1.3 keys on an open connection."""
+    command = ["openssl", "s_client", "-connect", f"127.0.0.1:{secure.base}", "-CAfile", root.file]
+    with background(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                    text=True) as client:
+        for _ in range(6):
+            print("K", file=client.stdin, flush=True)
+            assert "KEYUPDATE\n" in iter(client.stderr.readline, "")
+            print("GET /livez HTTP/1.1\r\nHost: a\r\n\r", file=client.stdin, flush=True)
+            assert "alive\n" in iter(client.stdout.readline, "")
+
+
+def test_commands_on_the_node_need_no_flags(secure, issued, tmp_path):
+    """Root's commands trust the certificate that /etc/quell/quell.yaml names, and only that."""
+    script = 'mount -t tmpfs none /etc && ln -s "$0" /etc/quell && exec "$@"'
+
+    def run(*command):
+        return subprocess.run(
+            ["unshare", "--mount", "sh", "-c", script, tmp_path, *command], cwd="/",
+            env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=DEADLINE,
+            check=False)
+    if run("true").returncode != 0:
+        pytest.skip("a private /etc needs root and mount namespaces")
+    (tmp_path / "keys").symlink_to(secure.folder / "keys")
+    # 0.0.0.0 is called at 127.0.0.1; `::ffff:127.0.0.1` is the same node under a name that its
+    # certificate lacks.
+    for cert, host, code in (("default", "0.0.0.0", 0), ("default", "::ffff:127.0.0.1", 0),
+                             ("exact", "0.0.0.0", 78)):
+        (tmp_path / "quell.yaml").write_text(
+            f"base_port: {secure.base}\ntls_cert: {issued[cert].cert}\nadmin_listen: '{host}'\n")
+        done = run(BINARY, "tenant", "list")
+        assert done.returncode == code and ("acme" in done.stdout) == (code == 0), done
