@@ -134,8 +134,9 @@ struct Reloader: Sendable {
         }
     }
 
-    /// Refuses a new certificate that is not valid now. One that is already in use may have expired
-    /// without blocking the renewal of the others.
+    /// Refuses a new certificate that is not valid now.
+    ///
+    /// One that is already in use may have expired without blocking the renewal of the others.
     private func checked(_ files: CertificateFiles) throws(ConfigError) -> TLSContext {
         let context: TLSContext = try files.context()
         let inUse: [PEMFile] = loaded?.context.certificates.map(\.file) ?? []

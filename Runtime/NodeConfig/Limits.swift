@@ -17,8 +17,10 @@ package enum Limits {
     package static let darkAfterNanos: ClosedRange<UInt64> = 5_000_000_000...86_400_000_000_000
     /// Bytes of a PEM file: a bundle of all public authorities has 220 KiB.
     static let pemFileBytes: Int = 1 << 20
-    /// Certificates of a node. Each handshake compares its name with all of them, and the node
-    /// reads all their files four times a second.
+    /// Certificates of a node.
+    ///
+    /// Each handshake compares its name with all of them, and the node reads all their files four
+    /// times a second.
     static let certificatesCount: Int = 256
     /// Bytes of access log that may wait for a slow destination: 40,000 lines.
     static let accessBufferBytes: Int = 8 << 20
@@ -26,8 +28,9 @@ package enum Limits {
     static let accessBatchSeconds: Double = 0.02
     /// How long a node that stops waits for its access log.
     static let accessFlushSeconds: Double = 1
-    /// Log lines about refused keys in each interval, and as many about failed handshakes. The
-    /// counters have the rest.
+    /// Log lines about refused keys in each interval, and as many about failed handshakes.
+    ///
+    /// The counters have the rest.
     static let refusalLinesCount: Int = 10
     /// That interval.
     static let refusalLinesNanos: UInt64 = 5_000_000_000

@@ -8,7 +8,9 @@ import Foundation
 public enum ListenerKind: String, CaseIterable, Sendable {
     case http, admin, resp, metrics, acme, peer, policy, socketmap, lmtp
 
-    /// Those that can use TLS. Peers have their own encryption, and ACME requires plain HTTP.
+    /// Those that can use TLS.
+    ///
+    /// Peers have their own encryption, and ACME requires plain HTTP.
     static let securable: [ListenerKind] = [.http, .admin, .resp, .metrics]
 
     /// The key of its address.
@@ -45,7 +47,9 @@ public struct TLSConfig: Equatable, Sendable {
 }
 
 extension ConfigReader {
-    /// An address to bind; nil for `off`. Helm and Ansible turn an unquoted `off` into `false`.
+    /// An address to bind; nil for `off`.
+    ///
+    /// Helm and Ansible turn an unquoted `off` into `false`.
     func host(_ key: ConfigKey, default fallback: String?) throws(ConfigError) -> String? {
         guard let host = values[key]?.text else { return fallback }
         guard !isOff(key) else { return nil }

@@ -252,8 +252,10 @@ class Connection: StreamOwner {
         }
     }
 
-    /// After a read that filled its buffer libuv reads on, 32 times: with some hundred senders of
-    /// large bodies everybody else would wait for 2 MiB of each. The next turn goes on.
+    /// Stops reading until the next turn if a read filled its buffer.
+    ///
+    /// libuv would read on, 32 times: with some hundred senders of large bodies everybody else
+    /// would wait for 2 MiB of each.
     final func pauseAfterFullRead(_ count: Int) {
         if count >= Limits.readBytesPerTurn {
             stream.stopReading()

@@ -3,7 +3,9 @@
 internal import Synchronization
 internal import Wire
 
-/// One line of the access log. It has no path, query, header or client address.
+/// One line of the access log.
+///
+/// It has no path, query, header or client address.
 package struct AccessRecord: Sendable {
     package let listener: String
     package let requestID: String

@@ -58,7 +58,9 @@ extension HTTPConnection {
         log(trace, status: status, recorder)
     }
 
-    /// Logs a request whose client closed the connection first. It may still have taken effect.
+    /// Logs a request whose client closed the connection first.
+    ///
+    /// It may still have taken effect.
     func recordAbandoned() {
         guard let recorder = server.recorder, let trace = trace.take() else { return }
         log(trace, status: 0, recorder)

@@ -71,7 +71,9 @@ extension Connection {
         stream.close()
     }
 
-    /// Counts the end of the handshake. Without an outcome, the client has closed the connection.
+    /// Counts the end of the handshake.
+    ///
+    /// Without an outcome, the client has closed the connection.
     final func endHandshake(_ outcome: HandshakeOutcome?) {
         guard let ended = handshake.take(), let handshakes = home.handshakes else { return }
         handshakes.count -= 1

@@ -47,7 +47,9 @@ package final class TLSAcceptor: Sendable {
         }
     }
 
-    /// Sets the certificates for new connections. Until the first call, every handshake fails.
+    /// Sets the certificates for new connections.
+    ///
+    /// Until the first call, every handshake fails.
     package func use(_ context: TLSContext, requiresCertificate: Bool) {
         current.withLock { $0 = (context, requiresCertificate) }
     }
