@@ -88,7 +88,7 @@ extension KnownKey {
         return .expired(atMillis: millis)
     }
 
-    /// Continues with the meter of the previous catalog. Another rate limit starts unused.
+    /// Continues with the meter of the previous catalog; another rate limit starts unused.
     mutating func continueMeter(of earlier: KnownKey) {
         if earlier.limits.rate == limits.rate {
             meter = earlier.meter

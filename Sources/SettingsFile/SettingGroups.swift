@@ -25,16 +25,18 @@ struct SettingGroup: Sendable {
     let route: String
     /// The member of the request and the response that has the settings; nil for the whole object.
     var member: String?
-    /// A POST replaces all settings of the group. Otherwise it changes those that it names.
+    /// A POST replaces all settings of the group; otherwise it changes those that it names.
     var replacesAll: Bool = false
     /// Nodes refuse the settings until the upgrade to 0.3.0 is finalized.
     var needsFormat4: Bool = false
-    /// The most bytes of JSON that a node takes for all of them.
-    var limitBytes: Int = NodeAPI.Limits.apiBodyBytes
-    /// Validates a setting of the file, and returns it as the route takes it. Null is the default.
+    /// Validates a setting, and returns it as the route takes it; for null, its default.
+    ///
+    /// It must accept the result of `write`, and a file's value, in which every scalar is text.
     let read: @Sendable (_ name: String, _ value: JSONValue) throws(Refused) -> JSONValue
     /// The reverse of `read`.
     var write: @Sendable (_ value: JSONValue) -> JSONValue = { $0 }
+    /// Validates what a POST will have, where the settings depend on each other.
+    var check: @Sendable (_ body: JSONValue) throws(Refused) -> Void = { _ in }
     /// What the diff adds to a change from one of the route's values to another.
     var warning: @Sendable (_ old: JSONValue, _ new: JSONValue) -> String? = { _, _ in nil }
 
@@ -52,8 +54,8 @@ struct SettingGroup: Sendable {
             route: "/v1/pages",
             member: "pages",
             replacesAll: true,
-            limitBytes: Cluster.Limits.pagesSettingBytes,
-            read: readPages
+            read: readPages,
+            check: checkPagesSize
         ),
         SettingGroup(
             level: .tenant,
@@ -82,6 +84,14 @@ private func readPages(_ name: String, _ value: JSONValue) throws(Refused) -> JS
     let tried: JSONValue = name == "words" && value.isNull ? .object([]) : value
     _ = try PageLook(.object([JSONMember(name: name, value: tried)]))
     return value
+}
+
+private func checkPagesSize(_ pages: JSONValue) throws(Refused) {
+    var limits = JSONLimits()
+    limits.bytes = Cluster.Limits.pagesSettingBytes
+    do throws(JSONError) {
+        _ = try JSONValue(parsing: Array(pages.text.utf8), limits: limits)
+    } catch { throw Refused(.contentTooLarge, "`pages` is too large: \(error).") }
 }
 
 private func readRetention(_ name: String, _ value: JSONValue) throws(Refused) -> JSONValue {

@@ -168,14 +168,14 @@ package struct SettingsPlan {
         var changed: [JSONMember] = []
         var differences: [Difference] = []
         for name in SettingsPlan.keys(old, new) {
-            let before: JSONValue = JSONValue.object(stored)[name] ?? .null
+            let before: JSONValue = JSONValue.object(stored)[name] ?? group.unset(name)
             let after: JSONValue
             do throws(Refused) { after = try group.read(name, new[name] ?? .null) } catch {
                 throw item.source.fault("\(group.path(of: [name])): \(error.detail)")
             }
             guard !SettingsPlan.isSame(before, after) else { continue }
             changed.append(JSONMember(name: name, value: after))
-            let shown: JSONValue = after.isNull ? .null : group.write(after)
+            let shown: JSONValue = after == group.unset(name) ? .null : group.write(after)
             differences += SettingsPlan.leaves(old[name] ?? .null, shown, at: [name]).map { leaf in
                 Difference(
                     action: leaf.old.isNull ? .add : leaf.new.isNull ? .remove : .change,
@@ -188,12 +188,9 @@ package struct SettingsPlan {
             }
         }
         guard !differences.isEmpty else { return }
-        var limits = JSONLimits()
-        limits.bytes = group.limitBytes
-        do throws(JSONError) {
-            let body: JSONValue = .object(group.body(of: changed, over: stored))
-            _ = try JSONValue(parsing: Array(body.text.utf8), limits: limits)
-        } catch { throw item.source.fault("`\(group.path(of: []))` is too large: \(error)") }
+        do throws(Refused) {
+            try group.check(.object(group.body(of: changed, over: stored)))
+        } catch { throw item.source.fault(error.detail) }
         changes.append(
             SettingsStep(names: names, work: .set(group, changed), differences: differences)
         )

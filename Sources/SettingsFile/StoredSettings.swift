@@ -126,8 +126,11 @@ extension SettingGroup {
         guard let members = (member.map { json[$0] } ?? json)?.canonical.members else {
             throw .malformedAnswer("\(route) did not return settings; is it a Quell node?")
         }
-        return members.filter { !$0.value.isNull && $0.value != .object([]) }
+        return members.filter { ![.null, .object([]), unset($0.name)].contains($0.value) }
     }
+
+    /// A setting's default, as the route has it.
+    func unset(_ name: String) -> JSONValue { (try? read(name, .null)) ?? .null }
 
     /// Stored settings as a file has them, without those that this release does not know.
     func inFile(_ stored: [JSONMember]) -> [JSONMember] {

@@ -24,7 +24,7 @@ struct RecoveryKeyRequest {
 }
 
 extension AdminService {
-    /// Writes the claim. `claimAcknowledged` or `withdraw` follows.
+    /// Writes the claim; `claimAcknowledged` or `withdraw` follows.
     func claim(
         _ key: [UInt8],
         after: [UInt8],

@@ -24,7 +24,7 @@ private final class DiskFinding: Sendable {
 final class NoticeDriver {
     private unowned let node: NodeLoop
     private let disks: DiskFinding = DiskFinding()
-    /// The minute of each key's last use. It includes keys that this node has yet to receive.
+    /// The minute of each key's last use, including keys that this node has yet to receive.
     private var minutes: [UInt64: UInt32] = [:]
     /// The entries that changed since the last round.
     private var news: [UInt64: UInt32] = [:]
@@ -54,7 +54,7 @@ final class NoticeDriver {
 
     private var isFinalized: Bool { (node.catalog.format ?? 0) >= PeerNotice.firstVersion }
 
-    /// Takes a peer's notice. One that cannot be read is ignored, like one that was lost.
+    /// Takes a peer's notice; one that cannot be read is ignored, like one that was lost.
     func received(_ frame: Span<UInt8>, over link: PeerLinkID) {
         switch try? PeerNotice(decoding: frame) {
         case .keyUses(let uses)?:

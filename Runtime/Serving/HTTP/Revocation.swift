@@ -25,7 +25,7 @@ extension PublicService {
         requestKeys = requestKeys.filter { isRunning($0.key) }
     }
 
-    /// Stops the requests of keys that have just expired. The other running requests are uses.
+    /// Stops the requests of keys that have just expired, and records the others as uses.
     func reviewRunningRequests() {
         let now: Instant = worker.now()
         let since: UInt64 = expiriesCheckedMillis

@@ -142,7 +142,8 @@ def test_any_text_survives_an_export(one, tmp_path):
     """Also in the encodings that editors write, and with anchors."""
     texts = ["no", "null", "1e3", "a: b", " #x ", "-", "'\"\\", "\x1b[2J\n\x85\u202e\ufeff", "é😀"]
     words = {"no": {text: text for text in texts} | {"k" * 1100: "long"}}
-    tenant = {"pages": {"name": "true", "words": words}, "streams": {"2024": {"class": "marketing"}}}
+    tenant = {"pages": {"name": "true", "words": words},
+              "streams": {"2024": {"class": "marketing"}}}
     apply(one, {"007": tenant})
     assert exported(one, "007") == tenant
     as_json = json.loads(settings(one, "export", "--tenant", "007", "--json").stdout)

@@ -138,10 +138,10 @@ def test_a_key_expires_everywhere(three):
     assert events.status == 200 and [one.ask(GET) for one in sessions] == [["1"]] * 2
     for name in ("ci", "brief"):
         head = {"Authorization": f"Bearer {three.admin_key}", "Content-Type": "application/json"}
-        assert call(node.admin, "POST", "/v1/key-limits", json.dumps(
-            {"tenant": "demo", "name": name, "expires": "2020-01-01T00:00:00Z"}), head).status == 400
-        eventually(lambda name=name: quell(
-            "key", "set", name, "--expires", "2s", "--cluster", three.file).returncode == 0, "set")
+        past = json.dumps({"tenant": "demo", "name": name, "expires": "2020-01-01T00:00:00Z"})
+        problem(call(node.admin, "POST", "/v1/key-limits", past, head), 400)
+        # The node waits at most 2.5 s for a lease before it compares the time with its clock.
+        verb(node, "key", "set", name, "--expires", "3s", *DEMO)
     for at in (node, cache):
         eventually(lambda at=at: Api(at, key).send("GET", CHECK).status == 401, "it expires")
         for _ in range(4):
@@ -167,7 +167,7 @@ def test_last_use_reaches_every_node(three):
     assert Session(three.nodes[2], keys["by-resp"]).ask(GET) == ["1"]
     for node in three.nodes + three.caches:
         for name in ("by-http", "by-resp"):
-            eventually(lambda node=node, name=name: rows(node)[name]["last_used"], "the use arrives")
+            eventually(lambda node=node, name=name: rows(node)[name]["last_used"], "it arrives")
         assert rows(node)["unused"]["last_used"] is None
     listed = verb(three.node, "key", "list", *DEMO)
     assert "by-http\tcheck\tlast used 20" in listed and "unused\tcheck\tno use recorded" in listed
