@@ -32,8 +32,7 @@ struct ManifestSection {
             let at = key.mark?.line ?? 1
             let word = key.string ?? "?"
             guard allowed.contains(word) else {
-                let near = allowed.min { editDistance($0, word) < editDistance($1, word) }
-                let hint = near.map { "did you mean `\($0)`?" } ?? ""
+                let hint: String = ManifestSection.hint(for: word, among: allowed)
                 throw ConfigError("\(path):\(at): \(prefix)\(word): is not known; \(hint)")
             }
             guard values[word] == nil else {
@@ -42,6 +41,21 @@ struct ManifestSection {
             values[word] = (at, value)
         }
         self.values = values
+    }
+
+    /// The key that was probably meant: one with a typing error, or without its unit. If there is
+    /// none, all keys of the section.
+    private static func hint(for word: String, among allowed: [String]) -> String {
+        let word: String = word.lowercased()
+        let near: [String] = allowed.filter { key in
+            // Two edits are a swap of letters, and make another word of a short key.
+            let most: Int = key.count >= 8 || key.sorted() == word.sorted() ? 2 : 1
+            return editDistance(key, word) <= most || key.hasPrefix(word + "_")
+        }
+        guard let best = near.min(by: { editDistance($0, word) < editDistance($1, word) }) else {
+            return "the keys here are \(allowed.sorted().joined(separator: ", "))"
+        }
+        return "did you mean `\(best)`?"
     }
 
     /// A refusal: file, line, key, what is there and what to do.
@@ -123,7 +137,9 @@ struct ManifestSection {
     /// A list of a few words; empty when it is missing.
     func list(_ key: String, among words: [String]) throws(ConfigError) -> [String] {
         guard let value = values[key] else { return [] }
-        let items = value.node.sequence.map { $0.map { $0.scalar?.string ?? "?" } } ?? ["?"]
+        guard let items = value.node.sequence?.map({ $0.scalar?.string ?? "?" }) else {
+            throw wrong(key, "is not a list", "write `\(key): [\(words[0])]`")
+        }
         for item in items where !words.contains(item) {
             throw wrong(key, "has `\(item)`", "choose among \(words.joined(separator: ", "))")
         }
