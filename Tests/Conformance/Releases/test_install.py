@@ -66,6 +66,18 @@ def test_functions_and_engine_ship_with_it(prefix, tmp_path):
         assert (one["source"], one["digest"]) == ("deployed", digest)
 
 
+def test_shipped_functions_deploy_from_it(prefix, tmp_path):
+    """Without a compiler, and without writing below the prefix."""
+    before = set(prefix.rglob("*"))
+    with Cluster(tmp_path / "dev") as cluster:
+        for name in ("webhook", "cap"):
+            done = subprocess.run(
+                [prefix / "bin" / "quell", "fn", "deploy", "--shipped", name, "--cluster",
+                 cluster.file], env={}, cwd="/", capture_output=True, timeout=90, check=False)
+            assert done.returncode == 0, done
+    assert set(prefix.rglob("*")) == before
+
+
 def test_man_pages_are_installed(prefix):
     """Each visible command has a page with its options; hidden commands have none."""
     pages = {page.name.removesuffix(".1.gz"): gzip.decompress(page.read_bytes()).decode()

@@ -158,6 +158,7 @@ struct Deployer {
 
     /// Every live node has it ready; the first that cannot ends the deploy.
     private func waitUntilReady(_ published: PublishedFunction) throws(Failure) {
+        let settled: Set<String> = ["ready", "active", "canary", "shadow", "unreachable"]
         var places: [VersionPlace] = []
         for _ in 0..<1_200 {
             places = try self.places(published.digest)
@@ -167,16 +168,14 @@ struct Deployer {
                     "\(place.node) refuses \(published.name): \(place.why ?? "no reason given")"
                 )
             }
-            let live = places.filter { $0.state != "unreachable" }
-            if !live.isEmpty, live.allSatisfy({ $0.state == "ready" || $0.state == "active" }) {
-                return
-            }
+            if !places.isEmpty, places.allSatisfy({ settled.contains($0.state) }) { return }
             usleep(25_000)
         }
-        let late = places.filter { $0.state == "preparing" || $0.state == "absent" }.map(\.node)
+        let late: [String] = places.filter { !settled.contains($0.state) }.map(\.node)
+        let names: String = late.isEmpty ? published.name : late.joined(separator: ", ")
         throw Failure(
             .unreachable,
-            "\(late.joined(separator: ", ")) did not become ready within 30 s; "
+            "\(names) did not become ready within 30 s; "
                 + "nothing was activated; see `quell fn status`"
         )
     }
@@ -255,15 +254,25 @@ struct FnDeploy: ParsableCommand {
             version is active, but a live node does not run it yet.
 
             With --canary or --shadow, the current version stays active; see `quell fn canary` and \
-            `quell fn shadow`.
+            `quell fn shadow`. The first version of a function has nothing to run beside, so \
+            deploy it without these flags, unless it is `check`, `preferences` or `unsubscribe`.
 
             EXAMPLE
               quell fn deploy greet --json
               quell fn deploy greet/.build/greet.qfn
               quell fn deploy greet --canary 10 --message "Shorter page"
+              quell fn deploy --shipped webhook
             """
     )
-    @OptionGroup var folder: FnFolder
+    @Argument(help: "Directory that contains function.yaml, or a .qfn file.")
+    var folder: String?
+    @Option(
+        name: .long,
+        help: "Deploy a function that ships with Quell, without a compiler: cap or webhook."
+    )
+    var shipped: String?
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json: Bool = false
     @OptionGroup var options: DeployOptions
     @OptionGroup var note: VersionNote
     @Option(name: .long, help: "Deploy as a canary that serves this percentage of recipients.")
@@ -275,6 +284,13 @@ struct FnDeploy: ParsableCommand {
     var shadow: Int?
 
     func validate() throws {
+        guard (folder == nil) != (shipped == nil) else {
+            throw ValidationError("name either a directory or --shipped NAME")
+        }
+        if let shipped, !PackedFunction.shippedNames.contains(shipped) {
+            let names: String = PackedFunction.shippedNames.joined(separator: " or ")
+            throw ValidationError("--shipped \(shipped): choose \(names)")
+        }
         if canary != nil, shadow != nil { throw ValidationError("use --canary or --shadow") }
         for percent in [canary, shadow].compactMap({ $0 }) where !(1...100).contains(percent) {
             throw ValidationError("\(percent): the percentage must be from 1 to 100")
@@ -283,11 +299,16 @@ struct FnDeploy: ParsableCommand {
 
     func run() throws {
         let doors = try options.target.adminDoors()
-        let packed = try folder.packed(options, note.message)
+        let packed: PackedFunction =
+            if let shipped {
+                try .shipped(shipped, message: note.message, deployerKey: try options.key())
+            } else {
+                try FnFolder.parse(["--", folder ?? ""]).packed(options, note.message)
+            }
         let trial =
             canary.map { (kind: FunctionTrial.canary, percent: $0) }
             ?? shadow.map { (kind: FunctionTrial.shadow, percent: $0) }
-        try Deployer(doors).deploy(packed, trial).report(isJSON: folder.json)
+        try Deployer(doors).deploy(packed, trial).report(isJSON: json)
     }
 }
 
