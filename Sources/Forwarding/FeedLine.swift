@@ -37,29 +37,43 @@ struct FeedLine: Decodable {
         return cleaned
     }
 
-    /// Sets `ref` to null in every entry of these recipients, and keeps all other bytes.
+    /// Sets `ref` to null and removes `feedback` in every entry of these recipients.
     ///
-    /// A node writes `ref` directly after `person`. The text need not be valid JSON: a crash may
+    /// A node writes both directly after `person`. The text need not be valid JSON: a crash may
     /// have cut off a dead letter.
     static func removingRefs(of people: Set<String>, from text: [UInt8]) -> [UInt8] {
         guard !people.isEmpty else { return text }
         let name: [UInt8] = Array(#"","ref":"#.utf8)
-        let quote: UInt8 = UInt8(ascii: "\"")
+        let null: [UInt8] = Array("null".utf8)
+        let feedback: [UInt8] = Array(#","feedback":""#.utf8)
         var out: [UInt8] = []
         var copied: Int = 0
-        for start in text.occurrences(of: name + [quote]) where start >= copied {
+        for start in text.occurrences(of: name) where start >= copied {
             let person: String = String(decoding: text[..<start].suffix(32), as: UTF8.self)
-            guard people.contains(person) else { continue }
-            var end: Int = start + name.count + 1
-            while end < text.count, text[end] != quote, text[end] != 0x0A {
-                end += text[end] == UInt8(ascii: "\\") ? 2 : 1
+            var end: Int = start + name.count
+            let isNull: Bool = text[end...].starts(with: null)
+            guard people.contains(person), isNull || text[end...].first == quote else { continue }
+            end = isNull ? end + null.count : endOfString(in: text, from: end + 1)
+            if text[end...].starts(with: feedback) {
+                end = endOfString(in: text, from: end + feedback.count)
             }
             out += text[copied..<start]
-            out += name + Array("null".utf8)
-            copied = end < text.count && text[end] == quote ? end + 1 : min(end, text.count)
+            out += name + null
+            copied = end
         }
         out += text[copied...]
         return out
+    }
+
+    private static let quote: UInt8 = UInt8(ascii: "\"")
+
+    /// The position after a JSON string's closing quote, or where its line was cut off.
+    private static func endOfString(in text: [UInt8], from start: Int) -> Int {
+        var end: Int = start
+        while end < text.count, text[end] != quote, text[end] != 0x0A {
+            end += text[end] == UInt8(ascii: "\\") ? 2 : 1
+        }
+        return end < text.count && text[end] == quote ? end + 1 : min(end, text.count)
     }
 }
 

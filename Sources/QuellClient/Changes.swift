@@ -29,6 +29,8 @@ public struct Change: Decodable, Sendable {
     public let until: String?
     /// Through which door it came.
     public let source: String?
+    /// What the recipient said about the opt-out, if a page asked.
+    public let feedback: String?
 }
 
 /// Changes without an end; `next` waits for each.

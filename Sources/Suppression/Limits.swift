@@ -21,6 +21,8 @@ public enum Limits {
     public static let refBytes = 64
     /// Bytes of a sealed one: version, key id, nonce and tag add 33.
     public static let sealedRefBytes = refBytes + 33
+    /// Bytes of feedback on an opt-out: a chosen reason and some sentences.
+    public static let feedbackBytes: Int = 1_024
     /// References in one write: with their keys 59 KB, below `changeBytes`.
     public static let refsCount = 448
     /// Dots that one consent may name: as many as one mark can hold.

@@ -2,6 +2,7 @@
 // without a list of digests.
 //
 //     count u16, 1 to 448 | each: mark key 33 B | length u8 | reference, sealed
+//     feedback (Feedback.swift): count 1 | key 33 B | is an amendment u8 | length u16 | sealed
 //
 // A reference is no part of a mark: marks are hashed and compared, and two nodes that hold the same
 // writes must hold equal bytes, whatever else a sender told. So it is a write of its own, with a
@@ -46,12 +47,17 @@ public struct RefList: Equatable, Sendable {
 
     /// One or more.
     public let entries: [Entry]
+    /// The one entry is feedback on an opt-out that was written earlier.
+    public let isAmendment: Bool
 
     /// Puts a list together.
-    public init(_ entries: [Entry]) {
+    public init(_ entries: [Entry], isAmendment: Bool = false) {
         precondition((1...Limits.refsCount).contains(entries.count))
-        precondition(entries.allSatisfy { (1...Limits.sealedRefBytes).contains($0.sealed.count) })
+        precondition(entries.allSatisfy { (1...$0.key.sealedTextBytes).contains($0.sealed.count) })
+        precondition(entries.count == 1 || entries.allSatisfy { $0.key.feedbackSubject == nil })
+        precondition(!isAmendment || entries[0].key.feedbackSubject != nil)
         self.entries = entries
+        self.isAmendment = isAmendment
     }
 
     /// Appends the bytes above.
@@ -59,7 +65,12 @@ public struct RefList: Equatable, Sendable {
         out.append(bigEndian: UInt16(entries.count))
         for entry in entries {
             entry.key.encode(into: &out)
-            out.append(UInt8(entry.sealed.count))
+            if entry.key.feedbackSubject == nil {
+                out.append(UInt8(entry.sealed.count))
+            } else {
+                out.append(isAmendment ? 1 : 0)
+                out.append(bigEndian: UInt16(entry.sealed.count))
+            }
             out.append(contentsOf: entry.sealed)
         }
     }
@@ -69,12 +80,17 @@ public struct RefList: Equatable, Sendable {
         let count = Int(try cursor.u16(bytes))
         guard (1...Limits.refsCount).contains(count) else { throw .malformed }
         var entries: [Entry] = []
+        var flag: UInt8 = 0
         for _ in 0..<count {
             let key = try MarkKey(bytes, at: &cursor)
-            let length = Int(try cursor.u8(bytes))
-            guard (1...Limits.sealedRefBytes).contains(length) else { throw .malformed }
+            let isFeedback: Bool = key.feedbackSubject != nil
+            if isFeedback { flag = try cursor.u8(bytes) }
+            let length = isFeedback ? Int(try cursor.u16(bytes)) : Int(try cursor.u8(bytes))
+            guard (1...key.sealedTextBytes).contains(length), flag <= 1, !isFeedback || count == 1
+            else { throw .malformed }
             entries.append(Entry(key: key, sealed: try cursor.take(length, of: bytes)))
         }
         self.entries = entries
+        isAmendment = flag == 1
     }
 }

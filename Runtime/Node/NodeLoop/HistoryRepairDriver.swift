@@ -91,7 +91,8 @@ final class HistoryRepairDriver {
             let erased: Set<TenantID> = Set(node.catalog.allTenants.filter(\.isErased).map(\.id))
             let rule: HistoryChange.Rule = { offered, own in
                 if erased.contains(own.key.person.tenant) { return ([], HistoryCounts()) }
-                let horizon: UInt64 = horizons[own.key.person.tenant]?[own.key.reason] ?? 0
+                let key: MarkKey = own.key.feedbackSubject ?? own.key
+                let horizon: UInt64 = horizons[key.person.tenant]?[key.reason] ?? 0
                 let merge = HistoryMerge(offered, into: own, horizonMillis: horizon)
                 return (merge.rows, merge.counts)
             }

@@ -527,7 +527,7 @@ final class NodeLoop: Turn {
         recorder.countImport(change)
         shownThrough = max(shownThrough, sequence)
         // What people are called no check asks for; the feed hears of it by itself.
-        if change.refs != nil, change.request == nil { return }
+        if change.refs != nil, change.request == nil, change.feedback == nil { return }
         if change.isImport, !view.isForImports {
             recentImports.show(sequence, change)
             do {

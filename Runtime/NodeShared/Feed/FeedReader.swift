@@ -23,6 +23,8 @@ package struct ToldMark {
     package let mark: Mark?
     /// What the sender calls the person; nil where it has not said.
     package let ref: KeptRef?
+    /// What the recipient said about the opt-out that is in force.
+    package var feedback: KeptRef?
 }
 
 /// Where a reader wants to begin.
@@ -350,6 +352,11 @@ package struct FeedReader {
                     var mark = try view.mark(key)
                     if let change { mark?.merge(change.mark(nth)) }
                     mark = feed.sure(key, mark)
+                    // Feedback can overtake its opt-out, which is then told with it.
+                    if change == nil, mark == Mark() {
+                        nth += 1
+                        continue
+                    }
                     let isLifted = mark.map { !$0.isSuppressed(atSeconds: seconds) } ?? false
                     if isLifted, view.memory().hasSeenRecently(key) { return false }
                     line = FeedLine(sequence: sequence, nth: nth)
@@ -368,6 +375,10 @@ package struct FeedReader {
             for (count, one) in changes.enumerated() {
                 if count == Limits.feedLooksCount { return .more }
                 let change = one.change
+                if let key = change.amendedKey {
+                    if try tell(one.sequence, { _ in key }, 1, nil) { continue }
+                    return told.count < end ? .waits : .more
+                }
                 guard change.isTold(to: tenant) else {
                     line = max(line, FeedLine(through: one.sequence))
                     continue
@@ -415,7 +426,7 @@ extension ToldMark {
     /// The same, for a reader that knows another set.
     fileprivate func naming(_ cut: CutName) -> ToldMark {
         let cursor = FeedCursor(cut: cut, place: cursor.place)
-        return ToldMark(cursor: cursor, key: key, mark: mark, ref: ref)
+        return ToldMark(cursor: cursor, key: key, mark: mark, ref: ref, feedback: feedback)
     }
 
     /// With what the sender calls the person.
@@ -428,7 +439,20 @@ extension ToldMark {
         {
             ref = newer.ref
         }
-        return ToldMark(cursor: cursor, key: key, mark: mark, ref: ref)
+        let feedback: KeptRef? = try feedback(feed, &view)
+        return ToldMark(cursor: cursor, key: key, mark: mark, ref: ref, feedback: feedback)
+    }
+
+    private func feedback(_ feed: LoopFeed, _ view: inout View) throws -> KeptRef? {
+        // Imported records are most of a large feed, and cost no second look-up.
+        guard mark?.suppressions.contains(where: { $0.source != .imported }) == true else {
+            return nil
+        }
+        var newer: KeptRef?
+        if let known = feed.refs[key.feedbackKey], try known.sequence > view.watermark() {
+            newer = known.ref
+        }
+        return try view.feedback(of: key, newer: newer)
     }
 }
 

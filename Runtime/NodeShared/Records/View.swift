@@ -431,6 +431,21 @@ package struct View: ~Copyable {
         return isErasing(key.person) ? nil : try reader.ref(of: key)
     }
 
+    /// The latest feedback on a record, also before the next checkpoint.
+    ///
+    /// - Parameter newer: feedback that the caller knows of and the state does not have yet.
+    package mutating func feedback(
+        of key: MarkKey,
+        newer: KeptRef? = nil
+    ) throws(StorageError) -> KeptRef? {
+        let stored: KeptRef? = try ref(of: key.feedbackKey)
+        let all: [KeptRef] = [stored, overlay.feedback(of: key), newer].compactMap { $0 }
+        guard !all.isEmpty, try mark(key.person.erasure)?.suppressions.isEmpty ?? true else {
+            return nil
+        }
+        return all.max { $1.wins(over: $0) }
+    }
+
     /// Whether an erasure is committed that the next checkpoint will carry out.
     private func isErasing(_ person: Person) -> Bool {
         overlay.mark(person.erasure)?.suppressions.isEmpty == false

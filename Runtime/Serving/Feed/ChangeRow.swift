@@ -33,7 +33,7 @@ struct ChangeRow {
         let person = told.key.person.recipient
         let source = live.max { $0.time < $1.time }?.source.name
         cursor = told.cursor.text
-        fields = [
+        var fields: [(name: StaticString, value: Value)] = [
             ("person", .text(Array((hexText(person.high) + hexText(person.low)).utf8))),
             ("ref", Value(tenant.text(of: told.ref, told.key))),
             ("stream", Value(words?.stream)),
@@ -44,5 +44,13 @@ struct ChangeRow {
             ("until", Value(end.map { Array(Timestamp.text(millis: $0).utf8) })),
             ("source", Value(source.map { Array($0.utf8) })),
         ]
+        if let feedback = told.feedback, let began = told.mark?.optOutMillis(atSeconds: now),
+            began <= feedback.time.wallMillis,
+            let text = tenant.text(of: feedback, told.key.feedbackKey)
+        {
+            // Directly after `ref`, where the forwarder removes both after an erasure.
+            fields.insert(("feedback", .text(text)), at: 2)
+        }
+        self.fields = fields
     }
 }

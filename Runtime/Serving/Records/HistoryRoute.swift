@@ -1,7 +1,8 @@
 // `GET /v1/history?address=`: all that happened to a person, in order.
 //
 //     {"history":[{"at","event":"suppressed","stream","topic","reason","id","source",
-//                                                       "import","stands","lifted","until"},
+//                                                       "import","stands","lifted","until",
+//                                                       "feedback"},
 //                 {"at","event":"lifted","stream","topic","reason","id","evidence"}],
 //      "node","whole_since","expired_before"}
 //
@@ -33,6 +34,7 @@ private struct Happening {
     var stands = false
     var liftedMillis: UInt64 = 0
     var proof: Proof?
+    var feedback: KeptRef?
     /// The key behind it, as `KnownKey.principal`; 0 for none.
     var actor: UInt64 = 0
 }
@@ -151,6 +153,13 @@ struct HistoryRoute {
         }
         for at in all.indices { all[at].actor = try actor(of: all[at]) }
         all.sort { ($0.millis, $0.dot, $0.key) < ($1.millis, $1.dot, $1.key) }
+        for key in marks.keys {
+            guard let feedback = try worker.view.feedback(of: key) else { continue }
+            // It belongs to the last opt-out before it; a repeated one may have replaced that.
+            let own: [Int] = all.indices.filter { all[$0].key == key && all[$0].suppression != nil }
+            let at: Int? = own.last { all[$0].millis <= feedback.time.wallMillis } ?? own.first
+            if let at { all[at].feedback = feedback }
+        }
         return (all, fromMillis)
     }
 }
@@ -190,6 +199,9 @@ extension JSONWriter {
                 time(millis: one.liftedMillis)
             }
             if one.liftedMillis == 1 { field("lifted_unseen", true) }
+            if let text = tenant.text(of: one.feedback, one.key.feedbackKey) {
+                field("feedback", String(decoding: text, as: UTF8.self))
+            }
         } else if proves, let proof = one.proof {
             key("evidence")
             evidence(of: proof, tenant.ring)

@@ -33,6 +33,8 @@ public struct HistoryLine: Sendable {
     public let isLifted: Bool
     /// How the person agreed, as one line of JSON.
     public let evidence: String?
+    /// What the recipient said about this opt-out.
+    public let feedback: String?
     /// The line as a node wrote it, with `nodes`.
     public var json: String {
         let names = JSONMember(name: "nodes", value: .array(nodes.map { .string($0) }))
@@ -63,6 +65,7 @@ public struct HistoryLine: Sendable {
         lifted = json["lifted"]?.string
         isLifted = lifted != nil || json["lifted_unseen"]?.bool == true
         evidence = json["evidence"]?.text
+        feedback = json["feedback"]?.string
         members = json.members ?? []
         name = "\(id) \(event) \(stream ?? "") \(topic ?? "") \(reason)"
     }
@@ -73,7 +76,7 @@ public struct HistoryLine: Sendable {
 
     private var fullness: Int {
         let known: Int = (lifted == nil ? 0 : 4) + (stands ? 0 : 2) + (evidence == nil ? 0 : 1)
-        return known * 4 + authors.count
+        return known * 8 + (feedback == nil ? 0 : 4) + authors.count
     }
 }
 

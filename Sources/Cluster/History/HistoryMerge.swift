@@ -42,6 +42,7 @@ public struct HistoryMerge: Sendable {
         let expiry = RowExpiry(Array(union.values), own.mark, horizonMillis: horizonMillis)
         let keepsImport: Bool = own.rows.contains { $0.past?.isRepeatedImport == true }
         for row in added where !expiry.mayHaveDeleted(row) {
+            if own.key.feedbackSubject != nil, row.writtenMillis < horizonMillis { continue }
             let isRepeat: Bool = row.past.map { own.isFull || keepsImport && $0.isImport } ?? false
             write(row, isMissing: !isRepeat)
         }
@@ -97,7 +98,7 @@ extension HistoryRow {
     fileprivate var time: UInt64 { value.prefix(8).reduce(0) { $0 << 8 | UInt64($1) } }
 
     /// When the row was written, at the earliest.
-    private var writtenMillis: UInt64 {
+    fileprivate var writtenMillis: UInt64 {
         switch kind {
         case .pastSuppression: past.map { max($0.millis, $0.removedMillis) } ?? 0
         case .externalID: HybridTime(raw: time).wallMillis

@@ -38,7 +38,10 @@ extension FeedEntry {
         case .merged(let merged):
             guard let mark = merged.mark else { return nil }
             self = .mark(mark.key)
-        case .register, .holds, .own, .refs, .opaque: return nil
+        case .refs:
+            guard let key = change.amendedKey else { return nil }
+            self = .mark(key)
+        case .register, .holds, .own, .opaque: return nil
         }
     }
 }
@@ -183,10 +186,10 @@ extension Checkpoint {
         var isOther = false
         var records: [TenantID: FeedRecord] = [:]
         for logged in changes {
-            guard logged.change.markCount > 0, let entry = FeedEntry(of: logged.change) else {
-                continue
-            }
-            let key = logged.change.markKey(0)
+            let change: Change = logged.change
+            guard let key = change.markCount > 0 ? change.markKey(0) : change.amendedKey,
+                let entry = FeedEntry(of: change)
+            else { continue }
             if case .consent(let dot) = entry {
                 late[dot] = key
                 isOther = true

@@ -17,7 +17,8 @@ extension RefList.Entry {
 extension Change {
     /// The same write, with these references for its people.
     fileprivate func replacing(_ entries: [RefList.Entry]) -> Change {
-        Change(dot: dot, time: time, request: request, body: .refs(RefList(entries)))
+        let list: RefList = RefList(entries, isAmendment: refs?.isAmendment ?? false)
+        return Change(dot: dot, time: time, request: request, body: .refs(list))
     }
 
     /// The write as the index keeps it.
@@ -40,7 +41,7 @@ extension ReadTransaction {
         var entries: [RefList.Entry] = []
         for entry in refs.entries {
             let kept: [UInt8] = try ref(of: entry.key)?.sealed ?? []
-            let isRef = (1...Suppression.Limits.sealedRefBytes).contains(kept.count)
+            let isRef = (1...entry.key.sealedTextBytes).contains(kept.count)
             entries.append(
                 RefList.Entry(key: entry.key, sealed: isRef ? kept : RefList.Entry.blank)
             )

@@ -62,6 +62,8 @@ public struct Overlay: Sendable {
     /// The number of each person's newest arrival.
     private var newest: [Person: UInt64] = [:]
     private var requests: [Recipient: Asked] = [:]
+    /// The latest feedback, by the key of its suppression record.
+    private var texts: [MarkKey: (text: KeptRef, sequence: UInt64)] = [:]
     /// In order of sequence; the first `gone` are dropped already.
     private var arrivals: [Arrival] = []
     private var gone = 0
@@ -100,6 +102,9 @@ public struct Overlay: Sendable {
         }
         for n in 0..<marks { append(change, n, at: sequence) }
         if marks == 0 {
+            if let (key, text) = change.feedback, feedback(of: key).map(text.wins) ?? true {
+                texts[key] = (text, sequence)
+            }
             arrivals.append(
                 Arrival(
                     sequence: sequence,
@@ -156,6 +161,9 @@ public struct Overlay: Sendable {
             {
                 requests[id] = nil
             }
+            if nth < 0, let key = change.feedback?.subject, texts[key]?.sequence ?? 0 <= watermark {
+                texts[key] = nil
+            }
             guard nth >= 0, let at = newest.index(forKey: change.markKey(nth).person),
                 newest[at].value == number
             else { continue }
@@ -195,6 +203,9 @@ public struct Overlay: Sendable {
     public func mark(_ key: MarkKey) -> Mark? {
         marks(of: key.person).first { $0.key == key }?.mark
     }
+
+    /// The feedback on a record that the snapshot does not have yet.
+    public func feedback(of key: MarkKey) -> KeptRef? { texts[key]?.text }
 
     /// What an idempotency key was answered with, if lately.
     public func request(_ id: Recipient) -> RememberedRequest? { requests[id]?.answer }

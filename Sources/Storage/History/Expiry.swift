@@ -4,6 +4,7 @@
 //                           such as the first of several clicks, never goes
 //     a consent             counts from the next consent or opt-out for good: until then it is why
 //                           mail was allowed. A list's date does not say when it came
+//     feedback              counts from when it was given
 //
 // Marks never go. What cannot be read stays, and so does a row of which nobody knows the end.
 
@@ -43,7 +44,11 @@ public struct Expiry: Sendable {
             from = bytes + [UInt8](repeating: 0xFF, count: Dot.encodedBytes + 1)
             let key: MarkKey
             do { key = try MarkKey(decoding: bytes.span) } catch { continue }
-            guard let horizon = horizons[tenant]?[key.reason] else { continue }
+            let subject: MarkKey? = key.feedbackSubject
+            guard let horizon = horizons[tenant]?[(subject ?? key).reason] else { continue }
+            if subject != nil, try transaction.expireText(bytes, before: horizon, state.tables) {
+                isAnyGone = true
+            }
             if try transaction.expire(bytes, before: horizon, state.tables) { isAnyGone = true }
         }
         if isAnyGone { try transaction.commit() }
@@ -65,6 +70,20 @@ extension WriteTransaction {
         ]
         let first: [UInt8]? = keys.compactMap { $0 }.min { $0.lexicographicallyPrecedes($1) }
         return first.map { Array($0.prefix(MarkKey.encodedBytes)) }
+    }
+
+    /// Deletes feedback that has expired; false if it has not.
+    fileprivate func expireText(
+        _ key: [UInt8],
+        before horizon: UInt64,
+        _ tables: StateTables
+    ) throws(StorageError) -> Bool {
+        var buffer: Unsealed = Unsealed()
+        guard case .intact = try read(key, in: tables.evidence, into: &buffer),
+            let text = KeptRef(buffer), text.time.wallMillis < horizon
+        else { return false }
+        try delete(key, in: tables.evidence)
+        return true
     }
 
     /// Deletes what has expired of one mark; false where nothing has.

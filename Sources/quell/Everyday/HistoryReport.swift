@@ -74,7 +74,7 @@ struct HistoryReport {
             }
         let source = line.source.map { "by \($0)" } ?? ""
         return "\(time)\tsuppressed\t\(place)\t\(line.reason)\t\(source)\t\(end)\t\(nodes)"
-            + authors
+            + authors + (line.feedback.map { "\tfeedback: " + Terminal.column($0) } ?? "")
     }
 }
 
