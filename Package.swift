@@ -282,7 +282,9 @@ let package = Package(
         ),
         .target(
             name: "Forwarding",
-            dependencies: ["CKafka", "Client", "CommandSupport", "Token"],
+            dependencies: [
+                "CKafka", "Client", "CommandSupport", "FunctionHost", "FunctionKit", "Token",
+            ],
             swiftSettings: strict
         ),
         .executableTarget(
@@ -324,8 +326,8 @@ let package = Package(
         .target(
             name: "FunctionProjects",
             dependencies: [
-                "CommandSupport", "FunctionHost", "FunctionKit", "NodeConfig", "Suppression",
-                "Token", "Wire", "Yams",
+                "Address", "CommandSupport", "FunctionHost", "FunctionKit", "NodeConfig",
+                "Suppression", "Token", "Wire", "Yams",
             ],
             path: "Runtime/FunctionProjects",
             swiftSettings: strict

@@ -2,6 +2,9 @@
 //
 // The buffers are kept from call to call, since a RESP run asks up to 512 questions at a time and
 // nothing on that path allocates.
+//
+// One batch may go to several versions: a canary, the active one, a shadow. Addresses and names
+// are therefore kept beside the items, and added to the request only for a version that sees them.
 
 public import FunctionKit
 
@@ -9,6 +12,7 @@ public import FunctionKit
 public struct CheckCall: Sendable {
     private var request = Abi.emptyCheckHeader
     private var response: [UInt8] = []
+    private var details: CheckDetailsBuffer = CheckDetailsBuffer()
     /// The version that was asked may count what it allows.
     public private(set) var mayCount = false
     /// Items so far.
@@ -29,6 +33,7 @@ public struct CheckCall: Sendable {
         guard count > 0 else { return }
         count = 0
         request.removeLast(request.count - Abi.requestHeaderBytes)
+        details.begin()
     }
 
     /// Adds one item; the caller asks `isFull` first.
@@ -43,6 +48,29 @@ public struct CheckCall: Sendable {
         count += 1
     }
 
+    /// Adds one item with what a version may see of it; use one form for all items of a batch.
+    ///
+    /// - Parameters:
+    ///   - address: canonical; empty if no version sees addresses.
+    ///   - names: looks up the item's stream and topic; `*` as the topic means none.
+    public mutating func append(
+        _ item: CheckItem,
+        address: Span<UInt8>,
+        names: (Scope) -> (stream: [UInt8], topic: [UInt8])?
+    ) {
+        append(item)
+        details.append(item.scope, address: address, names: names)
+    }
+
+    /// The request for a version with these grants; nil if the batch needs more than one call.
+    public mutating func encoded(for grants: Grants, nowMillis: UInt64) -> [UInt8]? {
+        Abi.writeCheckHeader(count: count, nowMillis: nowMillis, into: &request)
+        guard grants.sightFlags != 0 else { return request }
+        let most: Int = FunctionKit.Limits.requestBytes
+        let end: Int = details.encode(request, from: 0, grants.sightFlags, mostBytes: most)
+        return end == count ? details.request : nil
+    }
+
     /// Asks about all items.
     ///
     /// - Parameter nowMillis: wall clock, milliseconds since 1970.
@@ -55,13 +83,42 @@ public struct CheckCall: Sendable {
         Abi.writeCheckHeader(count: count, nowMillis: nowMillis, into: &request)
         let isolation = guest.version.spec.isolation
         do throws(CallFailure) {
-            try guest.call(request, isolation, tenant: tenant.raw, into: &response)
+            let flags: UInt8 = guest.version.grants.sightFlags
+            if flags == 0 {
+                try guest.call(request, isolation, tenant: tenant.raw, into: &response)
+            } else {
+                try askInParts(guest, flags, tenant: tenant)
+            }
             guard CheckCall.isWhole(response, count: count) else { throw .badResponse }
             mayCount = guest.version.spec.stateMinutes > 0
         } catch {
             guest.note(error, "\(count) checks at once", at: nowMillis)
             throw error
         }
+    }
+
+    /// Asks a version that sees more, in as many calls as its request buffer needs.
+    private mutating func askInParts(
+        _ guest: Guest,
+        _ flags: UInt8,
+        tenant: TenantID
+    ) throws(CallFailure) {
+        let isolation: Isolation = guest.version.spec.isolation
+        var (words, times): ([UInt8], [UInt8]) = ([], [])
+        var first: Int = 0
+        while first < count {
+            let end = details.encode(request, from: first, flags, mostBytes: guest.requestBytesMost)
+            guard end > first else { throw .unavailable }
+            try guest.call(details.request, isolation, tenant: tenant.raw, into: &response)
+            if end - first == count { return }
+            guard CheckCall.isWhole(response, count: end - first) else { throw .badResponse }
+            // "Not before" without a time is a plain denial.
+            let isTimed: Bool = response.count > end - first
+            words += response.prefix(end - first).map { $0 == Abi.later && !isTimed ? 2 : $0 }
+            times += response.dropFirst(end - first)
+            first = end
+        }
+        response = words + times
     }
 
     /// Whether an answer has a word for each item and, behind them, the times of those with one.

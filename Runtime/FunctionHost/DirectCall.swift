@@ -126,7 +126,7 @@ extension DirectReply {
             return DirectReply(.people(most: effectsMost))
         }
         guard decoded.effects.isEmpty, decoded.addressed.count <= effectsMost,
-            !decoded.response.contentType.isEmpty,
+            !decoded.response.contentType.isEmpty, decoded.feedback.isEmpty,
             decoded.response.isWellHeaded
         else { throw .badResponse }
         // A reason that this version does not know could not be shown to anybody.

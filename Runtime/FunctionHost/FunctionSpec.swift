@@ -99,7 +99,7 @@ public struct FunctionSpec: Equatable, Sendable {
     /// Effects of one call, by what it is asked: a check has nobody to act for.
     public static func stagedEffectsMost(_ kind: AbiKind) -> Int {
         switch kind {
-        case .check: 0
+        case .check, .forward: 0
         case .link: FunctionKit.Limits.stagedEffectsCount
         case .http: FunctionKit.Limits.addressEffectsCount
         }

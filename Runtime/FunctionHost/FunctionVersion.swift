@@ -41,6 +41,8 @@ public final class FunctionVersion: Sendable {
     public let failure: FailurePolicy
     /// Who may ask it, and what it is told.
     public let grants: Grants
+    /// The artifact of a function of kind `forward`, which forwarders download; otherwise empty.
+    public let file: [UInt8]
     /// What it has done so far.
     public let tally = Tally()
     /// What it has said.
@@ -67,8 +69,10 @@ public final class FunctionVersion: Sendable {
         smoke: [SmokeRequest],
         methods: [FunctionMethod],
         failure: FailurePolicy,
+        file: [UInt8] = [],
         grants: Grants = Grants()
     ) throws(LoadError) {
+        self.file = file
         self.grants = grants
         self.smoke = smoke
         self.methods = methods

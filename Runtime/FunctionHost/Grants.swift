@@ -5,6 +5,8 @@
 //     variables: BRAND=Example%20Ltd          all but letters, digits and -._~ as %XX
 //     secrets: SHOP_KEY                       names alone; a tenant sets the values
 //     routes: /pages/*,/offer                 paths beside /f/NAME/ (FunctionRoute.swift)
+//     sees: address,names                     what a check is told beside hashes and IDs
+//     forms: true                             a page has its own forms, and may attach feedback
 //
 // These lines stand behind the sixteen that every manifest has, in this order, each only where it
 // says something. So the manifests of earlier releases are as they were, to the byte.
@@ -37,6 +39,17 @@ public struct Grants: Equatable, Sendable {
     public var secrets: [String] = []
     /// Paths beside /f/NAME/.
     public var routes: [FunctionRoute] = []
+    /// A check is told the recipient's address.
+    public var seesAddress: Bool = false
+    /// A check is told the names of stream and topic.
+    public var seesNames: Bool = false
+    /// A page gets the posts of its own forms, and may attach feedback to an opt-out.
+    public var hasForms: Bool = false
+
+    /// The flags of its batches of checks.
+    var sightFlags: UInt8 {
+        (seesAddress ? Abi.addressesFlag : 0) | (seesNames ? Abi.namesFlag : 0)
+    }
 
     /// None.
     public init() {}
@@ -44,9 +57,12 @@ public struct Grants: Equatable, Sendable {
     /// The lines, each with its end.
     var lines: [String] {
         let variables = variables.map { "\($0.name)=\(Grants.encoded($0.value))" }
+        let sees: [String] = (seesAddress ? ["address"] : []) + (seesNames ? ["names"] : [])
+        let forms: [String] = hasForms ? ["true"] : []
         return [
             ("callers", callers.map(\.words)), ("headers", headers), ("variables", variables),
-            ("secrets", secrets), ("routes", routes.map(\.pattern)),
+            ("secrets", secrets), ("routes", routes.map(\.pattern)), ("sees", sees),
+            ("forms", forms),
         ].compactMap { name, words in
             words.isEmpty ? nil : "\(name): \(words.joined(separator: ","))\n"
         }
@@ -63,6 +79,9 @@ public struct Grants: Equatable, Sendable {
             case "variables": variables = words.compactMap(Grants.variable)
             case "secrets": secrets = words.map(String.init)
             case "routes": routes = words.compactMap { FunctionRoute(String($0)) }
+            case "sees":
+                (seesAddress, seesNames) = (words.contains("address"), words.contains("names"))
+            case "forms": hasForms = true
             default: throw .artifact("`\(parts.first ?? "")` of its manifest is not known")
             }
         }
@@ -105,12 +124,16 @@ public struct Grants: Equatable, Sendable {
             }
         }
         if !secrets.isEmpty {
-            if kind != .http { return ("secrets", "only a function of kind http can read them") }
+            if kind != .http, kind != .forward {
+                return ("secrets", "only a function of kind http or forward can read them")
+            }
             if secrets.count > most { return ("secrets", "write \(most) at most") }
             if !isWhole { return ("secrets", rule) }
         }
         if !routes.isEmpty {
-            if kind == .check { return ("routes", "a check function has no routes") }
+            if kind == .check || kind == .forward {
+                return ("routes", "a \(kind.rawValue) function has no routes")
+            }
             if kind != .http, !routes.allSatisfy(\.isOpen) {
                 return ("routes", "write `/pages/*` where a link's token follows")
             }
@@ -119,12 +142,34 @@ public struct Grants: Equatable, Sendable {
             }
             if Set(routes).count != routes.count { return ("routes", "write each path once") }
         }
+        if sightFlags != 0, kind != .check {
+            return ("sees", "only a function of kind check can have it")
+        }
+        if hasForms, kind.abi != .link {
+            return ("capabilities", "only kinds unsubscribe and preferences can have `forms`")
+        }
         return nil
     }
 
-    /// What this names under `secrets`, `routes` or `callers` and another version does not; nil:
-    /// nothing.
+    /// What to do about rules that conflict with `sees`; nil if there are none.
+    public func sightFault(_ spec: FunctionSpec) -> String? {
+        if seesAddress, spec.capabilities.contains(.log) {
+            return "a function that sees addresses cannot log; remove `log` from `capabilities`"
+        }
+        guard sightFlags != 0, spec.requestBytes < Limits.detailedCheckBytes else { return nil }
+        return "it needs `limits.request_bytes` of at least \(Limits.detailedCheckBytes)"
+    }
+
+    /// The manifest's variables, and those of these secrets that it names.
+    func variables(with secrets: NamedValues) -> NamedValues {
+        let own = variables.map { (name: Array($0.name.utf8), value: Array($0.value.utf8)) }
+        return NamedValues(own + secrets.only(self.secrets).pairs)
+    }
+
+    /// What this names under `sees`, `secrets`, `routes` or `callers` and another version does
+    /// not; nil: nothing.
     public func surplus(over other: Grants) -> String? {
+        if seesAddress, !other.seesAddress { return "sees: [address]" }
         if let secret = secrets.first(where: { !other.secrets.contains($0) }) {
             return "secrets: \(secret)"
         }
@@ -167,10 +212,9 @@ extension Request {
         if grants.variables.isEmpty, headers == NamedValues(), variables == NamedValues() {
             return self
         }
-        let own = grants.variables.map { (name: Array($0.name.utf8), value: Array($0.value.utf8)) }
         var told = self
         told.headers = headers.only(grants.headers)
-        told.variables = NamedValues(own + variables.only(grants.secrets).pairs)
+        told.variables = grants.variables(with: variables)
         return told
     }
 }

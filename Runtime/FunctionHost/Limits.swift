@@ -88,6 +88,9 @@ enum Limits {
     static let grantedNamesCount = 32
     /// Bytes of a manifest's variables together: a quarter of the smallest window.
     static let variablesBytes = 4_096
+    /// Bytes of a batch of one check with everything that `sees` adds: header 64, item 32, address
+    /// 254 and names 130, rounded up.
+    static let detailedCheckBytes: Int = 512
     /// Bytes of the name of a secret or variable.
     static let secretNameBytes = 64
     /// Bytes of a header's name that a manifest may name.

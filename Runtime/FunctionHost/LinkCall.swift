@@ -34,7 +34,7 @@ extension Guest {
                 tenant: request.claims?.person.tenant.raw ?? 0,
                 into: &buffer
             )
-            return try LinkAnswer.judged(buffer, request, version.spec)
+            return try LinkAnswer.judged(buffer, request, version.spec, version.grants)
         } catch {
             note(error, request.shape, at: request.nowMillis)
             throw error
@@ -47,7 +47,8 @@ extension LinkAnswer {
     static func judged(
         _ bytes: [UInt8],
         _ request: Request,
-        _ spec: FunctionSpec
+        _ spec: FunctionSpec,
+        _ grants: Grants
     ) throws(CallFailure) -> LinkAnswer {
         let decoded: Abi.Answer
         do throws(AbiError) {
@@ -67,6 +68,11 @@ extension LinkAnswer {
             // A reason that this version does not know could not be shown to anybody.
             guard reason.name != nil else { throw .badResponse }
             context.suppress(scope, reason)
+        }
+        if !decoded.feedback.isEmpty {
+            guard grants.hasForms, request.outcome.hasStaged || request.isOwnForm,
+                context.attach(feedback: decoded.feedback)
+            else { throw .badResponse }
         }
         return LinkAnswer(response: decoded.response, context: context)
     }

@@ -20,6 +20,8 @@ public enum FunctionKind: String, CaseIterable, Sendable {
     case unsubscribe
     /// Shapes the page of what a link offers beyond its one click.
     case preferences
+    /// Turns changes into HTTP requests; runs in `quell forward`, and on nodes only for its tests.
+    case forward
 
     /// How it is called.
     public var abi: AbiKind {
@@ -27,11 +29,12 @@ public enum FunctionKind: String, CaseIterable, Sendable {
         case .http: .http
         case .check: .check
         case .unsubscribe, .preferences: .link
+        case .forward: .forward
         }
     }
 
     /// The name that a function of this kind must have; nil for any but those.
-    public var fixedName: String? { self == .http ? nil : rawValue }
+    public var fixedName: String? { self == .http || self == .forward ? nil : rawValue }
 }
 
 /// What a request gets when the active version fails.
@@ -198,7 +201,7 @@ public struct Manifest: Equatable, Sendable {
         }
         let isFailureRight =
             switch kind {
-            case .check: failure == .closed
+            case .check, .forward: failure == .closed
             case .unsubscribe, .preferences: failure == .builtIn
             case .http: failure != .builtIn
             }
@@ -218,6 +221,7 @@ public struct Manifest: Equatable, Sendable {
         if let fault = grants.fault(kind, mayStage: spec.stagedEffects > 0) {
             throw .artifact("`\(fault.line)` of its manifest: \(fault.fix)")
         }
+        if let fix = grants.sightFault(spec) { throw .artifact("`sees` of its manifest: \(fix)") }
         guard message.utf8.count <= Limits.messageBytes else {
             throw .artifact("a message of more than \(Limits.messageBytes) bytes")
         }
@@ -228,10 +232,11 @@ public struct Manifest: Equatable, Sendable {
 }
 
 extension Manifest {
-    /// Whether it has a limit or a caller that nodes of release 0.2.0 refuse.
+    /// Whether it has a limit, a caller or a feature that nodes of release 0.2.0 refuse.
     public var needsFormat4: Bool {
         spec.memoryPages > Limits.format3MemoryPagesCount
             || spec.requestBytes > Limits.format3RequestBytes
             || !grants.callers.allSatisfy(\.isInFormat3)
+            || grants.sightFlags != 0 || grants.hasForms || kind == .forward
     }
 }

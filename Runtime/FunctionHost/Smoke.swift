@@ -79,9 +79,15 @@ extension Guest {
         let grants = version.grants
         guard !grants.variables.isEmpty || !grants.secrets.isEmpty else { return smoke.request }
         do throws(AbiError) {
+            let names = grants.secrets.map { Array($0.utf8) }
+            let secrets: NamedValues = NamedValues(names.map { (name: $0, value: $0) })
+            if version.spec.kind == .forward {
+                var change: ForwardedChange = try Abi.decodeChange(smoke.request.span)
+                change.variables = grants.variables(with: secrets)
+                return Abi.encode(change)
+            }
             var request = try Abi.decodeRequest(smoke.request.span)
-            let secrets = grants.secrets.map { Array($0.utf8) }
-            request.variables = NamedValues(secrets.map { (name: $0, value: $0) })
+            request.variables = secrets
             return try Abi.encode(request.told(by: grants))
         } catch { return smoke.request }
     }
@@ -103,7 +109,8 @@ extension Guest {
             do throws(AbiError) {
                 request = try Abi.decodeRequest(smoke.request.span)
             } catch { return "is not a request to a link" }
-            _ = try LinkAnswer.judged(response, request, version.spec)
+            _ = try LinkAnswer.judged(response, request, version.spec, version.grants)
+        case .forward: return try judgeOutbound(response, expected: smoke.expected)
         }
         if version.spec.kind == .check, version.spec.stateMinutes == 0,
             response.prefix(words(smoke)).contains(where: { Abi.most(of: $0) != nil })
@@ -166,12 +173,16 @@ extension Guest {
             if answer.effects != wanted.effects || !isStaged {
                 return "stages other effects than expected"
             }
+            if answer.feedback != wanted.feedback {
+                return "feedback \"\(text(answer.feedback))\", "
+                    + "expected \"\(text(wanted.feedback))\""
+            }
             guard mine.body != theirs.body else { return nil }
             return "body \"\(text(mine.body))\", expected \"\(text(theirs.body))\""
         } catch { return "the expected response is malformed" }
     }
 
-    private func text(_ bytes: [UInt8]) -> String {
+    func text(_ bytes: [UInt8]) -> String {
         String(decoding: bytes.prefix(Limits.logLineBytes), as: UTF8.self)
             .unicodeScalars.map { $0.value < 0x20 ? $0.escaped(asASCII: true) : "\($0)" }.joined()
     }

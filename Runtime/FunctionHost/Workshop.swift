@@ -60,6 +60,7 @@ public final class Workshop: Sendable {
             smoke: artifact.smoke,
             methods: manifest.methods,
             failure: manifest.failure,
+            file: manifest.kind == .forward ? artifact.bytes : [],
             grants: manifest.grants
         )
     }

@@ -3,12 +3,15 @@
 //     GET /u/TOKEN                        a link of tenant `demo`, about its topic `news`
 //     POST /u/TOKEN                       what the node has done before is read
 //     (a blank line, then) confirm=1      from the form, as on a node; `undo=late` comes too late
+//     (or) quell-form=survey&why=x        the page's own form; the answer may have `Feedback: x`
 //     GET /u/BROKEN                       a link that does not open
 //
 //     GET /v1/check?stream=marketing      one message; `transactional` is of that class, all else
 //     Date: 2026-12-22T22:30:00Z          marketing. Answers: `allow`, `deny`, `at most 3`,
 //                                         `not before 2026-12-23T07:00:00Z`
+//     ...&topic=news&address=a@b.example  what a function sees with `sees`
 
+import Address
 import FunctionHost
 import FunctionKit
 import NodeConfig
@@ -34,7 +37,7 @@ extension FixtureText {
     static func link(
         _ head: [String],
         _ body: [UInt8],
-        _ kind: FunctionKind
+        _ manifest: Manifest
     ) throws(ConfigError) -> [UInt8] {
         guard let (method, target) = asked(head), target[0].hasPrefix("/u/") else {
             throw ConfigError("line 1 is not a request to a link; write `GET /u/TOKEN`")
@@ -42,9 +45,9 @@ extension FixtureText {
         let fields = try fields(head)
         let isOpen = target[0] == "/u/TOKEN"
         let type = Array((fields["content-type"] ?? "application/x-www-form-urlencoded").utf8)
-        let offers = kind == .preferences
+        let offers = manifest.kind == .preferences
         let intent = Intent.of(method: method, contentType: type, body: body, hasChoices: offers)
-        let request = Request(
+        var request = Request(
             method: method,
             path: Array("/u/".utf8),
             body: body,
@@ -55,6 +58,12 @@ extension FixtureText {
             outcome: isOpen ? outcome(of: intent) : .badToken,
             topics: isOpen && offers ? topics : []
         )
+        request.isOwnForm = isOpen && method == .post && intent == .page
+        guard !request.isOwnForm || manifest.grants.hasForms else {
+            throw ConfigError(
+                "posts the page's own form; add `capabilities: {forms: true}` to function.yaml"
+            )
+        }
         do throws(AbiError) {
             return try Abi.encode(request)
         } catch { throw ConfigError("exceeds the size limit of a request") }
@@ -72,7 +81,7 @@ extension FixtureText {
     }
 
     /// A question about one message.
-    static func check(_ head: [String]) throws(ConfigError) -> [UInt8] {
+    static func check(_ head: [String], _ grants: Grants) throws(ConfigError) -> [UInt8] {
         guard let (_, target) = asked(head), target[0] == "/v1/check", target.count == 2 else {
             throw ConfigError(
                 "line 1 is not a check request; write `GET /v1/check?stream=marketing`"
@@ -92,9 +101,38 @@ extension FixtureText {
             recipient: claims.person.recipient,
             streamClass: isReceipt ? .transactional : .marketing
         )
-        do throws(AbiError) {
-            return try Abi.encode([item], nowMillis: now)
-        } catch { throw ConfigError("exceeds the size limit of a check request") }
+        let query: [Substring] = target[1].split(separator: "&")
+        let stream: [UInt8] = try value(of: "stream", in: query) ?? claims.streamName
+        let topic: [UInt8] = try value(of: "topic", in: query) ?? []
+        let address: [UInt8] = grants.seesAddress ? try address(in: query) : []
+        var call: CheckCall = CheckCall()
+        call.append(item, address: address.span) { _ in (stream, topic) }
+        guard let encoded = call.encoded(for: grants, nowMillis: now) else {
+            throw ConfigError("exceeds the size limit of a check request")
+        }
+        return encoded
+    }
+
+    /// The address of a check, in the form in which a node passes it to the function.
+    private static func address(in query: [Substring]) throws(ConfigError) -> [UInt8] {
+        let given: [UInt8] = try value(of: "address", in: query) ?? Array("ada@example.com".utf8)
+        var address: CanonicalAddress = CanonicalAddress()
+        do { try address.read(given.span) } catch {
+            throw ConfigError("`address` is not an e-mail address")
+        }
+        return address.copy()
+    }
+
+    private static func value(
+        of name: String,
+        in query: [Substring]
+    ) throws(ConfigError) -> [UInt8]? {
+        guard let field = query.first(where: { $0.hasPrefix(name + "=") }) else { return nil }
+        let text: [UInt8] = Array(field.utf8.dropFirst(name.utf8.count + 1))
+        guard let value = Percent.decode(text.span, in: text.indices, plusIsSpace: false) else {
+            throw ConfigError("`\(name)` has a `%` without two hexadecimal digits")
+        }
+        return value
     }
 
     /// The word about that message.

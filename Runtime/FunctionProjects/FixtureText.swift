@@ -33,8 +33,9 @@ enum FixtureText {
         let (head, body) = split(bytes)
         switch manifest.kind {
         case .http: return try direct(head, body, manifest.spec.name, manifest.grants)
-        case .unsubscribe, .preferences: return try link(head, body, manifest.kind)
-        case .check: return try check(head)
+        case .unsubscribe, .preferences: return try link(head, body, manifest)
+        case .check: return try check(head, manifest.grants)
+        case .forward: return try change(bytes)
         }
     }
 
@@ -109,6 +110,7 @@ enum FixtureText {
     static func answer(_ bytes: [UInt8], of kind: FunctionKind) throws(ConfigError) -> [UInt8] {
         let (head, body) = split(bytes)
         if kind == .check { return try permission(head.first ?? "") }
+        if kind == .forward { return try outbound(bytes) }
         let words = (head.first ?? "").split(separator: " ", maxSplits: 1)
         guard words.count == 2, let status = UInt16(words[0]) else {
             throw ConfigError("line 1 is not a status line; write `200 text/plain; charset=utf-8`")
@@ -119,6 +121,10 @@ enum FixtureText {
             let parts = line.split(separator: ":", maxSplits: 1)
             if line.hasPrefix("Suppress:") || parts.count < 2 {
                 try stage(line, in: &context)
+            } else if kind != .http, parts[0] == "Feedback" {
+                guard context.attach(feedback: Array(parts[1].drop { $0 == " " }.utf8)) else {
+                    throw ConfigError("`Feedback` exceeds 1,024 bytes")
+                }
             } else {
                 headers.append((Array(parts[0].utf8), Array(parts[1].drop { $0 == " " }.utf8)))
             }
@@ -156,7 +162,7 @@ enum FixtureText {
     }
 
     /// The lines before the first empty one, and the bytes after it.
-    private static func split(_ bytes: [UInt8]) -> (head: [String], body: [UInt8]) {
+    static func split(_ bytes: [UInt8]) -> (head: [String], body: [UInt8]) {
         var head: [String] = []
         var at = 0
         while at < bytes.count {

@@ -125,7 +125,7 @@ public struct FunctionProject {
         let expected = try proof.expected.map { path throws(NodeFailure) in
             try read(path, proof.line)
         }
-        let isText = proof.request.hasSuffix(".http")
+        let isText = proof.request.hasSuffix(file.manifest.kind == .forward ? ".json" : ".http")
         do throws(ConfigError) {
             return SmokeRequest(
                 name: proof.request,

@@ -60,7 +60,7 @@ struct ManifestFile {
 
     private static let topKeys = [
         "name", "version", "abi", "kind", "isolation", "limits", "routes", "capabilities",
-        "failure", "smoke", "build", "callers", "headers", "variables", "secrets", "state",
+        "failure", "smoke", "build", "callers", "headers", "variables", "secrets", "state", "sees",
     ]
 
     private init(_ top: ManifestSection) throws(ConfigError) {
@@ -73,7 +73,7 @@ struct ManifestFile {
         if let fixed = kind.fixedName, fixed != name {
             throw top.wrong("name", "is `\(name)`", "a function of kind \(fixed) is named \(fixed)")
         }
-        if kind == .http, FunctionKind.allCases.contains(where: { $0.fixedName == name }) {
+        if kind.fixedName == nil, FunctionKind.allCases.contains(where: { $0.fixedName == name }) {
             throw top.wrong("name", "is `\(name)`", "that name belongs to kind \(name)")
         }
         let isolation = try top.word(
@@ -101,6 +101,9 @@ struct ManifestFile {
             methods: methods,
             grants: try ManifestGrants.read(top, kind, limits.stagedEffects, routes.own)
         )
+        if let fix = manifest.grants.sightFault(manifest.spec) {
+            throw top.wrong("sees", "is not valid", fix)
+        }
         smoke = try ManifestFile.proofs(top)
         let build = try top.section("build", allowed: ["sources", "wasm"])
         module = try build?.optionalText("wasm")
@@ -117,13 +120,13 @@ struct ManifestFile {
         _ kind: FunctionKind,
         _ limits: ManifestLimits
     ) throws(ConfigError) -> Set<Capability> {
-        let section = try top.section("capabilities", allowed: ["stage", "log"])
+        let section = try top.section("capabilities", allowed: ManifestGrants.capabilityKeys)
         let stages = try section?.list("stage", among: ["suppress"]) ?? []
-        if !stages.isEmpty, kind == .check, let section {
+        if !stages.isEmpty, kind == .check || kind == .forward, let section {
             throw section.wrong(
                 "stage",
                 "is set",
-                "a check function cannot stage suppressions; remove it"
+                "a \(kind.rawValue) function cannot stage suppressions; remove it"
             )
         }
         if stages.isEmpty, limits.stagedEffects > 0 {
@@ -187,7 +190,7 @@ struct ManifestFile {
     ) throws(ConfigError) -> FailurePolicy {
         let allowed: [FailurePolicy] =
             switch kind {
-            case .check: [.closed]
+            case .check, .forward: [.closed]
             case .unsubscribe, .preferences: [.builtIn]
             case .http: [.lastGood, .closed]
             }

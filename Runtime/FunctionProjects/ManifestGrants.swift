@@ -5,6 +5,9 @@ import FunctionHost
 import NodeConfig
 
 enum ManifestGrants {
+    /// The keys of the section `capabilities`.
+    static let capabilityKeys: [String] = ["stage", "log", "forms"]
+
     /// Reads it; `stagedEffects` is what one call may stage, `routes` are its own paths.
     static func read(
         _ top: ManifestSection,
@@ -20,6 +23,11 @@ enum ManifestGrants {
         }
         grants.secrets = try top.texts("secrets")
         grants.routes = routes
+        let sees: [String] = try top.list("sees", among: ["address", "names"])
+        grants.seesAddress = sees.contains("address")
+        grants.seesNames = sees.contains("names")
+        grants.hasForms =
+            try top.section("capabilities", allowed: capabilityKeys)?.flag("forms") ?? false
         if let fault = grants.fault(kind, mayStage: stagedEffects > 0) {
             throw top.wrong(fault.line, "is not valid", fault.fix)
         }

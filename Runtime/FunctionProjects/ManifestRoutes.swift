@@ -30,9 +30,9 @@ struct ManifestRoutes {
         case .http: usual = "/f/\(name)/*"
         case .unsubscribe: usual = "/u/{token}"
         case .preferences: usual = "/u/{token}?preferences"
-        case .check:
+        case .check, .forward:
             guard let section = sections.first else { return }
-            throw section.wrong("path", "is set", "kind check has no routes")
+            throw section.wrong("path", "is set", "kind \(kind.rawValue) has no routes")
         }
         let all = FunctionMethod.allCases
         for section in sections {

@@ -76,6 +76,7 @@ package struct Methods: OptionSet, Sendable {
 package enum PublicRoute: RouteTable {
     case optOut, check, suppressions, suppress, consent, links, imports, export, changes, people
     case history, undo, importOrder, report, proof
+    case forwardFunction
     case functionMethods, function, live, ready, openAPI
 
     package static let all = allCases
@@ -96,6 +97,7 @@ package enum PublicRoute: RouteTable {
         case .importOrder: Route("/v1/import/order", .post, .key(.bulkImport))
         case .export: Route("/v1/export", .get, .key(.export))
         case .changes: Route("/v1/changes", .get, .key(.changes))
+        case .forwardFunction: Route("/v1/changes/function", .get, .key(.changes))
         case .people: Route("/v1/people", .post, .key(.link))
         case .functionMethods: Route("/f/{name}/{path}", .options, .anybody)
         case .function:

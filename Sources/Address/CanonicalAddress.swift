@@ -73,6 +73,14 @@ public struct CanonicalAddress: ~Copyable {
         return out
     }
 
+    /// Appends the canonical address, for a function that may see it.
+    public func append(to bytes: inout [UInt8]) {
+        let own: Span<UInt8> = block.span.extracting(droppingFirst: CanonicalAddress.tagBytes)
+        unsafe own.extracting(first: count).withUnsafeBufferPointer {
+            unsafe bytes.append(contentsOf: $0)
+        }
+    }
+
     private mutating func pad() {
         let used = CanonicalAddress.tagBytes + count
         let end = blockCount * 64

@@ -5,7 +5,7 @@
 //                      8 zeros
 //               kind 1 (link)    fields: tag u16 | 0 u16 | length u32 | bytes
 //                   1 method u8   2 path   3 body   4 content type   5 accept-language
-//                   6 outcome u8
+//                   6 outcome u8; 10 is a page's own form
 //                   7 claims: tenant u64, recipient 2 x u64, stream u32, topic u32
 //                   8 tenant name   9 stream name   10 topic name
 //               kind 3 (http)    the fields of a link without claims, its outcome 8, and
@@ -15,7 +15,8 @@
 //                              of the value u16 | name | value
 //                   15 base: what stands before `path`
 //               kind 2 (check)   field count x 32 B: stream u32 | topic u32 | recipient 2 x u64 |
-//                                class u8 | 7 zeros
+//                                class u8 | 7 zeros, or with flags as in CheckDetails.swift
+//               kind 4 (forward) as in Forward.swift
 //     response  link    32 B   status u16 | keeps u16 | reason u32 = 0 | ttl u32 = 0 |
 //                              body length u32 | field count u32 | 4 zeros |
 //                              parts ignored u32 | parts not understood u32
@@ -26,6 +27,7 @@
 //                              unless known u8 | of address u16 | stream | topic | address
 //                   5 when each of these happened, as far as any is told: u64 ms, 0 for now
 //                   6 headers, as in a request; only of kind 3
+//                   7 feedback on the opt-out, UTF-8; only of kind 1
 //               check   a byte an item: 1 allow, 2 deny, 3 not before; an untouched 0 is no allow.
 //                       3 + n with n up to 64 allows n messages and denies the next, where the
 //                       manifest has `state`; to any other host it is no allow either.
@@ -52,6 +54,8 @@ public enum AbiKind: UInt16, Sendable {
     case check = 2
     /// A request to /f/NAME/.
     case http = 3
+    /// An entry of the change feed, in `quell forward`.
+    case forward = 4
 }
 
 /// Constants and headers of ABI v1.
@@ -65,6 +69,9 @@ public enum Abi {
     /// Bytes of one check in a batch.
     public static var checkItemBytes: Int { 32 }
     static var magic: UInt32 { 0x314c_4c51 }
+    /// The outcome of a page's own form. `Outcome` has no case for it, because a new case would
+    /// break the `switch` of every existing page.
+    static var ownFormOutcome: UInt8 { 10 }
 
     /// How a guest writes a decision about one item.
     public static func byte(of decision: Decision) -> UInt8 { decision == .allow ? 1 : 2 }
@@ -108,6 +115,8 @@ extension Abi {
         public let unreadCount: Int
         /// What it stages counts although its status is an error.
         public let keepsStaged: Bool
+        /// The text that it attaches to the opt-out; empty for none.
+        public let feedback: [UInt8]
     }
 
     /// The bytes of a request to a link, or to /f/NAME/ where its outcome is `.direct`.
@@ -124,7 +133,7 @@ extension Abi {
         out.append(field: 3, request.body)
         out.append(field: 4, request.contentType)
         out.append(field: 5, request.acceptLanguage)
-        out.append(field: 6, [request.outcome.rawValue])
+        out.append(field: 6, [request.isOwnForm ? ownFormOutcome : request.outcome.rawValue])
         if let claims = request.claims {
             var bytes: [UInt8] = []
             bytes.append(littleEndian: claims.person.tenant.raw)
@@ -209,7 +218,7 @@ extension Abi {
     /// The header of a batch without items.
     public static var emptyCheckHeader: [UInt8] { header(.check, now: 0, id: (0, 0), seed: 0) }
 
-    private static func header(
+    static func header(
         _ kind: AbiKind,
         now: UInt64,
         id: (UInt64, UInt64),
@@ -251,6 +260,7 @@ extension Abi {
         var addressed: [AddressEffect] = []
         var moments = 0..<0
         var headers = NamedValues()
+        var feedback: [UInt8] = []
         for _ in 0..<min(count, 64) {
             let field = try cursor.field(bytes)
             switch field.tag {
@@ -260,6 +270,7 @@ extension Abi {
             case 4: addressed = try decodeAddresses(bytes, field.range)
             case 5: moments = field.range
             case 6: headers = NamedValues(travelled: AbiCursor.copy(bytes, field.range))
+            case 7: feedback = AbiCursor.copy(bytes, field.range)
             default: continue
             }
         }
@@ -278,7 +289,8 @@ extension Abi {
             addressed: addressed,
             ignoredCount: ignored,
             unreadCount: unread,
-            keepsStaged: keeps
+            keepsStaged: keeps,
+            feedback: feedback
         )
     }
 

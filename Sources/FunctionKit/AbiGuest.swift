@@ -105,6 +105,7 @@ extension Abi {
             + (addressed.isEmpty ? 0 : 8 + addressed.count)
             + (context.moments.isEmpty ? 0 : 8 + context.moments.count)
             + (response.headers.bytes.isEmpty ? 0 : 8 + response.headers.bytes.count)
+            + (context.feedback.isEmpty ? 0 : 8 + context.feedback.count)
         guard !context.overflowed, count <= out.count else { return nil }
         var writer = AbiWriter()
         writer.number(&out, UInt64(response.status), 2)
@@ -113,7 +114,7 @@ extension Abi {
         writer.number(&out, UInt64(response.body.count), 4)
         let more =
             (addressed.isEmpty ? 0 : 1) + (context.moments.isEmpty ? 0 : 1)
-            + (response.headers.bytes.isEmpty ? 0 : 1)
+            + (response.headers.bytes.isEmpty ? 0 : 1) + (context.feedback.isEmpty ? 0 : 1)
         writer.number(&out, 3 + UInt64(more), 8)
         writer.number(&out, UInt64(context.ignoredCount) | UInt64(context.unreadCount) << 32, 8)
         writer.field(&out, 1, response.contentType)
@@ -127,6 +128,7 @@ extension Abi {
         if !addressed.isEmpty { writer.field(&out, 4, addressed) }
         if !context.moments.isEmpty { writer.field(&out, 5, context.moments) }
         if !response.headers.bytes.isEmpty { writer.field(&out, 6, response.headers.bytes) }
+        if !context.feedback.isEmpty { writer.field(&out, 7, context.feedback) }
         return writer.offset
     }
 
@@ -135,9 +137,12 @@ extension Abi {
         _ bytes: Span<UInt8>
     ) throws(AbiError) -> (count: Int, nowMillis: UInt64) {
         let (kind, now, count) = try decodeHeader(bytes)
-        guard kind == .check, count <= Limits.checkBatchCount,
-            bytes.count == requestHeaderBytes + count * checkItemBytes
-        else { throw .malformed }
+        guard kind == .check, count <= Limits.checkBatchCount else { throw .malformed }
+        let end: Int = requestHeaderBytes + count * checkItemBytes
+        // Addresses and names follow the items.
+        guard bytes[flagsOffset] == 0 ? bytes.count == end : bytes.count >= end else {
+            throw .malformed
+        }
         return (count, now)
     }
 
@@ -204,6 +209,10 @@ struct AbiWriter {
     @inline(never)
     mutating func field(_ out: inout MutableSpan<UInt8>, _ tag: UInt64, _ bytes: [UInt8]) {
         head(&out, tag, bytes.count)
+        self.bytes(&out, bytes)
+    }
+
+    mutating func bytes(_ out: inout MutableSpan<UInt8>, _ bytes: [UInt8]) {
         for byte in bytes {
             out[offset] = byte
             offset += 1
@@ -219,6 +228,7 @@ struct AbiHead {
     private let now: UInt64
     private let method: Method
     private let outcome: Outcome
+    private let isOwnForm: Bool
     private let fields: AbiFields
 
     init(_ bytes: Span<UInt8>) throws(AbiError) {
@@ -226,8 +236,10 @@ struct AbiHead {
         (kind, now, count) = try Abi.decodeHeader(bytes)
         guard kind != .check, count <= 64 else { throw .malformed }
         fields = try AbiFields(bytes, count: count)
+        let word: UInt8 = fields.byte(6, bytes)
+        isOwnForm = word == Abi.ownFormOutcome
         guard let method = Method(rawValue: fields.byte(1, bytes)),
-            let outcome = Outcome(rawValue: fields.byte(6, bytes))
+            let outcome = isOwnForm ? .page : Outcome(rawValue: word)
         else { throw .malformed }
         self.method = method
         self.outcome = outcome
@@ -247,7 +259,9 @@ struct AbiHead {
             throw .malformed
         }
         let claims = fields.has(7) ? try fields.claims(bytes) : nil
-        return request(bytes, claims, try fields.topics(bytes))
+        var link: Request = request(bytes, claims, try fields.topics(bytes))
+        link.isOwnForm = isOwnForm
+        return link
     }
 
     private func request(
@@ -279,7 +293,7 @@ struct AbiHead {
 /// does not know are skipped.
 ///
 /// Ranges first and one copy of each afterwards: half the code of taking each field as it comes.
-private struct AbiFields {
+struct AbiFields {
     private var ranges = InlineArray<16, Range<Int>>(repeating: 0..<0)
     private var found: UInt32 = 0
 

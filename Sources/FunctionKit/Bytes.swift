@@ -27,6 +27,58 @@ extension [UInt8] {
         }
     }
 
+    /// Appends UTF-8 text as a JSON string, with its quotation marks.
+    public mutating func append(jsonString text: [UInt8]) {
+        append(0x22)
+        for byte in text {
+            if byte < 0x20 {
+                append("\\u00")
+                append(hexadecimal: byte)
+                continue
+            }
+            if byte == 0x22 || byte == 0x5c { append(0x5c) }
+            append(byte)
+        }
+        append(0x22)
+    }
+
+    /// Appends text as one segment of a path or one value of a query (RFC 3986, 2.3).
+    public mutating func append(percentEncoded text: [UInt8]) {
+        for byte in text {
+            switch byte {
+            case 0x30...0x39, 0x41...0x5a, 0x61...0x7a, 0x2d, 0x2e, 0x5f, 0x7e: append(byte)
+            default:
+                append(0x25)
+                append(hexadecimal: byte)
+            }
+        }
+    }
+
+    private mutating func append(hexadecimal byte: UInt8) {
+        let (high, low): (UInt8, UInt8) = (byte >> 4, byte & 15)
+        append(high < 10 ? 0x30 + high : 0x37 + high)
+        append(low < 10 ? 0x30 + low : 0x37 + low)
+    }
+
+    /// Whether these bytes are well-formed UTF-8 (RFC 3629, 4).
+    var isUTF8: Bool {
+        var at: Int = 0
+        while at < count {
+            let first: UInt8 = self[at]
+            at += 1
+            if first < 0x80 { continue }
+            let more: Int = first < 0xe0 ? 1 : first < 0xf0 ? 2 : 3
+            guard first >= 0xc2, first <= 0xf4, count - at >= more else { return false }
+            // The second byte rules out long forms, surrogates and values above U+10FFFF.
+            let low: UInt8 = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80
+            let high: UInt8 = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf
+            guard self[at] >= low, self[at] <= high else { return false }
+            for i in 1..<more where self[at + i] & 0xc0 != 0x80 { return false }
+            at += more
+        }
+        return true
+    }
+
     /// Appends a number in decimal digits.
     public mutating func append(decimal number: Int) {
         var scale = 1

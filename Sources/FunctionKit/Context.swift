@@ -65,6 +65,8 @@ public struct Context: Sendable {
     public var keepsStaged = false
     /// Whether more was staged than is allowed: the whole answer is then a bad response.
     public private(set) var overflowed = false
+    /// The text that is attached to the opt-out; empty for none.
+    public private(set) var feedback: [UInt8] = []
 
     /// Nothing is staged.
     public init() {}
@@ -76,6 +78,18 @@ public struct Context: Sendable {
             return
         }
         effects.append(.suppress(scope, reason))
+    }
+
+    /// Attaches a text, such as the answer to a survey, to the recipient's opt-out.
+    ///
+    /// It needs `capabilities.forms`, and a request that is an opt-out or the page's own form.
+    ///
+    /// - Parameter text: replaces what was attached earlier in this call; empty for nothing.
+    /// - Returns: false, and nothing has changed, if the text is not UTF-8 or exceeds 1,024 bytes.
+    public mutating func attach(feedback text: [UInt8]) -> Bool {
+        guard text.count <= Suppression.Limits.feedbackBytes, text.isUTF8 else { return false }
+        feedback = text
+        return true
     }
 
     /// Stages a suppression of whom an address names, at the tenant of the request's API key.

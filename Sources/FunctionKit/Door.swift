@@ -110,6 +110,54 @@
             }
         }
 
+        /// The same for a rule that also reads what the manifest lists under `sees`.
+        ///
+        /// - Returns: bytes of the answer; -1 for what is no batch, and without `sees`: a rule
+        ///   about addresses must not allow everybody because it got none.
+        public static func examine(
+            _ kind: Int32,
+            _ length: Int32,
+            _ rule: (CheckItem, CheckDetails, _ nowMillis: UInt64) -> Permission
+        ) -> Int32 {
+            guard begins(kind, length, as: .check) else { return -1 }
+            let bytes = unsafe Span(_unsafeStart: UnsafePointer(window()), count: Int(length))
+            var out = unsafe MutableSpan(_unsafeStart: windowOut(), count: Int(windowOutBytes()))
+            do {
+                let (count, now) = try Abi.decodeCheckCount(bytes)
+                guard bytes[Abi.flagsOffset] != 0 else { return -1 }
+                var writer: PermissionWriter = PermissionWriter(items: count)
+                var details: CheckDetails = CheckDetails()
+                for i in 0..<count {
+                    try details.read(bytes, item: i)
+                    let item: CheckItem = try Abi.decodeCheckItem(bytes, i)
+                    writer.write(rule(item, details, now), i, into: &out)
+                }
+                return Int32(writer.count)
+            } catch {
+                return -1
+            }
+        }
+
+        /// Turns the change of `length` bytes in the window into HTTP requests.
+        ///
+        /// - Returns: bytes of the answer; -1 for what is no change, -4 for an answer that does
+        ///   not fit.
+        public static func forward(
+            _ kind: Int32,
+            _ length: Int32,
+            _ handler: (ForwardedChange) -> [OutboundRequest]
+        ) -> Int32 {
+            guard begins(kind, length, as: .forward) else { return -1 }
+            let bytes = unsafe Span(_unsafeStart: UnsafePointer(window()), count: Int(length))
+            var out = unsafe MutableSpan(_unsafeStart: windowOut(), count: Int(windowOutBytes()))
+            do {
+                let requests: [OutboundRequest] = handler(try Abi.decodeChange(bytes))
+                return Int32(Abi.encode(outbound: requests, into: &out) ?? -4)
+            } catch {
+                return -1
+            }
+        }
+
         private static func begins(_ kind: Int32, _ length: Int32, as wanted: AbiKind) -> Bool {
             resetArena()
             return kind == Int32(wanted.rawValue) && length >= 0

@@ -2,6 +2,7 @@
 // no bug in a handler can lose an opt-out or invent one (DESIGN 9).
 //
 //     our page's forms    undo=TOKEN    confirm=1 [scope=all]    choice=...     do what they say
+//     a page's own form   quell-form=NAME, and none of those                    goes to the page
 //     any other POST      empty, JSON, cut, too long, of another type           stops the mail
 //
 // Whoever posts to an unsubscribe link wants the mail to stop, and reads a 200 as "done". RFC 8058
@@ -10,7 +11,7 @@
 
 /// What somebody with a link wants.
 public enum Intent: Equatable, Sendable {
-    /// To see the page; nothing changes. Everything but a POST.
+    /// To see the page; nothing changes. Everything but a POST, and a page's own form.
     case page
     /// Stop, now, without a page: RFC 8058's pair, and every POST that is no form of ours.
     case oneClick
@@ -40,14 +41,16 @@ public enum Intent: Equatable, Sendable {
         if form.value(of: "confirm") != nil {
             return .confirm(all: form.value(of: "scope")?.equals("all") ?? false)
         }
-        guard form.value(of: "choice") != nil else { return .oneClick }
+        guard form.value(of: "choice") != nil else {
+            return form.value(of: "quell-form") == nil ? .oneClick : .page
+        }
         // A choice that cannot be read was a button to stop something: the least of them counts.
         guard hasChoices, let choice = Choice(form) else { return .confirm(all: false) }
         return .choose(choice)
     }
 
-    /// The fields; also of a form whose type was lost on its way.
-    private static func read(_ body: [UInt8], _ contentType: [UInt8]) -> Form? {
+    /// The fields, also of a form whose type was lost on its way; nil if it cannot be parsed.
+    public static func read(_ body: [UInt8], _ contentType: [UInt8]) -> Form? {
         do throws(FormError) {
             return try Form(contentType: contentType, body: body)
         } catch {
@@ -63,6 +66,22 @@ public enum Intent: Equatable, Sendable {
     private static func ofUnread(_ body: [UInt8]) -> Intent {
         if body.holds("undo=", at: 0) { return .undo(token: []) }
         let isButton = body.holds("confirm=", at: 0) || body.holds("choice=", at: 0)
-        return isButton ? .confirm(all: false) : .oneClick
+        if isButton { return .confirm(all: false) }
+        // A long answer in a page's own form must neither become an opt-out nor lose one.
+        guard mentions("quell-form", in: body), !mentions("List-Unsubscribe", in: body) else {
+            return .oneClick
+        }
+        let stops: Bool = mentions("confirm", in: body) || mentions("choice", in: body)
+        return stops ? .confirm(all: false) : .page
+    }
+
+    /// Whether a body that cannot be parsed has a field of this name, in either encoding.
+    private static func mentions(_ name: StaticString, in body: [UInt8]) -> Bool {
+        for at in body.indices where body.holds(name, at: at) {
+            let end: Int = at + name.utf8CodeUnitCount
+            if at == 0 || body[at - 1] == 0x26, body.holds("=", at: end) { return true }
+            if body.holds(" name=\"", at: at - 7), body.holds("\"", at: end) { return true }
+        }
+        return false
     }
 }

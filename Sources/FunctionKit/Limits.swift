@@ -34,6 +34,10 @@ public enum Limits {
     /// Messages to one person that a check may allow and count: the items that a node keeps under
     /// one key.
     public static let countedMessagesCount = 64
+    /// HTTP requests that one change may become: a CRM takes one or two for a contact.
+    public static let outboundRequestsCount: Int = 8
+    /// Statuses beside 2xx that one of them may accept.
+    public static let acceptedStatusesCount: Int = 8
     /// Bytes of a whole encoded request, the header included.
     public static let requestBytes = 17_408
     /// Bytes of a whole encoded response, the header included; a page stays below 15 KiB.

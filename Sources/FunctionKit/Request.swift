@@ -105,6 +105,10 @@ public struct Request: Sendable {
     /// Variables of the manifest and, at /f/NAME/, the secrets that it names.
     public var variables: NamedValues
 
+    /// Whether this is a POST of the page's own form, which has a field `quell-form`. The outcome
+    /// is then `.page`, because the host has stored nothing. Needs `capabilities.forms`.
+    public var isOwnForm: Bool = false
+
     /// After `.undone`: whether another suppression may still stop the recipient's mail.
     public var isStillStopped: Bool { outcome == .undone && query.equals("stopped") }
 

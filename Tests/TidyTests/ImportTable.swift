@@ -29,7 +29,8 @@ enum ImportTable {
         "Sources/CommandSupport": platform.union(["Client", "Foundation", "Unpack", "Wire"]),
         "Sources/BulkLists": platform.union(["Client", "CommandSupport", "Foundation"]),
         "Sources/Forwarding": platform.union([
-            "CKafka", "Client", "CommandSupport", "Foundation", "Token",
+            "CKafka", "Client", "CommandSupport", "Foundation", "FunctionHost", "FunctionKit",
+            "Token",
         ]),
         "Sources/QuellClient": ["Client", "Foundation", "Synchronization"],
         "Runtime/ChildProcess": platform,
@@ -52,7 +53,7 @@ enum ImportTable {
         ],
         "Runtime/FunctionProjects": [
             "Foundation", "FunctionHost", "FunctionKit", "NodeConfig", "Suppression", "Token",
-            "Wire", "Yams", "CommandSupport", "Glibc",
+            "Wire", "Yams", "CommandSupport", "Glibc", "Address",
         ],
         "Runtime/Backups": [
             "Cluster", "EventLoop", "Foundation", "FunctionHost", "Glibc", "NodeCatalog",

@@ -48,8 +48,8 @@ extension AdminService {
         if artifact.manifest.needsFormat4, catalog.format ?? 0 < 4 {
             throw Refused(
                 .conflict,
-                "Nodes of an older release do not support this function's `limits` or `callers`; "
-                    + "run `quell upgrade finalize` first."
+                "Nodes of an older release do not support this function's `kind`, `limits`, "
+                    + "`callers`, `sees` or `forms`; run `quell upgrade finalize` first."
             )
         }
         guard let digest = ArtifactDigest(artifact.digest) else {

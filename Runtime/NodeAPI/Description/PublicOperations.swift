@@ -116,6 +116,16 @@ extension PublicRoute: DescribedRoutes {
                 as: "application/x-ndjson"
             )
         case .changes: .changes
+        case .forwardFunction:
+            Operation(
+                "Get the active version of a function of kind `forward`, for `quell forward`.",
+                query: [
+                    Parameter("name", .text, "The function.", isRequired: true),
+                    Parameter("known", .text, "A digest whose artifact the caller already has."),
+                ],
+                answer: .object(["digest": .text], optional: ["artifact": .text]),
+                .notFound
+            )
         case .people:
             Operation(
                 "Get the recipient hash of each address, or null for an invalid address.",
@@ -255,7 +265,7 @@ extension Shape {
         [:],
         optional: [
             "List-Unsubscribe": .words(["One-Click"]), "confirm": .text, "scope": .text,
-            "undo": .text, "choice": .text, "topic": .text,
+            "undo": .text, "choice": .text, "topic": .text, "quell-form": .text,
         ]
     )
     fileprivate static let mark = object(
@@ -276,6 +286,7 @@ extension Shape {
         optional: [
             "source": text, "key": text, "stands": flag, "until": time, "lifted": time,
             "lifted_unseen": flag, "evidence": anyObject.orNull, "admin": text, "import": id,
+            "feedback": text,
         ]
     )
     fileprivate static let link = object(

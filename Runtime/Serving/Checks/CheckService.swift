@@ -27,6 +27,8 @@ final class CheckService {
     var counting = Counting()
     /// Reused buffers for a single query.
     private var single: (queries: [Query?], decisions: [Decision]) = ([nil], [.deny])
+    /// The addresses of the queries that `verdict` or `judge` asks about.
+    private var seen: CheckedAddresses = CheckedAddresses()
 
     init(worker: WorkerContext, jobs: JobQueue, state: StateDoor, loop: Loop) {
         self.worker = worker
@@ -38,12 +40,17 @@ final class CheckService {
     }
 
     /// The verdict about one message on a node that holds all data; allocates nothing.
+    ///
+    /// The query must be about the address that `worker.recipient` has read last.
     func verdict(_ query: Query, by sender: Sender, now: Instant) -> Verdict {
         var verdict: Verdict = worker.view.verdict(query, now: now)
         guard functions.beginCheck() else { return verdict }
         single.queries[0] = query
         single.decisions[0] = verdict.decision
-        applyFunction(single.queries, query.person.tenant, by: sender, now: now, &single.decisions)
+        seen.truncate(to: 0)
+        if functions.seesAddresses { seen.append(worker.scratch) }
+        let tenant: TenantID = query.person.tenant
+        applyFunction(single.queries, seen, tenant, by: sender, now: now, &single.decisions)
         follow(single.decisions[0], at: 0, &verdict)
         return verdict
     }
@@ -83,12 +90,16 @@ final class CheckService {
             cache?.verdict(query, now: asked) ?? worker.view.verdict(query, now: asked)
         }
         cache?.begin(caller)
+        let keepsAddresses: Bool = functions.seesAddresses
+        seen.truncate(to: 0)
         for address in addresses {
             guard let recipient = worker.recipient(address.span, tenant) else {
                 verdicts.append((Verdict(decision: .deny), false))
                 queries.append(nil)
+                if keepsAddresses { seen.skip() }
                 continue
             }
+            if keepsAddresses { seen.append(worker.scratch) }
             let own = query(about: recipient)
             var found = verdict(own)
             for reading in readings where reading.address == address && found.decision == .allow {
@@ -104,7 +115,7 @@ final class CheckService {
         }
         if functions.beginCheck() {
             var decisions: [Decision] = verdicts[first...].map(\.0.decision)
-            applyFunction(queries, tenant.id, by: sender, now: asked, &decisions)
+            applyFunction(queries, seen, tenant.id, by: sender, now: asked, &decisions)
             for at in decisions.indices { follow(decisions[at], at: at, &verdicts[first + at].0) }
         }
         let spent = Clock.bootNanoseconds() - asked.bootNanos
@@ -131,6 +142,7 @@ final class CheckService {
         let sender = Sender(key: key)
         applyFunction(
             run.checks,
+            run.addresses,
             key.tenant,
             by: sender,
             now: now,
@@ -171,13 +183,23 @@ final class CheckService {
     /// A cache node cannot count messages, so an allow under a frequency cap is `unknown` there.
     private func applyFunction(
         _ queries: [Query?],
+        _ addresses: CheckedAddresses,
         _ tenant: TenantID,
         by sender: Sender,
         now: Instant,
         allowsOnly: Bool = false,
         _ decisions: inout [Decision]
     ) {
-        functions.tighten(queries, tenant, by: sender, now: now, allowsOnly: allowsOnly, &decisions)
+        functions.tighten(
+            queries,
+            addresses,
+            tenant,
+            by: sender,
+            now: now,
+            allowsOnly: allowsOnly,
+            names: { worker.catalog.tenant(tenant)?.words(of: $0) },
+            &decisions
+        )
         guard cache != nil else { return }
         for allow in functions.takeCounted() { decisions[allow.index] = .unknown }
     }

@@ -37,6 +37,9 @@ struct PreparedChecks: ~Copyable {
     private(set) var checks: [Query?] = []
     /// One a check.
     var decisions: [Decision] = []
+    /// One a check, if a deployed function sees addresses.
+    private(set) var addresses: CheckedAddresses = CheckedAddresses()
+    private var keepsAddresses: Bool = false
     private var commands: [Command] = []
     /// Replies that are owed.
     var commandsCount: Int { commands.count }
@@ -55,8 +58,11 @@ struct PreparedChecks: ~Copyable {
         _ batch: borrowing RESPBatch,
         _ bytes: Span<UInt8>,
         _ tenant: KnownTenant,
-        _ memory: MarkMemory
+        _ memory: MarkMemory,
+        keepsAddresses: Bool = false
     ) {
+        self.keepsAddresses = keepsAddresses
+        addresses.truncate(to: 0)
         asked.removeAll(keepingCapacity: true)
         commands.removeAll(keepingCapacity: true)
         lastPlace = nil  // the catalog may have changed since the run before
@@ -70,6 +76,7 @@ struct PreparedChecks: ~Copyable {
                 refusal = error
                 // Nobody hears about its first keys, so no cap may count them.
                 asked.removeSubrange(first...)
+                addresses.truncate(to: first)
             }
             commands.append(
                 Command(
@@ -134,7 +141,11 @@ struct PreparedChecks: ~Copyable {
     }
 
     private mutating func add(_ text: Span<UInt8>, _ place: Place, _ tenant: KnownTenant) {
-        do { try address.read(text) } catch { return asked.append(nil) }
+        do { try address.read(text) } catch {
+            if keepsAddresses { addresses.skip() }
+            return asked.append(nil)
+        }
+        if keepsAddresses { addresses.append(address) }
         asked.append((place, digests.count))
         digests.append(address, for: tenant.digester)
     }

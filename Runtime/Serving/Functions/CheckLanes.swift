@@ -15,6 +15,9 @@ import FunctionHost
 import FunctionKit
 import Suppression
 
+/// Looks up the names of a stream and topic.
+typealias ScopeNames = (Scope) -> (stream: [UInt8], topic: [UInt8])?
+
 /// Items for one call, and where their answers go.
 private struct CheckLane {
     var call = CheckCall()
@@ -29,6 +32,17 @@ private struct CheckLane {
 
     mutating func append(_ item: CheckItem, _ index: Int) {
         call.append(item)
+        indices.append(index)
+    }
+
+    /// The same where a version has `sees`.
+    mutating func append(
+        _ item: CheckItem,
+        _ index: Int,
+        _ addresses: CheckedAddresses,
+        _ names: ScopeNames
+    ) {
+        addresses.with(index) { call.append(item, address: $0, names: names) }
         indices.append(index)
     }
 }
@@ -61,23 +75,27 @@ struct CheckLanes {
     mutating func run(
         _ checking: ServedFunction,
         _ queries: [Query?],
+        _ addresses: CheckedAddresses,
         _ tenant: TenantID,
         by sender: Sender,
         now: Instant,
         allowsOnly: Bool,
+        names: ScopeNames,
         _ decisions: inout [Decision],
         _ counted: inout [CountedAllow],
         _ postponed: inout [Int: UInt64],
         _ comparisons: inout Comparisons
     ) {
         let run = CheckRun(tenant: tenant, sender: sender, nowMillis: now.wallMillis)
+        let isDetailed: Bool = checking.seesAddresses || checking.seesNames
         begin()
         for index in queries.indices {
             guard let query = queries[index], !allowsOnly || decisions[index] == .allow
             else { continue }
             let item = CheckItem(query)
             let isTried = checking.trial?.share.contains(item.recipient.low) ?? false
-            if isTried { side.append(item, index) }
+            if isTried, isDetailed { side.append(item, index, addresses, names) }
+            if isTried, !isDetailed { side.append(item, index) }
             if !isTried || checking.trial?.isCanary == false {
                 if checking.serving == nil {
                     let word = Check.decide(item, nowMillis: run.nowMillis)
@@ -85,7 +103,11 @@ struct CheckLanes {
                     if isTried { words.append(word) }
                 } else {
                     if isTried { places.append(main.indices.count) }
-                    main.append(item, index)
+                    if isDetailed {
+                        main.append(item, index, addresses, names)
+                    } else {
+                        main.append(item, index)
+                    }
                 }
             }
             guard main.call.isFull || side.call.isFull else { continue }
@@ -166,7 +188,7 @@ struct CheckLanes {
         let answer: Void? = version.answer(run.sender) { guest throws(CallFailure) in
             try lane.call.ask(guest, tenant: run.tenant, nowMillis: run.nowMillis)
         }
-        // Digests and ids: there is nothing bad in a question that its sender could have chosen.
+        // Digests, ids and valid addresses: a version has to answer any such question.
         if answer == nil { version.blame() }
         return answer != nil
     }

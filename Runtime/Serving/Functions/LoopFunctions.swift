@@ -32,6 +32,10 @@ final class LoopFunctions {
     private var preferences: ServedFunction?
     private var checking: ServedFunction?
     private var direct: [[UInt8]: ServedFunction] = [:]
+    /// Functions of kind `forward`, which answer no request here.
+    private var forwarding: [[UInt8]: ServedFunction] = [:]
+    /// Whether checks must bring their addresses along.
+    private(set) var seesAddresses: Bool = false
     /// Which paths lead to them, below these prefixes.
     private var allowed: (prefixes: [String], routes: [(name: [UInt8], routes: [FunctionRoute])])?
     private var buffer: [UInt8] = []
@@ -54,11 +58,17 @@ final class LoopFunctions {
             .map { ServedFunction($0, replacing: preferences) }
         checking = runtime.state(FunctionSpec.check.name)
             .map { ServedFunction($0, replacing: checking) }
-        let old = direct
-        direct = [:]
+        seesAddresses = checking?.seesAddresses ?? false
+        let old = direct.merging(forwarding) { first, _ in first }
+        (direct, forwarding) = ([:], [:])
         for state in runtime.states where !Functions.isBuiltIn(state.name) {
             let name = Array(state.name.utf8)
-            direct[name] = ServedFunction(state, replacing: old[name])
+            let served: ServedFunction = ServedFunction(state, replacing: old[name])
+            if state.version?.spec.kind == .forward {
+                forwarding[name] = served
+            } else {
+                direct[name] = served
+            }
         }
     }
 
@@ -101,6 +111,27 @@ final class LoopFunctions {
         }
         return given
     }
+
+    /// The response to a page's own form; nil if no version that has forms answers.
+    ///
+    /// The built-in pages have none, and would drop what the recipient has written.
+    func answerForm(_ request: Request, of person: Person, isPreferences: Bool) -> LinkAnswer? {
+        // An opt-out at `?preferences` gets a page of `unsubscribe`, whose form posts to that URL.
+        let isTheirs: Bool = isPreferences && preferences?.hasForms == true
+        guard let served = isTheirs ? preferences : unsubscribe, served.hasForms else { return nil }
+        let canary: ServedVersion? = served.canary(for: person.recipient.low)
+            .flatMap { $0.guest.version.grants.hasForms ? $0 : nil }
+        let ask = { (guest: Guest) throws(CallFailure) -> LinkAnswer? in
+            guest.version.grants.hasForms ? try guest.answer(request, &self.buffer) : nil
+        }
+        return served.answer(Sender(person: person), canary: canary, ask) ?? nil
+    }
+
+    /// The active version of a function of kind `forward`.
+    func forwarder(_ name: [UInt8]) -> FunctionVersion? { forwarding[name]?.state.version }
+
+    /// Whether a version of this function is active in the cluster and has not arrived here.
+    func lacks(_ name: [UInt8]) -> Bool { direct[name]?.state.isMissing ?? false }
 
     private func given(
         _ request: Request,
@@ -256,7 +287,7 @@ final class LoopFunctions {
             case FunctionSpec.unsubscribe.name: unsubscribe
             case FunctionSpec.preferences.name: preferences
             case FunctionSpec.check.name: checking
-            default: direct[Array(name.utf8)]
+            default: direct[Array(name.utf8)] ?? forwarding[Array(name.utf8)]
             }
         guard let guest = served?.version(digest)?.guest else { return nil }
         let isWell = guest.smokeOutcomes().allSatisfy { $0.problem == nil }
@@ -273,20 +304,26 @@ final class LoopFunctions {
     /// Asks the deployed `check` about a run; with `allowsOnly`, only about what would be allowed.
     func tighten(
         _ queries: [Query?],
+        _ addresses: CheckedAddresses,
         _ tenant: TenantID,
         by sender: Sender,
         now: Instant,
         allowsOnly: Bool,
+        names: ScopeNames,
         _ decisions: inout [Decision]
     ) {
         guard let checking, !checking.isLacking else { return withhold(&decisions, now: now) }
+        // On a cache node, a run may have begun to wait before this version was activated.
+        if seesAddresses, addresses.count != queries.count { return withhold(&decisions, now: now) }
         lanes.run(
             checking,
             queries,
+            addresses,
             tenant,
             by: sender,
             now: now,
             allowsOnly: allowsOnly,
+            names: names,
             &decisions,
             &counted,
             &postponed,

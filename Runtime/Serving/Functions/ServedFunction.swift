@@ -104,6 +104,9 @@ final class ServedFunction {
     var isBuiltIn: Bool { serving == nil && trial == nil }
     /// Whether any version could be asked: one that serves, is tried, or served before.
     let hasVersion: Bool
+    /// Whether the version that serves, or the one on trial, has this under `sees`.
+    let seesAddresses: Bool
+    let seesNames: Bool
     /// Made when it is needed first.
     private var before: ServedVersion?
 
@@ -125,6 +128,16 @@ final class ServedFunction {
             }
         }
         hasVersion = serving != nil || trial != nil || state.lastGood != nil
+        let asked: [Grants] = [state.version, state.trial?.version].compactMap { $0?.grants }
+        seesAddresses = asked.contains(where: \.seesAddress)
+        seesNames = asked.contains(where: \.seesNames)
+    }
+
+    /// Whether any version that could be asked has its own forms.
+    var hasForms: Bool {
+        [state.version, state.trial?.version, state.lastGood].contains {
+            $0?.grants.hasForms == true
+        }
     }
 
     /// Whether a version should serve that this node has not, or that this loop has no room for.

@@ -280,6 +280,7 @@ final class PublicService: HTTPService {
         case .importOrder:
             return try addresses.importOrder(call, of: asker.tenant, exchange, into: &answer)
         case .people: return try addresses.people(call, of: asker.tenant, exchange, into: &answer)
+        case .forwardFunction: try worker.forwardFunction(call, into: &answer)
         case .export:
             try worker.needMarks()
             return try records.export(call, of: asker.tenant.id, exchange, into: &answer)

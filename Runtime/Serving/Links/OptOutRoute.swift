@@ -83,7 +83,11 @@ struct OptOutRoute {
         var own = [FunctionKit.Effect.suppress(claims.scope, .unsubscribe)]
         var isPreferences = false
         switch intent {
-        case .page, .choose(.topics([])):
+        case .page:
+            let posted: Request = request(call, described, .page)
+            let isPreferences: Bool = call.asksForPreferences
+            return ownForm(posted, call, claims, tenant, isPreferences, exchange, into: &answer)
+        case .choose(.topics([])):
             // With no topic ticked: that is a choice, too, and the page says what it did.
             page(call, described, .page, of: tenant, exchange, into: &answer)
             return .answered
@@ -108,6 +112,9 @@ struct OptOutRoute {
         var keys = staged(own, context, claims.person, tenant)
         var drafts =
             claims.ref.isEmpty ? [] : worker.drafts(naming: keys.map { ($0, claims.ref) }, tenant)
+        if !context.feedback.isEmpty {
+            drafts += worker.drafts(feedback: context.feedback, on: keys[0], tenant)
+        }
         for key in keys { drafts.append(worker.draft(key, source)) }
         // An undo names marks by the places of their drafts.
         while keys.count < drafts.count { keys.insert(keys[0], at: 0) }

@@ -113,7 +113,8 @@ final class RESPCommands: RESPService {
         // address, 10 % of the time of a check.
         var run = PreparedChecks()
         swap(&run, &prepared)
-        run.prepare(batch, bytes, tenant, worker.view.memory())
+        let keepsAddresses: Bool = worker.functions.seesAddresses
+        run.prepare(batch, bytes, tenant, worker.view.memory(), keepsAddresses: keepsAddresses)
         if session.isTracking { note(run, batch, bytes, exchange) }
         let caller = Caller(door: .resp, exchange: exchange)
         guard checks.lookUp(&run, for: caller, now: asked) else {

@@ -159,7 +159,7 @@ final class WriteQueue {
         }
         switch answer {
         case .optOut(let response, let tenant, let keys):
-            worker.metrics.clicks.add()
+            if !keys.isEmpty { worker.metrics.clicks.add() }
             return .durable(
                 durability,
                 text: undo(response, tenant: tenant, keys: keys, dots, undoable)

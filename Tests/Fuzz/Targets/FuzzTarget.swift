@@ -24,6 +24,7 @@ struct FuzzTarget: Sendable, CustomStringConvertible {
         FuzzTarget(name: "link", finding: FuzzLink.finding),
         FuzzTarget(name: "form", finding: FuzzForm.finding),
         FuzzTarget(name: "webhook", finding: FuzzWebhook.finding),
+        FuzzTarget(name: "outbound", finding: FuzzOutbound.finding),
         FuzzTarget(name: "csv", finding: { FuzzList.finding($0, nil) }),
         FuzzTarget(name: "ndjson", finding: { FuzzList.finding($0, .json) }),
         FuzzTarget(name: "sheet", finding: FuzzUnpack.sheet),
