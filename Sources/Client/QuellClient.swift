@@ -69,6 +69,7 @@ struct Request {
         case get = "GET"
         case post = "POST"
         case put = "PUT"
+        case patch = "PATCH"
         case delete = "DELETE"
     }
 
@@ -123,7 +124,9 @@ struct Request {
     /// The bytes to send.
     func bytes(to authority: String, key: String) -> [UInt8] {
         var head = "\(method.rawValue) \(path) HTTP/1.1\r\nHost: \(authority)\r\n"
-        head += "Accept: application/json\r\n"
+        if !fields.contains(where: { $0.name == "accept" }) {
+            head += "Accept: application/json\r\n"
+        }
         if !key.isEmpty { head += "Authorization: Bearer \(key)\r\n" }
         if let idempotencyKey { head += "Idempotency-Key: \(idempotencyKey)\r\n" }
         for field in fields { head += "\(field.name): \(field.value)\r\n" }

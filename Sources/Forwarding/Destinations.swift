@@ -13,8 +13,8 @@ package enum Delivery {
     case later(String, afterSeconds: TimeInterval = 0)
     /// Not taken: the destination's changes end at this other place.
     case elsewhere(String)
-    /// Never, and why: it lies in a file.
-    case buried(String)
+    /// So many of its changes never, and why: they lie in a file. The others are there.
+    case buried(String, count: Int)
 }
 
 /// Takes batches of changes.
@@ -134,17 +134,38 @@ struct WebServer {
     }
 }
 
+/// Decides when something that a server keeps rejecting becomes a dead letter.
+struct Rejections {
+    /// Seconds for which it is retried: three days, as Standard Webhooks suggests.
+    private static let retrySeconds: TimeInterval = 3 * 86_400
+    /// Statuses that mean "not now", which are retried without an end.
+    static let temporary: Set<Int> = [408, 425, 429, 502, 503, 504]
+
+    /// How often it may be rejected; nil for as often as fits into three days.
+    private let attempts: Int?
+    private var count: Int = 0
+    private var first: TimeInterval?
+
+    init(attempts: Int?) { self.attempts = attempts }
+
+    mutating func reset() { self = Rejections(attempts: attempts) }
+
+    /// Counts a rejection; true if it is the last one.
+    mutating func add() -> Bool {
+        count += 1
+        if let attempts { return count >= attempts }
+        let now: TimeInterval = ProcessInfo.processInfo.systemUptime
+        first = first ?? now
+        return now - (first ?? now) >= Rejections.retrySeconds
+    }
+}
+
 /// A server that is posted to.
 package final class Webhook: Destination {
-    /// Seconds for which a rejected batch is retried: three days, as Standard Webhooks suggests.
-    private static let retrySeconds: TimeInterval = 3 * 86_400
-
     private let server: WebServer
     private let key: [UInt8]
-    private let attempts: Int?
     private let dead: String
-    private var refusals = 0
-    private var firstRefusal: TimeInterval?
+    private var rejections: Rejections
     private var timestamp: String?
 
     /// 30 KB, and a receiver does its work within the seconds that it has.
@@ -159,7 +180,7 @@ package final class Webhook: Destination {
     package init(url: String, key: [UInt8], attempts: Int?, dead: String) throws {
         server = try WebServer(url)
         self.key = key
-        self.attempts = attempts
+        rejections = Rejections(attempts: attempts)
         self.dead = dead
     }
 
@@ -172,8 +193,7 @@ package final class Webhook: Destination {
     }
 
     package func settled() {
-        refusals = 0
-        firstRefusal = nil
+        rejections.reset()
         timestamp = nil
     }
 
@@ -195,21 +215,12 @@ package final class Webhook: Destination {
         } catch { return .later("\(error)") }
         if (200...299).contains(response.status) { return .taken }
         let cause: String = "status \(response.status)"
-        guard ![408, 425, 429, 502, 503, 504].contains(response.status), countRefusal() else {
+        guard !Rejections.temporary.contains(response.status), rejections.add() else {
             return .later(cause, afterSeconds: response.retrySeconds)
         }
         try Files.append(dead, body + [0x0A])
-        return .buried("\(cause); \(marks.count) records up to \(place) were saved to \(dead)")
-    }
-
-    /// Counts a rejection of this batch; true if it is the last one.
-    private func countRefusal() -> Bool {
-        refusals += 1
-        if let attempts { return refusals >= attempts }
-        let now: TimeInterval = ProcessInfo.processInfo.systemUptime
-        let first: TimeInterval = firstRefusal ?? now
-        firstRefusal = first
-        return now - first >= Webhook.retrySeconds
+        let words: String = "\(cause); \(marks.count) records up to \(place) were saved to \(dead)"
+        return .buried(words, count: marks.count)
     }
 
     /// The same for each repetition, and for no other message: several may end at one place, when

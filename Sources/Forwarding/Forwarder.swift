@@ -198,9 +198,11 @@ package final class Forwarder {
                 delivered += told.count
                 if !told.isEmpty { report("delivered", told.count, place) }
                 return true
-            case .buried(let cause):
-                dead += told.count
-                report("dead_letter", told.count, place, cause)
+            case .buried(let cause, let count):
+                dead += count
+                delivered += told.count - count
+                if count < told.count { report("delivered", told.count - count, place) }
+                report("dead_letter", count, place, cause)
                 note("quell: \(cause)")
                 return true
             case .elsewhere(let other):

@@ -1,5 +1,6 @@
 // The feed of changes, as a program follows it, and posts to whoever is told of them.
 
+internal import Foundation
 import Suppression
 internal import Wire
 
@@ -59,6 +60,38 @@ extension QuellClient {
         request.body = body
         request.fields = fields
         return WebResponse(try exchange(request))
+    }
+
+    /// Sends any request to a server that need not be a node.
+    ///
+    /// The caller has checked the target and the fields, whose names are in lower case.
+    package func send(
+        method name: String,
+        target: String,
+        fields: [(name: String, value: String)],
+        body: [UInt8]
+    ) throws(ClientError) -> WebResponse {
+        guard let method = Request.Method(rawValue: name) else {
+            throw .invalidAddress("\(name) is not a method that Quell sends")
+        }
+        var request: Request = Request(method, target)
+        request.body = body.isEmpty && (method == .get || method == .delete) ? nil : body
+        request.fields = fields.filter { $0.name != "content-type" }
+        if let type = fields.last(where: { $0.name == "content-type" }) {
+            request.contentType = type.value
+        }
+        return WebResponse(try exchange(request))
+    }
+
+    /// The artifact of the active version of a function of kind `forward`; nil if it is `known`.
+    package func forwardFunction(_ name: String, known: String) throws(ClientError) -> [UInt8]? {
+        let query: [(StaticString, String)] = [("name", name), ("known", known)]
+        let json: JSONValue = try ask(Request(.get, "/v1/changes/function", query: query))
+        if json["digest"]?.string == known { return nil }
+        guard let bytes = json["artifact"]?.string.flatMap({ Data(base64Encoded: $0) }) else {
+            throw unexpected("function")
+        }
+        return Array(bytes)
     }
 
     /// Gets a resource from a server that need not be a node, with additional header fields.

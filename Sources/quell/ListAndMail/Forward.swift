@@ -1,6 +1,8 @@
 // `quell forward`: tells another system of each change: by signed webhooks, in a Redis stream, by
 // NATS or Kafka, or in the suppression list of an e-mail service.
 //
+// With `--function`, a deployed function turns each change into the requests for an HTTP server.
+//
 //     nodes ──lines──► batch ──► destination ──► taken ──► cursor ──► FILE, or beside the stream
 //                                    │ not now: again, without an end
 //                                    └ refused by a webhook: again for 3 days, then a dead letter
@@ -13,6 +15,7 @@ import Client
 import CommandSupport
 import Forwarding
 import Foundation
+import FunctionProjects
 
 struct Forward: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -37,6 +40,10 @@ struct Forward: ParsableCommand {
             With --service, --to is the URL of an email provider's suppression list and the secret \
             is the provider's API key. Quell's API key then also needs the scope `link`. For \
             SES, the secret is ACCESS_KEY_ID:SECRET_ACCESS_KEY[:SESSION_TOKEN].
+
+            With --function, a deployed function of kind `forward` turns each record into HTTP \
+            requests, whose paths are appended to --to. The secret file contains the secrets that \
+            the function declares, one NAME=VALUE per line.
 
             EXAMPLE
               quell forward --to https://crm.example.com/hooks/quell \\
@@ -79,6 +86,8 @@ struct Forward: ParsableCommand {
         help: "File to write metrics to (NAME.prom), for the Prometheus node exporter."
     )
     var metrics: String?
+    @Option(name: .long, help: "Deployed function that turns records into requests to --to.")
+    var function: String?
     @Option(name: .long, help: "Email provider whose suppression list --to points to.")
     var service: MailService.Kind?
     @Option(
@@ -114,6 +123,12 @@ struct Forward: ParsableCommand {
                 "--state FILE is missing: it stores the feed cursor across restarts."
             )
         }
+        if function != nil {
+            guard service == nil else { throw ValidationError("Use --function or --service.") }
+            guard secret?.hasPrefix("@") != false else {
+                throw ValidationError("--secret takes @FILE, with one NAME=VALUE per line.")
+            }
+        }
         if service == nil {
             guard addresses == nil, column == nil, topic == nil, mailClass == nil else {
                 throw ValidationError(
@@ -145,6 +160,19 @@ struct Forward: ParsableCommand {
     }
 
     private func destination(_ doors: Endpoints) throws -> any Destination {
+        if let function {
+            let base: String = state ?? ""
+            return try FunctionDestination(url: to, attempts: attempts, dead: base + ".dead") {
+                () throws(Failure) in
+                try ForwardFunction(
+                    name: function,
+                    doors: doors,
+                    secretsFile: secret.map { String($0.dropFirst()) },
+                    program: try FunctionKitSources.program(),
+                    scratch: DevCluster.absolute(base + ".code")
+                )
+            }
+        }
         if to.hasPrefix("kafka:"), service == nil {
             guard secret?.hasPrefix("@") != false else {
                 throw Failure(.usage, "--secret takes @FILE, with properties of librdkafka")
