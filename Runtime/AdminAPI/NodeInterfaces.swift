@@ -57,6 +57,8 @@ package protocol ClusterControl: AnyObject {
     /// The other nodes that are still members.
     var repairPeers: [KnownPeer] { get }
     var linkedPeers: [LinkedPeer] { get }
+    /// The cache nodes that are connected to this node, with their versions of functions.
+    var cacheVersions: [CacheVersions] { get }
     /// The names of the members that store suppression records.
     var keepers: [String] { get }
     func name(of node: NodeID) -> String

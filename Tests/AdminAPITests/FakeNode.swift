@@ -286,6 +286,7 @@ extension FakeNode: RecoveryState, NodeMonitor, HistoryReader {
 extension FakeNode: FunctionDeployments, RepairControl, BackupControl {
     var machine: Rollout { Rollout(own: origin.node, voters: voters) }
     var runtime: FunctionRuntime { .builtIn(["check"]) }
+    var cacheVersions: [CacheVersions] { [] }
     var labels: [ArtifactDigest: ArtifactLabel] { [:] }
     var progress: (found: Int, settled: Int) { (0, 0) }
     var isDamaged: Bool { false }

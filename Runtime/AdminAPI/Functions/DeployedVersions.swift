@@ -31,6 +31,20 @@ package struct FunctionProbe {
     }
 }
 
+/// The versions that a connected cache node has, as it reported them.
+package struct CacheVersions {
+    package let name: String
+    /// Random, and the same on all connections of one run of the cache node.
+    package let id: UInt64
+    package let notices: [ArtifactNotice]
+
+    package init(name: String, id: UInt64, notices: [ArtifactNotice]) {
+        self.name = name
+        self.id = id
+        self.notices = notices
+    }
+}
+
 /// What an artifact says to people.
 package struct ArtifactLabel {
     /// What its author calls the version.

@@ -12,12 +12,20 @@ import Token
 import Wire
 
 extension AdminService {
+    /// The other members, without the former ID of a node that has started with an empty disk.
+    var presentPeers: [KnownPeer] {
+        let all: [KnownPeer] = cluster.knownPeers.filter { !$0.state.isGone }
+        let running: Set<String> = Set(all.filter(\.isLinked).map(\.name) + [config.name])
+        return all.filter { $0.isLinked || !running.contains($0.name) }
+    }
+
     /// Every function with its counts and its last lines, then every version; of functions that are
     /// not the asker's own, what they are called and which version serves.
     func functions(for asker: FunctionAsker, into answer: inout HTTPAnswer) {
         let runtime = deploys.runtime
         let notices = deploys.machine.notices.filter { asker.changes($0.name) }
-        let nodes = cluster.knownPeers.filter { !$0.state.isGone }
+        let nodes: [KnownPeer] = presentPeers
+        let caches: [CacheVersions] = cluster.cacheVersions
         let machine = deploys.machine
         let activations = catalog.activations.filter { asker.changes($0.activation.name) }
             .sorted { $0.activation.name < $1.activation.name }
@@ -68,6 +76,13 @@ extension AdminService {
                 for node in nodes {
                     let told = machine.notice(of: notice.digest, by: node.node)
                     json.place(node.name, told, isLinked: node.isLinked, word ?? "active")
+                }
+                json.endArray()
+                json.key("caches")
+                json.beginArray()
+                for cache in caches {
+                    let told = cache.notices.first { $0.digest == notice.digest }
+                    json.place(cache.name, told, isLinked: true, word ?? "active", id: cache.id)
                 }
                 json.endArray()
                 json.endObject()
@@ -132,15 +147,19 @@ extension JSONWriter {
 
     /// A node's part of a version, as it told it.
     ///
-    /// - Parameter word: for one that answers or is compared.
+    /// - Parameters:
+    ///   - word: for one that answers or is compared.
+    ///   - id: of a cache node, since several may have one name.
     fileprivate mutating func place(
         _ name: String,
         _ notice: ArtifactNotice?,
         isLinked: Bool,
-        _ word: String
+        _ word: String,
+        id: UInt64? = nil
     ) {
         beginObject()
         field("name", name)
+        if let id { field("id", hexText(id)) }
         let isActive = notice.map { $0.generation > 0 } ?? false
         field(
             "state",

@@ -9,6 +9,7 @@
 
 import Cluster
 import FunctionHost
+import FunctionKit
 import NodeAPI
 import NodeCatalog
 import Servers
@@ -36,7 +37,11 @@ extension AdminService {
             return try propose(name, .endTrial, by: asker, exchange)
         }
         guard now?.digest != nil || deploys.isBuiltIn(name) else {
-            throw Refused(.conflict, "No version of \(name) is active yet; deploy one first.")
+            throw Refused(
+                .conflict,
+                "No version of \(name) is active yet, and a \(kind.word) runs beside one; deploy "
+                    + "the first version without --\(kind.word)."
+            )
         }
         let digest: ArtifactDigest
         if let text = try body.optional("digest") {
@@ -47,6 +52,15 @@ extension AdminService {
         }
         guard digest != now?.digest else {
             throw Refused(.conflict, "This version of \(name) is already active.")
+        }
+        let both: [String] = [digest, now?.digest].compactMap { $0.map { hexText($0.bytes) } }
+        let versions: [FunctionVersion] = deploys.ready(name).filter { both.contains($0.digest) }
+        if versions.contains(where: { $0.spec.kind == .forward }) {
+            throw Refused(
+                .conflict,
+                "A function of kind forward runs in `quell forward`, and cannot have a "
+                    + "\(kind.word); deploy it without --\(kind.word)."
+            )
         }
         guard let trial = Trial(kind, percent: Int(percent), digest) else { throw noTrial(name) }
         return try propose(name, .test(trial), by: asker, exchange)
@@ -97,9 +111,19 @@ extension AdminService {
         }
         json.key("reports")
         json.beginArray()
+        let present: Set<NodeID> = Set(presentPeers.map(\.node) + [cluster.origin.node])
         for case let digest? in [activation.digest, activation.trial?.digest] {
+            var rows: [(name: String, report: TrialReport)] = []
             for (node, report) in deploys.machine.reports(of: activation.name, digest) {
-                write(report, of: cluster.name(of: node), into: &json)
+                if present.contains(node) {
+                    rows.append((cluster.name(of: node), report))
+                } else if report.isBroken || report.loosened > 0 {
+                    // It still counts against the version.
+                    rows.append((cluster.name(of: node) + " (former)", report))
+                }
+            }
+            for row in rows.sorted(by: { $0.name < $1.name }) {
+                write(row.report, of: row.name, into: &json)
             }
         }
         json.endArray()

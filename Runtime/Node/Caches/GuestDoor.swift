@@ -7,6 +7,7 @@
 // A cache node is no member: neither the Core nor the member table hears of it, and nothing is
 // remembered of it once its link ends. Without any, a node pays one branch an effect.
 
+import AdminAPI
 import Cluster
 import EventLoop
 import NodeConfig
@@ -19,6 +20,8 @@ final class GuestDoor {
     private unowned let node: NodeLoop
     private var machine: Holder
     private var linked: [PeerLinkID: PeerIdentity] = [:]
+    /// What each cache node last reported of its function versions; only for `fn status`.
+    private var notices: [PeerLinkID: [ArtifactNotice]] = [:]
     /// The one that is carried out, and those that came of it.
     private var events: [HolderEvent] = []
     private var buffer: [UInt8] = []
@@ -36,6 +39,14 @@ final class GuestDoor {
 
     /// Cache nodes that are linked.
     var count: Int { linked.count }
+
+    /// Each of them with its versions of functions, by name.
+    var versions: [CacheVersions] {
+        linked.map { link, peer in
+            let name: String = String(decoding: peer.name, as: UTF8.self)
+            return CacheVersions(name: name, id: peer.node.raw, notices: notices[link] ?? [])
+        }.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
+    }
 
     // MARK: links
 
@@ -55,6 +66,7 @@ final class GuestDoor {
         guard let peer = linked.removeValue(forKey: link) else { return }
         let name = String(decoding: peer.name, as: UTF8.self)
         node.log.notice("a cache node disconnected", ["peer.name": name])
+        notices[link] = nil
         node.deploys.step(.unlinked(peer.node))
         step(.unlinked(CacheLink(raw: link.raw)))
         // Writes of the last one may still be on their way; they need no guest.
@@ -69,9 +81,10 @@ final class GuestDoor {
         guard let peer = linked[link] else { return }
         do {
             switch try CacheMessage(decoding: frame) {
-            // It fetches what it lacks. Its own word on versions counts for nothing here.
+            // It fetches what it lacks. Its own word on versions is shown, and decides nothing.
             case .rollout(.want(let digest, let offset)):
                 node.deploys.step(.received(peer.node, .want(digest, offset: offset)))
+            case .rollout(.have(let reported)): notices[link] = reported
             case .rollout: break
             case .testimony(let testimony): node.witnesses.hear(testimony, from: .cache)
             case let message: step(.received(CacheLink(raw: link.raw), message))

@@ -490,6 +490,8 @@ extension NodeLoop {
     }
 
     /// Every peer that should be equal: not those that left or were ruled out.
+    var cacheVersions: [CacheVersions] { hasGuests ? guests.versions : [] }
+
     var repairPeers: [KnownPeer] { knownPeers.filter { !$0.state.isGone } }
 }
 

@@ -257,6 +257,8 @@ public struct VersionRow: Sendable {
     public let signers: [String]
     /// Node by node, the asked one first.
     public let places: [VersionPlace]
+    /// The same for the cache nodes that are connected to the asked node.
+    public let caches: [VersionPlace]
 
     init?(_ json: JSONValue) {
         guard let name = json["name"]?.string, let digest = json["digest"]?.string,
@@ -268,7 +270,12 @@ public struct VersionRow: Sendable {
         version = json["version"]?.string ?? ""
         message = json["message"]?.string ?? ""
         signers = json["signed_by"]?.array?.compactMap(\.string) ?? []
-        places = nodes.compactMap { node in
+        places = VersionRow.places(nodes)
+        caches = VersionRow.places(json["caches"]?.array ?? [])
+    }
+
+    private static func places(_ nodes: [JSONValue]) -> [VersionPlace] {
+        nodes.compactMap { node in
             guard let name = node["name"]?.string, let state = node["state"]?.string else {
                 return nil
             }
@@ -456,8 +463,17 @@ extension QuellClient {
     }
 
     /// What serves on the node, and what became of each version.
-    public func functions() throws(ClientError) -> FunctionListing {
-        let json = try ask(Request(.get, "/v1/functions"))
+    ///
+    /// - Parameter others: more nodes, whose cache nodes are added. One that does not answer is
+    ///   left out, as the listing itself shows which nodes are unreachable.
+    public func functions(
+        withCachesOf others: [QuellClient] = []
+    ) throws(ClientError) -> FunctionListing {
+        var json: JSONValue = try ask(Request(.get, "/v1/functions"))
+        for other in others {
+            guard let more = try? other.ask(Request(.get, "/v1/functions")) else { continue }
+            json = json.addingCaches(of: more)
+        }
         guard let functions = json["functions"]?.array, let versions = json["versions"]?.array,
             let node = json["node"]?.string
         else { throw unexpected("functions") }
@@ -489,5 +505,30 @@ extension QuellClient {
     /// Ends a key for ever; what it has signed and is active goes on.
     public func removeDeployer(key: String) throws(ClientError) -> Changed {
         try change(Request(.delete, "/v1/deployers", query: [("key", key)]))
+    }
+}
+
+extension JSONValue {
+    /// This listing of functions with the cache nodes that only another node's listing has.
+    fileprivate func addingCaches(of other: JSONValue) -> JSONValue {
+        let versions: [JSONValue] = (self["versions"]?.array ?? []).map { version in
+            let digest: String? = version["digest"]?.string
+            let theirs: [JSONValue] = other["versions"]?.array ?? []
+            let same: JSONValue? = theirs.first { $0["digest"]?.string == digest }
+            var caches: [JSONValue] = version["caches"]?.array ?? []
+            let known: Set<String?> = Set(caches.map { $0["id"]?.string })
+            caches += (same?["caches"]?.array ?? []).filter { !known.contains($0["id"]?.string) }
+            caches.sort { $0["name"]?.string ?? "" < $1["name"]?.string ?? "" }
+            return version.replacing("caches", by: .array(caches))
+        }
+        return replacing("versions", by: .array(versions))
+    }
+
+    private func replacing(_ name: String, by value: JSONValue) -> JSONValue {
+        var all: [JSONMember] = members ?? []
+        let at: Int = all.firstIndex { $0.name == name } ?? all.count
+        if at < all.count { all.remove(at: at) }
+        all.insert(JSONMember(name: name, value: value), at: at)
+        return .object(all)
     }
 }

@@ -18,6 +18,22 @@ struct FnLook: ParsableArguments {
     func listing() throws(Failure) -> FunctionListing {
         try target.adminDoors().call { client throws(ClientError) in try client.functions() }
     }
+
+    /// The same with every cache node: each is known only to its upstream nodes.
+    func listingWithCaches() throws(Failure) -> FunctionListing {
+        let doors: Endpoints = try target.adminDoors()
+        var limits: ClientLimits = ClientLimits()
+        limits.answerMillis = 2_000  // a node that stands still must not hold up the command
+        return try doors.call { client throws(ClientError) in
+            var others: [QuellClient] = []
+            for address in doors.addresses {
+                others.append(try QuellClient(address: address, key: doors.key, limits: limits))
+            }
+            return try client.functions(
+                withCachesOf: others.filter { $0.authority != client.authority }
+            )
+        }
+    }
 }
 
 struct FnList: ParsableCommand {
@@ -110,7 +126,7 @@ struct FnStatus: ParsableCommand {
     @OptionGroup var look: FnLook
 
     func run() throws {
-        let listing = try look.listing()
+        let listing = try look.listingWithCaches()
         if let name { try listing.check(name) }
         if look.json { return print(listing.json) }
         for row in listing.functions where name ?? row.name == row.name {
@@ -118,15 +134,14 @@ struct FnStatus: ParsableCommand {
             let error = row.error.map { "\tlast error: \($0)" } ?? ""
             print("\(row.name)\t\(row.source)\(calls)\(error)")
         }
-        for row in listing.activations where name ?? row.name == row.name { show(row) }
+        for row in listing.activations where name ?? row.name == row.name { show(row, listing) }
         for row in listing.versions where name ?? row.name == row.name {
             let signed = row.signers.isEmpty ? "" : " by \(row.signers.joined(separator: ", "))"
             let said = row.message.isEmpty ? "" : "\t\(FnVersions.line(row.message))"
             let words = "\(row.version)\tpublished \(row.published)\(signed)\(said)"
             print("\(row.name)\t\(row.digest.prefix(12))\t\(words)")
-            for place in row.places {
-                print("  \(place.node)\t\(place.state)\(place.why.map { "\t\($0)" } ?? "")")
-            }
+            for place in row.places { show(place, as: place.node) }
+            for place in row.caches { show(place, as: "\(place.node) (cache)") }
         }
     }
 }
@@ -157,8 +172,12 @@ extension Failure {
 }
 
 extension FnStatus {
+    private func show(_ place: VersionPlace, as name: String) {
+        print("  \(name)\t\(place.state)\(place.why.map { "\t\($0)" } ?? "")")
+    }
+
     /// What is tried, what voters took back and why, and what nodes have seen.
-    private func show(_ row: ActivationRow) {
+    private func show(_ row: ActivationRow, _ listing: FunctionListing) {
         if let trial = row.trial {
             print("\(row.name)\t\(trial.kind) \(trial.digest.prefix(12)) for \(trial.percent) %")
         }
@@ -175,6 +194,13 @@ extension FnStatus {
                 words.append("\(report.loosened) would allow more")
             }
             print("  \(report.node)\t\(report.digest.prefix(12))\t\(words.joined(separator: ", "))")
+        }
+        // A node that has just started, or cannot be reached, has no counts.
+        for version in listing.versions {
+            let heard: [String] = row.reports.filter { $0.digest == version.digest }.map(\.node)
+            for place in version.places where !heard.isEmpty && !heard.contains(place.node) {
+                print("  \(place.node)\t\(version.digest.prefix(12))\tno report")
+            }
         }
     }
 }
