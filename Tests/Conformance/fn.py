@@ -126,6 +126,24 @@ def shipped(name, folder):
     return folder / name
 
 
+def printed(page, folder):
+    """Writes the files that a page of Docs/functions prints; returns the function's folder."""
+    text = (ROOT / "Docs" / "functions" / page).read_text(encoding="utf-8")
+    files = re.findall(r"^`([\w./-]+)`:\n\n```\w*\n(.*?)^```", text, re.M | re.S)
+    for path, content in files:
+        (folder / path).parent.mkdir(parents=True, exist_ok=True)
+        (folder / path).write_text(content, encoding="utf-8")
+    return folder / files[0][0].split("/")[0]
+
+
+def prebuilt(folder):
+    """Builds a folder once, so that later deploys with another manifest need no compiler."""
+    (folder / "module.wasm").write_bytes(built(folder)[1])
+    with open(folder / "function.yaml", "a", encoding="utf-8") as manifest:
+        manifest.write("build: {wasm: module.wasm}\n")
+    return folder
+
+
 def runs(node, name, digest):
     """Waits until a node serves a version."""
     eventually(
