@@ -22,8 +22,9 @@ extension Guest {
             // A forwarder reads the feed of one tenant, so `warm` may always keep its memory.
             try call(Abi.encode(change), version.spec.isolation, tenant: 1, into: &response)
             let requests: [OutboundRequest] = try OutboundRequest.decoded(response)
-            guard requests.allSatisfy({ $0.fault == nil }) else { throw .badResponse }
-            return requests
+            guard let fault = requests.lazy.compactMap(\.fault).first else { return requests }
+            version.log.note(fault)
+            throw .badResponse
         } catch {
             note(error, "a change of \(change.json.count) bytes", at: change.nowMillis)
             throw error

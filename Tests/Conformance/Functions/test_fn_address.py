@@ -21,7 +21,12 @@ VERDICTS = {
 
 @pytest.fixture(scope="module", name="rules")
 def _rules(tmp_path_factory):
-    return prebuilt(printed("address-rules.md", tmp_path_factory.mktemp("rules")))
+    folder = printed("address-rules.md", tmp_path_factory.mktemp("rules"))
+    edit(folder, "Sources/Entry.swift", "        return .allow\n", """\
+        let seconds = 4_102_444_800 + UInt64(mailbox.count)  // from 2100-01-01 on
+        return details.domain.equals("later.example") ? .notBefore(seconds * 1_000) : .allow
+""")
+    return prebuilt(folder)
 
 
 @pytest.fixture(scope="module", name="pair")
@@ -68,9 +73,13 @@ def test_every_listener(pair):
 
 
 def test_a_batch_of_long_addresses(pair):
-    """It needs many calls, and each address keeps its own verdict."""
+    """It needs many calls, and each address keeps its own verdict and time."""
     people = [f"{n:060}@{'blocked' if n % 7 == 3 else 'x' * 60}.example" for n in range(1_500)]
     assert decisions(pair.node, people) == ["deny" if n % 7 == 3 else "allow" for n in range(1_500)]
+    people[::5] = ["x" * (n % 59 + 1) + "@later.example" for n in range(300)]
+    times = [result.get("not_before") for result in Api(pair.node).check_many(people)]
+    assert [time[:19] for time in times if time] \
+        == [f"2100-01-01T00:00:{n % 59 + 1:02}" for n in range(300)] and all(times[::5])
 
 
 def test_no_address_is_kept(pair):

@@ -120,8 +120,9 @@ def test_dead_letters(one, forward, tmp_path):
         assert server.requests[0][2]["note"] == 'Too "many"'
         assert "dead_total 2\n" in (tmp_path / "f.prom").read_text()
         letters = [json.loads(line) for line in dead.read_text().splitlines()]
-        assert [(one["ref"], one.get("feedback")) for one in letters] \
+        assert [(entry["ref"], entry.get("feedback")) for entry in letters] \
             == [("..", None), ("rejected", 'Too "many"')]
+        assert "no `.` or `..` segment" in (tmp_path / "log").read_text()
         assert "t0k" not in dead.read_text() + (tmp_path / "log").read_text()
         assert quell("erase", reader, "--cluster", one.file).returncode == 0
         eventually(lambda: "many" not in dead.read_text(), "the erasure")

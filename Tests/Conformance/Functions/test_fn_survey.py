@@ -14,8 +14,10 @@ from api import FORM, Api, one_click, visit
 from cluster import Cluster, Dialed, address, eventually, exchange, quell, split
 from fn import deploy, prebuilt, printed, runs
 from planted import repair
+from test_backup import RECOVERY
 from test_erasure import files_with, rows
 from test_retention import later, retention
+from test_seal import seal
 
 ANSWERS = 10_000 if os.environ.get("QUELL_LIVE") == "full" else 100
 AWKWARD = 'Zu viele "Mails" \\ 🙁\n<b>","ref":"x'
@@ -125,7 +127,6 @@ def test_feedback_is_encrypted_and_erased(three):
     token, digest = Api(three.node).token(reader), bytes.fromhex(person(three.node, reader))
     away.stop()
     post(three.node, token, confirm="1")
-    three.nodes[1].wait_ready()
     assert post(three.node, token, form="survey", why="My secret reason " * 50).status == 200
     eventually(lambda: not three.node.metric("quell_state_checkpoint_lag_changes"), "a checkpoint")
     away.run()
@@ -177,16 +178,36 @@ def test_answers_survive_kill(three):
         assert history(three.nodes[n % 3], readers[n]) == [f"Answer {n}"]
 
 
-def test_without_the_function_and_after_retention(fresh, survey, tmp_path):
-    """The built-in page says that it keeps no answer. Old feedback expires; its opt-out stays."""
+def test_fallback_backup_and_retention(fresh, survey, tmp_path):
+    """The built-in page says that it keeps no answer. An increment of a backup has feedback that
+    came after its opt-out. Old feedback expires, and its opt-out stays."""
     one, reader = fresh(), address()
     api = Api(one.node)
     token = api.token(reader)
     refused = post(one.node, token, form="survey", why="Because")
     assert refused.status == 503 and api.decision(reader) == "allow", refused
     deploy(one, survey)
-    post(one.node, token, confirm="1", why="Because")
+    post(one.node, token, confirm="1")
+    backups = tmp_path / "backups"
+    backups.mkdir()
+    assert quell("backup", "--to", backups, "--cluster", one.file).returncode == 0
+    post(one.node, token, form="survey", why="Because")
     assert history(one.node, reader) == ["Because"]
+    assert quell("backup", "--to", backups, "--increment", "--cluster", one.file).returncode == 0
+    done = quell("restore", backups, "--data", tmp_path / "restored", "--keys", tmp_path / "keys",
+                 "--recovery-key", one.dir / RECOVERY)
+    assert done.returncode == 0, done
+    assert len(rows(tmp_path / "restored", bytes.fromhex(person(one.node, reader)))) == 1
+    seal(one, tmp_path / "ledger")
     retention(one, "unsubscribe=30d")
     later(one, 31, tmp_path)
     eventually(lambda: history(one.node, reader) == [None], "the feedback expires")
+
+
+def test_status_has_the_cache_node_once(three):
+    """A cache node is connected to two of the voters, whichever of the three is asked first."""
+    for first in range(3):
+        nodes = ",".join(node.admin for node in three.nodes[first:] + three.nodes[:first])
+        known = {"QUELL_ADMIN_URL": nodes, "QUELL_ADMIN_KEY": three.admin_key}
+        eventually(lambda known=known: quell("fn", "status", env=known).stdout.count(
+            " (cache)\tactive\n") == 1, "one line for the cache node", every=0.2)

@@ -219,7 +219,7 @@ def test_another_tenants_key(tenants):
                            "to": "2099-01-01", "apply": True}, 200),
         "links-post": ("", {**place, "addresses": [reader]}, 404),
         "imports-post": ("?stream=marketing", [reader], 404), "export-get": ("", None, 200),
-        "importOrder-post": ("", [reader], 415),
+        "importOrder-post": ("", [reader], 415), "forwardFunction-get": ("?name=crm", None, 404),
         "changes-get": ("", None, 200), "people-post": ("", {"addresses": [reader]}, 200)}
     for method, path, operation in tenants.operations("public"):
         if operation["security"] and {} not in operation["security"]:
