@@ -53,9 +53,8 @@ struct CheckDetailsBuffer: Sendable {
 
     /// Makes `request` of as many items from `first` on as fit.
     ///
-    /// - Parameter plain: the request for all items, without details.
-    /// - Returns: the index after the last of them; `first` if none fits, or its details are
-    ///   missing.
+    /// `plain` is the request for all items, without details. The result is the index after the
+    /// last item taken; it is `first` if none fits, or its details are missing.
     mutating func encode(_ plain: [UInt8], from first: Int, _ flags: UInt8, mostBytes: Int) -> Int {
         let hasAddresses: Bool = flags & Abi.addressesFlag != 0
         let hasNames: Bool = flags & Abi.namesFlag != 0

@@ -9,8 +9,11 @@ public import FunctionKit
 extension Guest {
     /// Asks a function of kind `forward` about one change.
     ///
-    /// - Parameter secrets: the function sees those that its manifest names.
+    /// - Parameters:
+    ///   - change: the entry of the feed.
+    ///   - secrets: the function sees those that its manifest names.
     /// - Returns: the requests, in order; none if the function skips the change.
+    /// - Throws: if the call fails, or any of its requests must not be sent.
     public func forward(
         _ change: ForwardedChange,
         secrets: NamedValues
@@ -84,7 +87,9 @@ extension OutboundRequest {
         }
     }
 
-    /// Why it must not be sent; nil if it may. The text quotes nothing, as a request has secrets.
+    /// Why it must not be sent; nil if it may.
+    ///
+    /// The text quotes no value, because a request has secrets.
     public var fault: String? {
         guard OutboundRequest.methods.contains(String(decoding: method, as: UTF8.self)) else {
             return "the method of a request is not GET, POST, PUT, PATCH or DELETE"

@@ -18,6 +18,8 @@ LATER = "nowMillis > 1_735_000_000_000"
 CACHE = {"XDG_CACHE_HOME": str(ROOT / ".build" / "cache")}
 # Parts of artifacts by their sources: a compiler takes most of the time of a deploy.
 DEPLOYED = {}
+# The same for the modules of the functions that the manual prints.
+MODULES = {}
 
 
 @functools.cache
@@ -138,7 +140,10 @@ def printed(page, folder):
 
 def prebuilt(folder):
     """Builds a folder once, so that later deploys with another manifest need no compiler."""
-    (folder / "module.wasm").write_bytes(built(folder)[1])
+    source = (folder / "Sources" / "Entry.swift").read_bytes()
+    if source not in MODULES:
+        MODULES[source] = built(folder)[1]
+    (folder / "module.wasm").write_bytes(MODULES[source])
     with open(folder / "function.yaml", "a", encoding="utf-8") as manifest:
         manifest.write("build: {wasm: module.wasm}\n")
     return folder

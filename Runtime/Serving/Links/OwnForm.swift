@@ -197,7 +197,7 @@ private enum UnsavedForm {
 extension WorkerContext {
     /// The write that stores feedback on a record; none if nothing may be kept of its recipient.
     ///
-    /// - Parameter isAmendment: false if the write of the opt-out itself follows.
+    /// `isAmendment` is false if the write of the opt-out itself follows.
     func drafts(
         feedback text: [UInt8],
         on key: MarkKey,

@@ -105,7 +105,7 @@ def test_requests_retries_and_the_cursor(one, forward):
 
 def test_dead_letters(one, forward, tmp_path):
     """A path that would leave `--to` is never sent. An erasure removes feedback from the file."""
-    deploy(one, printed("surveys.md", tmp_path))
+    deploy(one, prebuilt(printed("surveys.md", tmp_path)))
     api, reader, dead = Api(one.node), address(), tmp_path / "place.dead"
     with CRM() as server:
         server.statuses = {"rejected": [400]}
