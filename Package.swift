@@ -288,7 +288,9 @@ let package = Package(
         ),
         .target(
             name: "Forwarding",
-            dependencies: ["CKafka", "Client", "CommandSupport", "Token"],
+            dependencies: [
+                "CKafka", "Client", "CommandSupport", "FunctionHost", "FunctionKit", "Token",
+            ],
             swiftSettings: strict
         ),
         .target(
@@ -339,8 +341,8 @@ let package = Package(
         .target(
             name: "FunctionProjects",
             dependencies: [
-                "CommandSupport", "FunctionHost", "FunctionKit", "NodeConfig", "Suppression",
-                "Token", "Wire", "Yams",
+                "Address", "CommandSupport", "FunctionHost", "FunctionKit", "NodeConfig",
+                "Suppression", "Token", "Wire", "Yams",
             ],
             path: "Runtime/FunctionProjects",
             swiftSettings: strict

@@ -18,6 +18,8 @@ LATER = "nowMillis > 1_735_000_000_000"
 CACHE = {"XDG_CACHE_HOME": str(ROOT / ".build" / "cache")}
 # Parts of artifacts by their sources: a compiler takes most of the time of a deploy.
 DEPLOYED = {}
+# The same for the modules of the functions that the manual prints.
+MODULES = {}
 
 
 @functools.cache
@@ -124,6 +126,27 @@ def shipped(name, folder):
     """A copy of a function of the source tree, to be changed."""
     subprocess.run(["cp", "-r", str(KIT / name), str(folder / name)], check=True)
     return folder / name
+
+
+def printed(page, folder):
+    """Writes the files that a page of Docs/functions prints; returns the function's folder."""
+    text = (ROOT / "Docs" / "functions" / page).read_text(encoding="utf-8")
+    files = re.findall(r"^`([\w./-]+)`:\n\n```\w*\n(.*?)^```", text, re.M | re.S)
+    for path, content in files:
+        (folder / path).parent.mkdir(parents=True, exist_ok=True)
+        (folder / path).write_text(content, encoding="utf-8")
+    return folder / files[0][0].split("/")[0]
+
+
+def prebuilt(folder):
+    """Builds a folder once, so that later deploys with another manifest need no compiler."""
+    source = (folder / "Sources" / "Entry.swift").read_bytes()
+    if source not in MODULES:
+        MODULES[source] = built(folder)[1]
+    (folder / "module.wasm").write_bytes(MODULES[source])
+    with open(folder / "function.yaml", "a", encoding="utf-8") as manifest:
+        manifest.write("build: {wasm: module.wasm}\n")
+    return folder
 
 
 def runs(node, name, digest):
