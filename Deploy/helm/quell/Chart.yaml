@@ -1,0 +1,7 @@
+apiVersion: v2
+name: quell
+description: Suppression lists and unsubscribe links for everyone who sends email
+type: application
+version: 0.3.0
+appVersion: "0.3.0"
+kubeVersion: ">=1.29.0-0"

@@ -1,0 +1,127 @@
+{{/* The parts that the pods share. */}}
+
+{{- define "quell.pod" -}}
+enableServiceLinks: false
+automountServiceAccountToken: false
+{{- with .Values.serviceAccountName }}
+serviceAccountName: {{ . | quote }}
+{{- end }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ . | quote }}
+  {{- end }}
+{{- end }}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 8100
+  runAsGroup: 8100
+  fsGroup: 8100
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+{{- end }}
+
+{{- define "quell.container" -}}
+image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* The pod of a node. Takes the root, the values of its role, and that role's own configuration
+keys, key files, readiness path, mounts and volumes. */}}
+{{- define "quell.node" -}}
+{{- $values := .root.Values -}}
+{{- $config := dict "listen" "0.0.0.0" "metrics_listen" "0.0.0.0" "cluster_key" "/run/quell/keys/cluster.key" -}}
+{{- $_ := set $config "public_url" (required "set publicUrl to the base URL of your unsubscribe links" $values.publicUrl) -}}
+{{- $secrets := list -}}
+{{- if $values.tls.enabled -}}
+  {{- $secrets = prepend $values.tls.publicSecrets (include "quell.internalSecret" .root) -}}
+  {{- $certificates := list }}{{ $keys := list -}}
+  {{- range $at, $_ := $secrets -}}
+    {{- $certificates = append $certificates (printf "/run/quell/tls-%d/tls.crt" $at) -}}
+    {{- $keys = append $keys (printf "/run/quell/tls-%d/tls.key" $at) -}}
+  {{- end -}}
+  {{- $config = merge $config (dict "tls_cert" $certificates "tls_key" $keys "tls_listeners" "http,admin,resp") -}}
+{{- else -}}
+  {{- $_ := set $config "insecure_listen" true -}}
+{{- end -}}
+{{- range $layer := list .config $values.config }}{{ range $key, $value := $layer }}{{ $_ := set $config $key $value }}{{ end }}{{ end -}}
+{{ include "quell.pod" .root }}
+{{- /* A node needs up to 10 seconds after SIGTERM. */}}
+terminationGracePeriodSeconds: {{ add $values.preStopSeconds 20 }}
+{{- with .role.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .role.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+containers:
+  - name: quell
+    {{- include "quell.container" .root | nindent 4 }}
+    args: [serve]
+    env:
+      - name: QUELL_NAME
+        valueFrom: {fieldRef: {fieldPath: metadata.name}}
+      {{- range $key, $value := $config }}
+      - name: QUELL_{{ upper $key }}
+        {{- if kindIs "slice" $value }}
+        value: {{ join "," $value | quote }}
+        {{- else if kindIs "float64" $value }}
+        value: {{ toJson $value | quote }}
+        {{- else }}
+        value: {{ $value | quote }}
+        {{- end }}
+      {{- end }}
+    ports:
+      - {name: http, containerPort: 8100}
+      - {name: resp, containerPort: 8102}
+      - {name: metrics, containerPort: 8107}
+    {{- /* A node opens its ports only after it has read its data. */}}
+    startupProbe:
+      httpGet: {path: /livez, port: metrics}
+      periodSeconds: 1
+      failureThreshold: 1800
+    readinessProbe:
+      httpGet: {path: {{ .ready | quote }}, port: metrics}
+      periodSeconds: 2
+      failureThreshold: 2
+    livenessProbe:
+      httpGet: {path: /livez, port: metrics}
+      periodSeconds: 10
+      timeoutSeconds: 5
+      failureThreshold: 6
+    lifecycle:
+      preStop:
+        exec: {command: [sleep, {{ $values.preStopSeconds | quote }}]}
+    resources: {{- toYaml .role.resources | nindent 6 }}
+    volumeMounts:
+      - {name: data, mountPath: /var/lib/quell}
+      - {name: keys, mountPath: /run/quell/keys, readOnly: true}
+      {{- range $at, $_ := $secrets }}
+      - {name: tls-{{ $at }}, mountPath: /run/quell/tls-{{ $at }}, readOnly: true}
+      {{- end }}
+      {{- range .mounts }}
+      - {{ toJson . }}
+      {{- end }}
+      - {name: scratch, mountPath: /tmp}
+volumes:
+  - name: keys
+    secret:
+      secretName: {{ $values.keysSecret | quote }}
+      defaultMode: 288 # 0440
+      items:
+        {{- range .keys }}
+        - {key: {{ . }}, path: {{ . }}}
+        {{- end }}
+  {{- range $at, $secret := $secrets }}
+  - name: tls-{{ $at }}
+    secret: {secretName: {{ $secret | quote }}, defaultMode: 288}
+  {{- end }}
+  {{- range .volumes }}
+  - {{ toJson . }}
+  {{- end }}
+  - {name: scratch, emptyDir: {}}
+{{- end }}

@@ -1,0 +1,27 @@
+{{- if .Values.networkPolicy.enabled }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "quell.name" . }}
+  labels: {{- include "quell.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels: {{- include "quell.nodes" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 8103, protocol: TCP}, {port: 8103, protocol: UDP}]
+      from:
+        - podSelector:
+            matchLabels: {{- include "quell.nodes" . | nindent 14 }}
+    - ports: [{port: 8101, protocol: TCP}]
+      from:
+        - podSelector:
+            matchLabels: {{- include "quell.job" . | nindent 14 }}
+    {{- range $listener, $port := dict "http" 8100 "admin" 8101 "resp" 8102 "metrics" 8107 }}
+    {{- /* A rule with an empty `from` would admit everybody. */}}
+    {{- with get $.Values.networkPolicy $listener }}
+    - ports: [{port: {{ $port }}, protocol: TCP}]
+      from: {{- toYaml . | nindent 8 }}
+    {{- end }}
+    {{- end }}
+{{- end }}

@@ -1,0 +1,47 @@
+{{- $name := include "quell.name" . }}
+# For senders: the pods that may return `allow`.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  labels: {{- include "quell.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "quell.nodes" . | nindent 4 }}
+  ports:
+    - {name: http, port: 8100}
+    - {name: resp, port: 8102}
+---
+# For unsubscribe links: a voter stores opt-outs even while it may not return `allow`.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-optouts
+  labels: {{- include "quell.labels" . | nindent 4 }}
+  {{- with .Values.service.optOutsAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ .Values.service.optOutsType }}
+  {{- if ne .Values.service.optOutsType "ClusterIP" }}
+  # Keeps the clients' addresses, by which Quell limits invalid requests.
+  externalTrafficPolicy: Local
+  {{- end }}
+  publishNotReadyAddresses: true
+  selector: {{- include "quell.voters" . | nindent 4 }}
+  ports:
+    - {name: http, port: {{ .Values.tls.enabled | ternary 443 80 }}, targetPort: http}
+---
+# The voters' DNS names. They become ready only after they have found each other.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-nodes
+  labels: {{- include "quell.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "quell.voters" . | nindent 4 }}
+  ports:
+    - {name: admin, port: 8101}
+    - {name: peers, port: 8103}
+    - {name: peers-udp, port: 8103, protocol: UDP}

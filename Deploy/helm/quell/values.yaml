@@ -1,0 +1,121 @@
+# The values of Quell's chart. Docs/operating/docker-kubernetes.md explains how to install it.
+
+# Required: the base URL of unsubscribe links, such as https://unsubscribe.example.com.
+publicUrl: ""
+
+# The image that you built from Deploy/container. The default tag is the chart's appVersion.
+image:
+  repository: quell
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The Secret with cluster.key, admin.key, deployer.key and recovery.pub from `quell init keys`.
+# Never put recovery.key into it.
+keysSecret: quell-keys
+
+# Whether voters with empty volumes may create a new cluster. Set it to false once the cluster runs:
+# the voters then mount only cluster.key.
+bootstrap: true
+
+# Whether the first voter waits for a restored data directory. It turns off `bootstrap` and
+# `settings`.
+restore: false
+
+# A file for `quell settings apply`, which a Job applies whenever it changes. It deletes nothing.
+# A new cluster is ready only once it has a tenant, so name one here:
+#
+#   settings:
+#     tenants:
+#       acme:
+#         streams:
+#           marketing: {topics: [news]}
+settings: {}
+
+# Further configuration keys for every node (Docs/reference/configuration.md), such as
+# `trusted_proxies: [10.42.0.0/16]`. They override what the chart sets.
+config:
+  log_format: json
+
+voters:
+  # 1, 3 or 5.
+  count: 3
+  storage:
+    size: 20Gi
+    # Empty for the default class. It must provide block storage, not a network file system.
+    className: ""
+    accessMode: ReadWriteOncePod
+  resources:
+    requests: {cpu: "1", memory: 1Gi}
+    limits: {memory: 4Gi}
+  # Each voter needs a Kubernetes node of its own. Turn this off only for a trial.
+  separateHosts: true
+  nodeSelector: {}
+  tolerations: []
+
+# Nodes without a disk that answer checks, scaled on CPU usage.
+caches:
+  enabled: true
+  minReplicas: 2
+  maxReplicas: 20
+  targetCpuPercent: 60
+  # Turn this off if another autoscaler, such as KEDA, scales the Deployment.
+  autoscale: true
+  resources:
+    requests: {cpu: 500m, memory: 256Mi}
+    limits: {memory: 512Mi}
+  nodeSelector: {}
+  tolerations: []
+
+tls:
+  # With false, the HTTP, admin and Redis ports are plain.
+  enabled: true
+  # A Secret with tls.crt, tls.key and ca.crt for the names inside Kubernetes. If empty, the chart
+  # creates one with a private CA.
+  internalSecret: ""
+  # Further Secrets of type kubernetes.io/tls, such as that of publicUrl. SNI selects among them.
+  publicSecrets: []
+
+service:
+  # The type of the Service for unsubscribe links, and its annotations.
+  optOutsType: ClusterIP
+  optOutsAnnotations: {}
+
+# Every voter uploads a full backup each day, and an increment each minute.
+backup:
+  # An rclone path, such as offsite:my-bucket/quell. Empty for no backups.
+  destination: ""
+  # The Secret with rclone.conf.
+  rcloneSecret: quell-rclone
+
+metrics:
+  # Creates a PodMonitor for the Prometheus Operator, with these labels.
+  podMonitor: false
+  podMonitorLabels: {}
+
+# Who may connect, as lists of NetworkPolicy peers. An empty list admits no other pod. Nodes always
+# reach each other, and the settings Job reaches the admin port.
+networkPolicy:
+  enabled: true
+  # The API and unsubscribe links: all pods, and all addresses outside Kubernetes.
+  http:
+    - namespaceSelector: {}
+    - ipBlock: {cidr: 0.0.0.0/0}
+    - ipBlock: {cidr: "::/0"}
+  # The Redis protocol: pods of this namespace.
+  resp:
+    - podSelector: {}
+  # Metrics need no key: pods of this namespace and of `monitoring`.
+  metrics:
+    - podSelector: {}
+    - namespaceSelector:
+        matchLabels: {kubernetes.io/metadata.name: monitoring}
+  admin: []
+
+# Seconds that a pod keeps serving after Kubernetes has begun to remove it from its Services.
+preStopSeconds: 5
+
+# For a cloud identity that rclone uses. Empty for the namespace's default account.
+serviceAccountName: ""
+podAnnotations: {}
+clusterDomain: cluster.local

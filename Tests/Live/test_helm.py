@@ -1,0 +1,153 @@
+"""The Helm chart: lint, the schemas of Kubernetes, and its pods as local processes (pods.py)."""
+
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+import yaml
+
+from cluster import ROOT, eventually, quell
+from pods import CHART, Manifest, Pods, helm, only, render
+
+pytestmark = pytest.mark.integration
+
+URL = {"publicUrl": "https://unsubscribe.example.com"}
+USUAL = {**URL, "backup": {"destination": "offsite:bucket/quell"},
+         "settings": {"tenants": {"acme": {"streams": {"marketing": {"topics": ["news"]}}}}}}
+OTHER = {
+    **URL, "restore": True, "tls": {"enabled": False}, "serviceAccountName": "quell",
+    "image": {"pullSecrets": ["registry"]}, "podAnnotations": {"a": "b"},
+    "service": {"optOutsType": "LoadBalancer", "optOutsAnnotations": {"a": "b"}},
+    "voters": {"count": 5, "storage": {"className": "fast"}, "nodeSelector": {"a": "b"},
+               "tolerations": [{"operator": "Exists"}]},
+    "metrics": {"podMonitor": True, "podMonitorLabels": {"release": "prometheus"}},
+    "networkPolicy": {"resp": []}}
+VOTERS = ("quell-0", "quell-1", "quell-2")
+
+
+def test_lint_and_schemas(tmp_path: Path) -> None:
+    """No unknown field and no wrong type, with the usual values and with most others."""
+    done = helm("lint", "--strict", values=USUAL)
+    assert done.returncode == 0, done
+    other = render(OTHER)
+    # A PodMonitor is not part of Kubernetes, so there is no schema for it here.
+    other.remove(only(other, "PodMonitor"))
+    (tmp_path / "all.yaml").write_text(yaml.safe_dump_all(render(USUAL) + other))
+    done = subprocess.run(
+        [sys.executable, "-m", "kubernetes_validate", "--strict", tmp_path / "all.yaml"],
+        env={**os.environ, "PYTHONPATH": str(ROOT / ".build" / "tools")}, capture_output=True,
+        text=True, timeout=120, check=False)
+    assert done.returncode == 0 and "WARN" not in done.stdout, done.stdout + done.stderr
+    rules = only(other, "NetworkPolicy")["spec"]["ingress"]
+    assert all(rule["from"] for rule in rules), "a rule without peers admits everybody"
+    assert {port["port"] for rule in rules for port in rule["ports"]} == {8100, 8101, 8103, 8107}
+    version = yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"]
+    assert version in quell("--version").stdout
+
+
+@pytest.mark.parametrize("release, values, said", [
+    ("quell", {}, "set publicUrl"), ("quell", {**URL, "voters": {"count": 2}}, "count"),
+    ("quell", {**URL, "backups": {}}, "backups"), ("a" * 19, URL, "shorter release name"),
+    ("quell", {**URL, "backup": {"destination": "bucket/quell"}}, "destination")])
+def test_values_that_cannot_work(release: str, values: Manifest, said: str) -> None:
+    """Helm refuses them before anything is installed."""
+    done = helm("template", release, values=values)
+    assert done.returncode != 0 and said in done.stderr, done
+
+
+@pytest.fixture
+def pods(networks, tmp_path: Path) -> Iterator[Pods]:
+    """With the Secrets that the manual creates; rclone's remote is a directory in each pod."""
+    made = Pods(tmp_path, networks(len(Pods.KINDS), "namespaces"))
+    assert quell("init", tmp_path / "keys").returncode == 0
+    made.files["quell-keys"] = {
+        name: (tmp_path / "keys" / name).read_bytes()
+        for name in ("cluster.key", "admin.key", "deployer.key", "recovery.pub")}
+    made.files["quell-rclone"] = {"rclone.conf": b"[offsite]\ntype = alias\nremote = /tmp/s3\n"}
+    yield made
+    made.close()
+
+
+def ready(pods: Pods, *names: str) -> None:
+    """Waits for the readiness probes."""
+    for name in names:
+        eventually(lambda name=name: pods.probe(name) == "ready", f"{name} is ready", 90, 0.1)
+
+
+def ok(pods: Pods, *words: object) -> str:
+    """The output of a command at the second voter, which must succeed."""
+    done = pods.forwarded("quell-1", *words)
+    assert done.returncode == 0, done
+    return done.stdout
+
+
+def verdict(pods: Pods, name: str, reader: str) -> str:
+    """What a pod answers over TLS."""
+    done = pods.forwarded(name, "quell", "check", reader, "--stream", "marketing")
+    return done.stdout.split("\t")[0] or done.stderr
+
+
+def test_install_lost_volume_and_restore(pods: Pods, tmp_path: Path) -> None:
+    """The procedures of Docs/operating/docker-kubernetes.md, one after the other."""
+    values = {**USUAL, "preStopSeconds": 0, "config": {"worker_threads": 1}}
+    pods.install(values)
+    assert "annotations" not in only(pods.parts, "Job")["metadata"], "a hook would never run"
+    for name in pods.KINDS:
+        pods.start(name)
+    assert pods.running["job"].wait(timeout=90) == 0, pods.log("job")
+    ready(pods, *VOTERS, "quell-caches-1")
+    assert pods.start("job").wait(timeout=60) == 0, pods.log("job")
+    assert ok(pods, "quell", "key", "list", "--tenant", "acme").count("readiness") == 1
+    for kind in ("startupProbe", "livenessProbe"):
+        assert pods.probe("quell-0", kind) == pods.probe("quell-caches-1", kind) == "ready"
+    (tmp_path / "worker.key").write_text(
+        ok(pods, "quell", "key", "add", "worker", "--tenant", "acme", "--scopes", "check,suppress"))
+    ok(pods, "quell", "suppress", "ada@example.com", "--stream", "marketing")
+    eventually(lambda: verdict(pods, "quell-caches-1", "ada@example.com") == "deny", "the cache")
+    assert verdict(pods, "quell-caches-1", "grace@example.com") == "allow"
+
+    # The founder loses its volume while it may still create a cluster.
+    assert pods.stop("quell-0") == 0
+    shutil.rmtree(tmp_path / "quell-0")
+    pods.start("quell-0")
+    eventually(lambda: pods.probe("quell-0", path="/readyz") == "ready", "it has caught up", 90)
+    assert "does not count as a voter" in pods.probe("quell-0")
+    ok(pods, "quell", "voters", "replace", "quell-0")
+    ready(pods, *VOTERS)
+
+    # A revocation starts a backup at once; the new volume has none from before the opt-out.
+    ok(pods, "quell", "key", "rm", "readiness", "--tenant", "acme")
+    bucket = tmp_path / "quell-0" / "scratch" / "s3" / "bucket" / "quell"
+    eventually(lambda: "a backup was uploaded" in pods.log("quell-0").rpartition('"started"')[2],
+               "an upload", 60, 0.1)
+    shutil.copytree(bucket, tmp_path / "backups")
+    pods.close()
+    for name in pods.KINDS:
+        shutil.rmtree(tmp_path / name)
+    done = quell("restore", "backups", "--data", "restored", "--keys", "new-keys", "--name",
+                 "quell-0", "--zone", "quell-0", "--recovery-key", "keys/recovery.key",
+                 cwd=tmp_path)
+    assert done.returncode == 0, done
+    pods.files["quell-keys"] = {key.name: key.read_bytes() for key in tmp_path.glob("new-keys/*")}
+    pods.install({**values, "restore": True})
+    waiting = {name: pods.start(name, pods.spec(name)["initContainers"][0]) for name in VOTERS}
+    for name in VOTERS[1:]:
+        assert waiting[name].wait(timeout=30) == 0
+        pods.start(name)
+    assert waiting["quell-0"].poll() is None
+    volume = pods.volume("quell-0", "data")
+    subprocess.run(["cp", "-r", tmp_path / "restored", volume / "new"], check=True)
+    subprocess.run(["chown", "-R", "8100:8100", volume / "new"], check=True)
+    (volume / "new").rename(volume / "data")
+    assert waiting["quell-0"].wait(timeout=30) == 0
+    pods.start("quell-0")
+    for words in (("voters", "add", *VOTERS[1:]), ("recover", "accept")):
+        eventually(lambda words=words: pods.forwarded("quell-0", "quell", *words).returncode == 0,
+                   " ".join(words), 60, 0.3)
+    ready(pods, *VOTERS)
+    assert [verdict(pods, "quell-2", f"{who}@example.com") for who in ("ada", "grace")] == [
+        "deny", "allow"]
