@@ -178,7 +178,8 @@ def test_swift_client_with_a_private_ca(secure, root):
     program = ROOT / ".build-tests" / "debug" / "worker"
     if not program.exists():
         pytest.skip("the Swift worker is not built; run `make test`")
-    reader = address()
+    reader, topic = address(), ("topic", "add", "news", "--stream", "marketing", "--tenant", "acme")
+    assert quell(*topic, env=secure.env).returncode == 0, "the worker asks about this topic"
     for settings in ({"QUELL_NODES": secure.url()},
                      {"QUELL_NODES": f"127.0.0.1:{secure.base + 9}",
                       "QUELL_CACHE": f"rediss://127.0.0.1:{secure.base + RESP}"}):
