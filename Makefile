@@ -32,6 +32,7 @@ build: setup
 install: build
 	@Scripts/install.sh $(or $(PREFIX),/usr/local)
 
+package: export QUELL_REQUIRE_JAVASCRIPT = yes
 package: build
 	@Scripts/setup.sh package
 	@Scripts/package.sh

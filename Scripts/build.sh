@@ -1,5 +1,5 @@
 #!/bin/bash
-# Builds the functions as wasm and the release binary, quiet unless something fails.
+# Builds the functions and the JavaScript engine as wasm, and the release binary.
 #
 #     Scripts/build.sh [functions | program]        default: both
 set -euo pipefail
@@ -14,7 +14,8 @@ stamp=.build/functions/inputs.sha256
 inputs=$({
     readlink -f "$(command -v swiftc)"
     find Functions Sources/Suppression Sources/FunctionKit Scripts/wasm.sh -type f \
-        -not -path '*/.build/*' -not -name '*.md' -exec sha256sum {} + | LC_ALL=C sort
+        -not -path '*/.build/*' -not -path 'Functions/examples/*' -not -name '*.md' \
+        -exec sha256sum {} + | LC_ALL=C sort
 } | sha256sum)
 if [[ ${1:-} != program && $inputs != "$(cat $stamp 2>/dev/null)" ]]; then
     echo 'build: the functions, as wasm'
@@ -27,6 +28,7 @@ if [[ ${1:-} != program && $inputs != "$(cat $stamp 2>/dev/null)" ]]; then
     cat "$log"
     echo "$inputs" >$stamp
 fi
+[[ ${1:-} == program ]] || Scripts/javascript.sh
 [[ ${1:-} != functions ]] || exit 0
 echo 'build: swift build -c release --product quell (the first time takes some minutes)'
 # Swift's library is linked in, so that the program runs where no Swift is. Debian's libraries come

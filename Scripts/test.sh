@@ -79,6 +79,7 @@ debug_build() {
     }
     ln -sfn ../.build/wasmtime .build-tests/wasmtime
     ln -sfn ../.build/functions .build-tests/functions
+    ln -sfn ../.build/javascript .build-tests/javascript
 }
 
 # swift_tests [ARGUMENT...] RESULTS

@@ -1,0 +1,157 @@
+/* Calls the `check` handler for each message of a batch, and encodes its verdicts.
+ *
+ * This is the hot path, so it is written in C. Docs/reference/abi.md specifies the bytes.
+ */
+#include <math.h>
+
+#include "engine.h"
+
+enum { ITEM_BYTES = 32, HAS_ADDRESSES = 1, HAS_NAMES = 2 };
+enum { ALLOW = 1, DENY = 2, NOT_BEFORE = 3, LARGEST_CAP = 64 };
+enum { STREAM, TOPIC, CLASS, RECIPIENT, ADDRESS, LOCAL, DOMAIN, NOW, LATER, CAP, KEY_COUNT };
+
+static JSAtom keys[KEY_COUNT];
+static JSValue handlers, handler, prototype, marketing, transactional, allow, deny;
+
+/* An object with the properties `first`, `first + 1`, ... Takes over the values. */
+static JSValue object(JSContext *context, JSValue empty, int first, int count, JSValue *values) {
+    bool failed = JS_IsException(empty);
+    for (int at = 0; at < count; at++) {
+        if (failed || JS_IsException(values[at])) {
+            failed = true;
+            JS_FreeValue(context, values[at]);
+        } else {
+            JSAtom key = keys[first + at];
+            failed = JS_DefinePropertyValue(context, empty, key, values[at], JS_PROP_C_W_E) < 0;
+        }
+    }
+    if (!failed) return empty;
+    JS_FreeValue(context, empty);
+    return JS_EXCEPTION;
+}
+
+void prepare_checks(JSContext *context, JSValueConst exported, JSValueConst message_prototype) {
+    static const char *const names[KEY_COUNT] = {
+        "stream", "topic", "class", "recipient", "address", "local", "domain", "now", "notBefore",
+        "atMost"};
+    for (int at = 0; at < KEY_COUNT; at++) keys[at] = JS_NewAtom(context, names[at]);
+    handlers = exported;
+    handler = JS_GetPropertyStr(context, exported, "check");
+    prototype = message_prototype;
+    marketing = JS_NewAtomString(context, "marketing");
+    transactional = JS_NewAtomString(context, "transactional");
+    allow = JS_NewAtomString(context, "allow");
+    deny = JS_NewAtomString(context, "deny");
+    /* These objects are never freed. They keep their shapes alive, so that a call finds each
+     * shape and does not have to build it. */
+    JSValue nulls[] = {JS_NULL, JS_NULL, JS_NULL, JS_NULL, JS_NULL};
+    for (int count = 0; count <= 5; count++) {
+        object(context, JS_NewObjectProto(context, prototype), STREAM, count, nulls);
+    }
+    object(context, JS_NewObject(context), LOCAL, 1, nulls);
+    object(context, JS_NewObject(context), LOCAL, 2, nulls);
+    object(context, JS_NewObject(context), NOW, 1, nulls);
+}
+
+static JSValue text(JSContext *context, const uint8_t *bytes, size_t count) {
+    return JS_NewStringLen(context, (const char *)bytes, count);
+}
+
+static JSValue recipient(JSContext *context, const uint8_t *item) {
+    uint8_t digits[32];
+    for (int at = 0; at < 16; at++) {
+        uint8_t byte = item[8 + (at ^ 7)];
+        digits[2 * at] = "0123456789abcdef"[byte >> 4];
+        digits[2 * at + 1] = "0123456789abcdef"[byte & 15];
+    }
+    return text(context, digits, sizeof digits);
+}
+
+static JSValue message(JSContext *context, const uint8_t *item) {
+    uint8_t flags = call.request[48];
+    JSValue values[] = {
+        JS_NULL, JS_NULL, JS_DupValue(context, item[24] == 2 ? transactional : marketing),
+        recipient(context, item), JS_NULL};
+    if (flags & HAS_NAMES) {
+        const uint8_t *names = call.request + little_endian(item + 30, 2);
+        if (names[0]) values[STREAM] = text(context, names + 2, names[0]);
+        if (names[1]) values[TOPIC] = text(context, names + 2 + names[0], names[1]);
+    }
+    if (flags & HAS_ADDRESSES) {
+        const uint8_t *address = call.request + little_endian(item + 28, 2);
+        JSValue parts[] = {
+            text(context, address, item[25]), text(context, address + item[25] + 1, item[26])};
+        values[ADDRESS] = object(context, JS_NewObject(context), LOCAL, 2, parts);
+    }
+    int count = flags & HAS_ADDRESSES ? 5 : 4;
+    return object(context, JS_NewObjectProto(context, prototype), STREAM, count, values);
+}
+
+/* Reads a number, or a Date, from a property. Returns 1, 0 if it is absent, or -1 if that threw. */
+static int number(JSContext *context, JSValueConst verdict, int key, double *result) {
+    JSValue value = JS_GetProperty(context, verdict, keys[key]);
+    if (JS_IsUndefined(value)) return 0;
+    *result = NAN;
+    bool failed = JS_IsException(value);
+    if (JS_IsNumber(value) || JS_IsObject(value)) failed = JS_ToFloat64(context, result, value) < 0;
+    JS_FreeValue(context, value);
+    return failed ? -1 : 1;
+}
+
+/* The byte for a verdict, or THREW. Anything unclear is an error, never an allow. */
+static int encoded(JSContext *context, JSValueConst verdict, uint32_t *seconds) {
+    if (JS_IsString(verdict)) {
+        if (JS_StrictEq(context, verdict, allow)) return ALLOW;
+        if (JS_StrictEq(context, verdict, deny)) return DENY;
+    } else if (JS_IsObject(verdict)) {
+        double millis, cap;
+        int has_time = number(context, verdict, LATER, &millis);
+        int has_cap = has_time < 0 ? -1 : number(context, verdict, CAP, &cap);
+        if (has_cap < 0) return THREW;
+        if (has_time && !has_cap) {
+            /* Unix seconds would be read as a day in January 1970, and retried at once. */
+            if (millis >= 1e11 && millis <= UINT32_MAX * 1e3) {
+                *seconds = (uint32_t)ceil(millis / 1e3);
+                return NOT_BEFORE;
+            }
+            JS_ThrowRangeError(context, "notBefore must be a Date or Unix milliseconds");
+            return THREW;
+        }
+        if (has_cap && !has_time) {
+            if (cap == 0) return DENY;
+            if (cap >= 1 && cap <= LARGEST_CAP && cap == floor(cap)) return NOT_BEFORE + (int)cap;
+            JS_ThrowRangeError(context, "atMost must be an integer from 0 to %d", LARGEST_CAP);
+            return THREW;
+        }
+    }
+    JS_ThrowTypeError(context, "check must return \"allow\", \"deny\", {notBefore} or {atMost}");
+    return THREW;
+}
+
+int answer_checks(JSContext *context, uint8_t *response, uint32_t capacity) {
+    uint32_t count = little_endian(call.request + 44, 4), length = count;
+    if (count > (call.request_bytes - HEADER_BYTES) / ITEM_BYTES) return UNREADABLE;
+    if (count > capacity) return TOO_LARGE;
+    JSValue now = JS_NewFloat64(context, call.now_millis);
+    JSValue arguments[] = {JS_NULL, object(context, JS_NewObject(context), NOW, 1, &now)};
+    if (JS_IsException(arguments[1])) return THREW;
+    /* The host discards the instance after a failure, so the early returns free nothing. */
+    for (uint32_t at = 0; at < count; at++) {
+        arguments[0] = message(context, call.request + HEADER_BYTES + at * ITEM_BYTES);
+        if (JS_IsException(arguments[0])) return THREW;
+        JSValue verdict = settled(context, JS_Call(context, handler, handlers, 2, arguments));
+        if (JS_IsException(verdict)) return THREW;
+        uint32_t seconds;
+        int byte = encoded(context, verdict, &seconds);
+        if (byte == THREW) return THREW;
+        JS_FreeValue(context, verdict);
+        JS_FreeValue(context, arguments[0]);
+        response[at] = byte;
+        if (byte != NOT_BEFORE) continue;
+        if (capacity - length < sizeof seconds) return TOO_LARGE;
+        memcpy(response + length, &seconds, sizeof seconds);
+        length += sizeof seconds;
+    }
+    JS_FreeValue(context, arguments[1]);
+    return length;
+}

@@ -1,0 +1,200 @@
+/* The exports of the JavaScript engine: ABI version 1, and the calls that load a script.
+ *
+ *     quell_prepare(request, response, n)   allocates the buffers; returns room for n source bytes
+ *     quell_load(kind, may_log, memory)     evaluates the top level; the host then copies memory
+ *     quell_report()                        the address of the last exception's description
+ *
+ * Runtime/FunctionHost/Script.swift is the other side.
+ */
+#include "engine.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define EXPORT(name) __attribute__((export_name(#name))) name
+
+/* Stack that stays free for C code between two of QuickJS's checks. The linker's is STACK_BYTES. */
+enum { STACK_RESERVE_BYTES = 16384 };
+
+/* Writable, so that loading can wipe them from the image. */
+static char library_source[] = {
+#embed "library.js"
+    , 0};
+static char testing_source[] = {
+#embed "testing.js"
+    , 0};
+
+extern uint8_t __heap_base;
+Call call;
+static JSRuntime *runtime;
+static JSContext *context;
+static JSValue dispatch;
+static char *source;
+static uint32_t source_bytes;
+static size_t collection_threshold;
+static bool may_log;
+/* The exception's name, its message on one line, and its stack. */
+static char report[1024];
+static struct {
+    uint8_t *request;
+    uint32_t request_capacity;
+    uint8_t *response;
+    uint32_t response_capacity;
+    uintptr_t heap_start, heap_end, heap_peak, zero;
+} buffers;
+
+int EXPORT(quell_abi)(void) { return 1 << 16; }
+
+void *EXPORT(quell_io)(void) {
+    buffers.heap_peak = heap_peak;
+    return &buffers;
+}
+
+char *EXPORT(quell_report)(void) { return report; }
+
+char *EXPORT(quell_prepare)(uint32_t request, uint32_t response, uint32_t count) {
+    buffers.request = malloc(buffers.request_capacity = request);
+    buffers.response = malloc(buffers.response_capacity = response);
+    source = malloc((source_bytes = count) + 1);
+    return buffers.request && buffers.response ? source : NULL;
+}
+
+JSValue settled(JSContext *context, JSValue value) {
+    if (JS_IsException(value)) return value;
+    for (JSContext *owner; JS_IsJobPending(runtime);) {
+        if (JS_ExecutePendingJob(runtime, &owner) < 0) return JS_EXCEPTION;
+    }
+    int state = JS_IsObject(value) ? (int)JS_PromiseState(context, value) : -1;
+    if (state < 0) return value;
+    JSValue result = JS_PromiseResult(context, value);
+    JS_FreeValue(context, value);
+    if (state == JS_PROMISE_FULFILLED) return result;
+    if (state == JS_PROMISE_REJECTED) return JS_Throw(context, result);
+    return JS_ThrowTypeError(context, "an awaited promise never settles");
+}
+
+/* Appends at most `most` bytes of a value, and a line end, to the report. */
+static void add_to_report(JSValue value, int most, bool is_one_line) {
+    const char *text = JS_IsException(value) ? NULL : JS_ToCString(context, value);
+    char *end = report + strlen(report);
+    snprintf(end, report + sizeof report - end, "%.*s\n", most, text ? text : "");
+    for (; is_one_line && end[0] && end[1]; end++) {
+        if (*end == '\n') *end = ' ';
+    }
+}
+
+/* Describes the pending exception. */
+static int threw(void) {
+    JSValue error = JS_GetException(context);
+    bool is_error = JS_IsError(context, error);
+    report[0] = 0;
+    /* With a full heap, QuickJS may throw null or fail to describe the error. */
+    if (call.ran_out_of_memory) {
+        strcpy(report, "InternalError\nout of memory\n");
+    } else {
+        JSValue name = is_error ? JS_GetPropertyStr(context, error, "name") : JS_EXCEPTION;
+        add_to_report(name, 40, true);
+        add_to_report(is_error ? JS_GetPropertyStr(context, error, "message") : error, 400, true);
+    }
+    if (is_error) add_to_report(JS_GetPropertyStr(context, error, "stack"), 560, false);
+    return THREW;
+}
+
+static JSValue compile(const char *text, size_t count, const char *name, int strip) {
+    JS_SetStripInfo(runtime, strip);
+    return JS_Eval(context, text, count, name, JS_EVAL_TYPE_MODULE | JS_EVAL_FLAG_COMPILE_ONLY);
+}
+
+/* Evaluates a compiled module; returns its exports. */
+static JSValue evaluate(JSValue module) {
+    if (JS_IsException(module)) return module;
+    JSModuleDef *definition = JS_VALUE_GET_PTR(module);
+    if (JS_IsException(settled(context, JS_EvalFunction(context, module)))) return JS_EXCEPTION;
+    return JS_GetModuleNamespace(context, definition);
+}
+
+/* Called for every import but "quell", which is loaded already. */
+static JSModuleDef *refuse_import(JSContext *context, const char *name, void *unused) {
+    JS_ThrowReferenceError(context, "cannot import \"%s\"; it is not part of the bundle", name);
+    return NULL;
+}
+
+static JSValue load(int kind) {
+    JSValue global = JS_GetGlobalObject(context);
+    /* The library takes this object, deletes the global, and adds its entry points. */
+    JSValue natives = make_natives(context);
+    JS_SetPropertyStr(context, global, "quellNatives", JS_DupValue(context, natives));
+    JSValue exports =
+        evaluate(compile(library_source, sizeof library_source - 1, "quell", JS_STRIP_DEBUG));
+    if (JS_IsException(exports)) return exports;
+    if (kind == TEST) {
+        size_t count = sizeof testing_source - 1;
+        JS_SetPropertyStr(context, global, "quellNatives", JS_DupValue(context, natives));
+        exports = evaluate(compile(testing_source, count, "quell:test", JS_STRIP_DEBUG));
+        if (JS_IsException(exports)) return exports;
+    }
+    source[source_bytes] = 0;
+    JSValue module = compile(source, source_bytes, "<bundle>", JS_STRIP_SOURCE);
+    explicit_bzero(source, source_bytes);
+    free(source);
+    exports = evaluate(module);
+    if (JS_IsException(exports)) return exports;
+    JSValue handlers = JS_GetPropertyStr(context, exports, "default");
+    JSValue arguments[] = {handlers, JS_NewInt32(context, kind)};
+    JSValue bind = JS_GetPropertyStr(context, natives, "bind");
+    dispatch = JS_Call(context, bind, JS_UNDEFINED, 2, arguments);
+    if (kind == CHECK && !JS_IsException(dispatch)) {
+        prepare_checks(context, handlers, JS_GetPropertyStr(context, natives, "message"));
+    }
+    return dispatch;
+}
+
+int EXPORT(quell_load)(int kind, int logs, size_t memory_bytes) {
+    wipes_freed_memory = true;
+    runtime = JS_NewRuntime2(&allocator, NULL);
+    if (runtime) {
+        JS_SetMaxStackSize(runtime, STACK_BYTES - STACK_RESERVE_BYTES);
+        JS_SetModuleLoaderFunc(runtime, NULL, refuse_import, NULL);
+        context = JS_NewContext(runtime);
+    }
+    if (!context || call.ran_out_of_memory) {
+        strcpy(report, "InternalError\nout of memory\n");
+        return THREW;
+    }
+    if (JS_IsException(load(kind)) || call.ran_out_of_memory) return threw();
+    JS_RunGC(runtime);
+    wipes_freed_memory = false;
+    may_log = logs;
+    /* Collect cycles when half of the free heap is used. */
+    size_t reserved = (size_t)&__heap_base + buffers.request_capacity + buffers.response_capacity;
+    collection_threshold = (heap_used() + memory_bytes - reserved) / 2;
+    explicit_bzero(library_source, sizeof library_source);
+    explicit_bzero(testing_source, sizeof testing_source);
+    /* The stack comes first in memory and grows down; wipe what lies below this frame. */
+    volatile char *frame = __builtin_frame_address(0);
+    for (volatile char *byte = (char *)16; byte < frame - 256; byte++) *byte = 0;
+    return 0;
+}
+
+int EXPORT(quell_handle)(int kind, uint32_t length) {
+    if (length < HEADER_BYTES || length > buffers.request_capacity) return UNREADABLE;
+    call = (Call){buffers.request, length, little_endian(buffers.request + 8, 8), 0, may_log};
+    /* After a collection QuickJS raises the threshold, possibly beyond `memory_pages`. */
+    JS_SetGCThreshold(runtime, collection_threshold);
+    if (kind == CHECK) {
+        int result = answer_checks(context, buffers.response, buffers.response_capacity);
+        return result == THREW ? threw() : result;
+    }
+    JSValue request = JS_NewArrayBufferCopy(context, buffers.request, length);
+    if (JS_IsException(request)) return threw();
+    JSValue response = settled(context, JS_Call(context, dispatch, JS_UNDEFINED, 1, &request));
+    JS_FreeValue(context, request);
+    if (JS_IsException(response)) return threw();
+    size_t count;
+    const uint8_t *bytes = JS_GetArrayBuffer(context, &count, response);
+    if (!bytes) return threw();
+    if (count > buffers.response_capacity) return TOO_LARGE;
+    memcpy(buffers.response, bytes, count);
+    JS_FreeValue(context, response);
+    return count;
+}

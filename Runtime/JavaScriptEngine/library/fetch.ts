@@ -1,0 +1,185 @@
+// Calls the `fetch` handler, for a request to /f/NAME/ or to an unsubscribe link.
+
+import { encodeResponse, Field, joined, namedValues, number, RequestFields, viewOf } from "./abi";
+import { Pair } from "./fields";
+import { Html } from "./html";
+import { ORIGIN, Request, Response } from "./http";
+import { decode, encode } from "./natives";
+
+export type Environment = Record<string, string>;
+export interface FetchHandler {
+  fetch(request: Request, env: Environment, ctx: Context): unknown;
+}
+interface Suppression {
+  address: string; reason: string; stream?: string; topic?: string; at?: Date | number;
+  unlessKnown?: boolean;
+}
+
+const METHODS = ["", "GET", "HEAD", "POST", "OPTIONS", "OTHER"];
+const OUTCOMES = [
+  "", "page", "one-click", "confirmed", "confirmed-all", "undone", "undo-refused", "bad-token", "",
+  "chosen", "form"];
+const OPT_OUTS = ["one-click", "confirmed", "confirmed-all", "chosen"];
+const REASONS = [
+  "", "unsubscribe", "complaint", "hard_bounce", "soft_bounce", "manual", "import", "legal",
+  "erasure", "pause"];
+const FEEDBACK_BYTES = 1024;
+const UNDO_TOKEN = new Html("<undo-token-of-this-answer/>");
+
+function reasonCode(reason: string): number {
+  const code = REASONS.indexOf(reason);
+  if (code < 1) throw new TypeError(`the reason must be one of:${REASONS.join(" ")}`);
+  return code;
+}
+
+class Link {
+  readonly outcome: string;
+  readonly tenant: string;
+  readonly stream: string | null;
+  readonly topic: string | null;
+  readonly stillStopped: boolean;
+  readonly undoToken = UNDO_TOKEN;
+  _suppressions: number[] = [];
+  _feedback?: Uint8Array;
+
+  constructor(private readonly _fields: RequestFields) {
+    this.outcome = OUTCOMES[_fields.byte(6)] || "page";
+    this.tenant = _fields.text(8);
+    this.stream = _fields.text(9) || null;
+    this.topic = _fields.text(10) || null;
+    this.stillStopped = this.outcome === "undone" && _fields.text(11) === "stopped";
+    // The node leaves this opt-out to the function, so a handler must not be able to forget it.
+    if (this.outcome === "confirmed-all") this.suppress("all");
+  }
+
+  get recipient(): string | null {
+    const claims = this._fields.bytes[7];
+    if (!claims) return null;
+    return [8, 16].map((at) => viewOf(claims).getBigUint64(at, true).toString(16).padStart(16, "0"))
+      .join("");
+  }
+
+  get topics(): string[] { return [...this._topics().keys()]; }
+
+  private _topics(): Map<string, Uint8Array> {
+    const topics = new Map<string, Uint8Array>();
+    const bytes = this._fields.bytes[12];
+    for (let at = 0; bytes && at < bytes.length;) {
+      const end = at + 6 + bytes[at + 4] + 256 * bytes[at + 5];
+      topics.set(decode(bytes.subarray(at + 6, end)), bytes.subarray(at, at + 4));
+      at = end;
+    }
+    return topics;
+  }
+
+  suppress(scope: "all" | "stream" | { topic: string }, reason = "unsubscribe"): void {
+    const claims = this._fields.bytes[7];
+    if (!claims || !OPT_OUTS.includes(this.outcome)) {
+      throw new TypeError(`cannot suppress when the outcome is "${this.outcome}"`);
+    }
+    const any = [0, 0, 0, 0];
+    const topic = scope === "all" || scope === "stream" ? any : this._topics().get(scope?.topic);
+    if (!topic) throw new TypeError('the scope must be "all", "stream" or a topic of link.topics');
+    const stream = scope === "all" ? any : claims.subarray(24, 28);
+    this._suppressions.push(...stream, ...topic, reasonCode(reason));
+  }
+
+  attachFeedback(text: string): boolean {
+    if (typeof text !== "string") throw new TypeError("feedback must be a string");
+    const bytes = encode(text);
+    const isPosted = this.outcome === "form" || OPT_OUTS.includes(this.outcome);
+    if (!isPosted || bytes.length === 0 || bytes.length > FEEDBACK_BYTES) return false;
+    this._feedback = bytes;
+    return true;
+  }
+}
+
+class Context {
+  ignored = 0;
+  unrecognized = 0;
+  keepSuppressions = false;
+  _suppressions: ArrayLike<number>[] = [];
+  _times: number[][] = [];
+
+  constructor(readonly now: number, readonly path: string, readonly _link?: Link) {}
+
+  get link(): Link {
+    if (!this._link) throw new TypeError("ctx.link exists only in unsubscribe and preferences");
+    return this._link;
+  }
+
+  suppress(wanted: Suppression): void {
+    if (this._link) throw new TypeError("a recipient page must use ctx.link.suppress");
+    if (typeof wanted.address !== "string") throw new TypeError("the address must be a string");
+    if (wanted.topic && !wanted.stream) throw new TypeError("a topic needs its stream");
+    const [stream, topic, address] =
+      [wanted.stream ?? "", wanted.topic ?? "", wanted.address].map(encode);
+    const time = number(Math.floor(Number(wanted.at ?? 0)), 8);
+    this._suppressions.push(joined([
+      [reasonCode(wanted.reason)], number(stream.length, 1), number(topic.length, 1),
+      [wanted.unlessKnown ? 1 : 0], number(address.length, 2), stream, topic, address]));
+    this._times.push(time);
+  }
+}
+
+function decodeRequest(fields: RequestFields, isLink: boolean): Request {
+  const request = new Request();
+  const query = isLink ? "" : fields.text(11);
+  request.method = METHODS[fields.byte(1)];
+  request.url = ORIGIN + fields.text(15) + fields.text(2) + (query && `?${query}`);
+  request.body = fields.bytes[3] ?? null;
+  const pairs = request.headers._pairs = fields.pairs(13);
+  for (const [tag, name] of [[4, "content-type"], [5, "accept-language"]] as const) {
+    if (fields.bytes[tag] && !pairs.some((pair) => pair[0] === name)) {
+      pairs.push([name, fields.text(tag)]);
+    }
+  }
+  return request;
+}
+
+function linkFields(link: Link, response: Response, type: string, headers: Pair[]): Field[] {
+  const status = link.outcome === "bad-token" ? 404 : 200;
+  if (response.status !== status) {
+    throw new TypeError(`the status must be ${status} when the outcome is "${link.outcome}"`);
+  }
+  if (headers.length > 0 || !type.startsWith("text/")) {
+    throw new TypeError("a recipient page must have a text/ content type and no other header");
+  }
+  const fields: Field[] = [[3, new Uint8Array(link._suppressions)]];
+  if (link._feedback) fields.push([7, link._feedback]);
+  return fields;
+}
+
+export async function answerFetch(
+  handler: FetchHandler, buffer: ArrayBuffer, isLink: boolean,
+): Promise<ArrayBuffer> {
+  const fields = new RequestFields(buffer);
+  const link = isLink ? new Link(fields) : undefined;
+  const ctx = new Context(fields.now, isLink ? "" : fields.text(2), link);
+  const env = Object.fromEntries(fields.pairs(14));
+  const response = await handler.fetch(decodeRequest(fields, isLink), env, ctx);
+  if (!(response instanceof Response)) throw new TypeError("fetch must return a Response");
+  let type = response.body ? "application/octet-stream" : "text/plain; charset=utf-8";
+  const headers: Pair[] = [];
+  for (const [name, value] of response.headers._listed()) {
+    if (name === "content-type") type = value;
+    else if (name === "location") headers.push([name, withoutOrigin(value)]);
+    else if (name !== "content-length") headers.push([name, value]);
+  }
+  const body = response.body ?? new Uint8Array();
+  const parts: Field[] = [[1, encode(type)], [2, body]];
+  if (link) parts.push(...linkFields(link, response, type, headers));
+  if (ctx._times.length > 0) parts.push([4, joined(ctx._suppressions)], [5, joined(ctx._times)]);
+  if (headers.length > 0) parts.push([6, namedValues(headers)]);
+  const view = encodeResponse(response.status, parts);
+  view.setUint16(2, ctx.keepSuppressions ? 1 : 0, true);
+  view.setUint32(12, body.length, true);
+  view.setUint32(24, ctx.ignored, true);
+  view.setUint32(28, ctx.unrecognized, true);
+  return view.buffer;
+}
+
+/** A URL below the placeholder origin as a path; `//` at its start would name another host. */
+export function withoutOrigin(url: string): string {
+  return url.startsWith(`${ORIGIN}/`) ? url.slice(ORIGIN.length).replace(/^\/+/, "/") : url;
+}

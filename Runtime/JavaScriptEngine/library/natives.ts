@@ -1,0 +1,22 @@
+// What engine.c and natives.c give to the library, and what they take from it.
+
+export type Dispatch = (request: ArrayBuffer) => Promise<ArrayBuffer>;
+
+interface Natives {
+  decode(bytes: Uint8Array, fatal?: boolean): string;
+  encode(text: string): ArrayBuffer;
+  log(level: number, text: string): void;
+  zoneRule(name: string): string | undefined;
+  random(): number;
+  /** Checks a script's default export, and returns what answers requests of its kind. */
+  bind(handlers: unknown, kind: number): Dispatch | undefined;
+  /** The prototype of a check's message. */
+  message: object;
+}
+
+const scope = globalThis as { quellNatives?: Natives };
+export const natives = scope.quellNatives as Natives;
+delete scope.quellNatives;
+
+export const decode = natives.decode;
+export const encode = (text: string): Uint8Array => new Uint8Array(natives.encode(text));

@@ -1,0 +1,103 @@
+// The module "quell:test", which exists only while `quell fn test` runs a test file.
+//
+// A request has the number of a test at offset 44. Number 0 asks for the names, one on each line.
+
+import { Dispatch, natives } from "./natives";
+
+type Entries = Record<string, unknown>;
+
+const tests: [name: string, body: () => unknown][] = [];
+
+export function test(name: string, body: () => unknown): void {
+  if (Date.now() !== 0) throw new TypeError("call test() at the top level of the file");
+  tests.push([String(name).replace(/\s+/g, " ").trim() || "unnamed", body]);
+}
+
+function shown(value: unknown): string {
+  const isJSON = typeof value === "string" || typeof value === "object";
+  return isJSON ? JSON.stringify(value) : String(value);
+}
+
+function fail(message: string): never {
+  throw Object.assign(new Error(message), { name: "AssertionError" });
+}
+
+function isDeepEqual(a: unknown, b: unknown): boolean {
+  if (typeof a !== "object" || typeof b !== "object" || !a || !b) return Object.is(a, b);
+  if (Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)) return false;
+  if (a instanceof Date) return Object.is(Number(a), Number(b));
+  if (a instanceof RegExp || a instanceof Error) return String(a) === String(b);
+  if (a instanceof ArrayBuffer) {
+    return isDeepEqual(new Uint8Array(a), new Uint8Array(b as ArrayBuffer));
+  }
+  if (a instanceof Map || a instanceof Set) return isDeepEqual([...a], [...b as Set<unknown>]);
+  const keys = Object.keys(a);
+  return keys.length === Object.keys(b).length
+    && keys.every((key) => key in b && isDeepEqual((a as Entries)[key], (b as Entries)[key]));
+}
+
+function checkError(error: unknown, pattern?: RegExp): void {
+  if (pattern && !pattern.test(String(error))) fail(`${error} does not match ${pattern}`);
+}
+
+export const assert = {
+  ok(value: unknown, message?: string): void {
+    if (!value) fail(message ?? `${shown(value)} is not truthy`);
+  },
+  equal(actual: unknown, expected: unknown): void {
+    if (!Object.is(actual, expected)) fail(`${shown(actual)}, expected ${shown(expected)}`);
+  },
+  deepEqual(actual: unknown, expected: unknown): void {
+    if (!isDeepEqual(actual, expected)) fail(`${shown(actual)}, expected ${shown(expected)}`);
+  },
+  match(text: string, pattern: RegExp): void {
+    if (!pattern.test(text)) fail(`${shown(text)} does not match ${pattern}`);
+  },
+  throws(body: () => unknown, pattern?: RegExp): void {
+    try {
+      body();
+    } catch (error) {
+      return checkError(error, pattern);
+    }
+    fail("nothing was thrown");
+  },
+};
+
+export function message(given: Entries & { address?: string } = {}): Entries {
+  const address = given.address ?? "ada@example.com";
+  const at = address.lastIndexOf("@");
+  return {
+    stream: "marketing", topic: null, class: "marketing", recipient: "0".repeat(32), ...given,
+    address: { local: address.slice(0, at), domain: address.slice(at + 1) },
+  };
+}
+
+export function context(given: Entries = {}): Entries {
+  const suppressions: unknown[] = [];
+  const ctx = {
+    now: Date.now(), path: "", ignored: 0, unrecognized: 0, keepSuppressions: false, suppressions,
+    feedback: null as string | null,
+    suppress: (suppression: unknown): void => void suppressions.push(suppression),
+    ...given,
+    link: {
+      outcome: "page", tenant: "demo", stream: "marketing", topic: "news", topics: [],
+      recipient: "0".repeat(32), stillStopped: false, undoToken: "",
+      suppress: (scope: unknown, reason = "unsubscribe"): void =>
+        void suppressions.push({ scope, reason }),
+      attachFeedback(text: string): boolean {
+        const length = natives.encode(text).byteLength;
+        if (length === 0 || length > 1024) return false;
+        ctx.feedback = text;
+        return true;
+      },
+      ...given.link as Entries | undefined,
+    },
+  };
+  return ctx;
+}
+
+natives.bind = (): Dispatch => async (request) => {
+  const number = new DataView(request).getUint32(44, true);
+  if (number > 0) await tests[number - 1][1]();
+  return natives.encode(number > 0 ? "" : tests.map(([name]) => name).join("\n"));
+};

@@ -1,0 +1,140 @@
+/* The few functions that the library in library/ cannot write in JavaScript, or not fast enough:
+ * UTF-8, the log, time zone rules and random numbers.
+ */
+#include <stdlib.h>
+
+#include "engine.h"
+
+__attribute__((import_module("quell1"), import_name("log"))) int host_log(int, const char *, int);
+
+/* The table of Sources/FunctionKit/ZoneTable.swift: on each line a rule, then its zones. */
+static const char zones[] = {
+#embed "zones.txt"
+    , 0};
+
+#define NATIVE(name) \
+    static JSValue name(JSContext *context, JSValueConst self, int count, JSValueConst *arguments)
+
+/* Length of the valid UTF-8 sequence at `bytes`, or minus the length of the invalid one. */
+static int sequence(const uint8_t *bytes, size_t left) {
+    uint8_t first = bytes[0];
+    if (first < 0x80) return 1;
+    if (first < 0xc2 || first > 0xf4) return -1;
+    int length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+    uint8_t low = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
+    uint8_t high = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
+    for (int at = 1; at < length; at++, low = 0x80, high = 0xbf) {
+        if ((size_t)at >= left || bytes[at] < low || bytes[at] > high) return -at;
+    }
+    return length;
+}
+
+/* decode(bytes, fatal): invalid sequences become U+FFFD, or throw. */
+NATIVE(decode) {
+    size_t offset, length, total;
+    JSValue buffer = JS_GetTypedArrayBuffer(context, arguments[0], &offset, &length, NULL);
+    if (JS_IsException(buffer)) return buffer;
+    const uint8_t *bytes = JS_GetArrayBuffer(context, &total, buffer);
+    JS_FreeValue(context, buffer);
+    if (!bytes) return JS_EXCEPTION;
+    bytes += offset;
+    size_t invalid = 0;
+    for (size_t at = 0; at < length;) {
+        int step = sequence(bytes + at, length - at);
+        invalid += step < 0;
+        at += abs(step);
+    }
+    if (invalid == 0) return JS_NewStringLen(context, (const char *)bytes, length);
+    if (JS_ToBool(context, arguments[1])) return JS_ThrowTypeError(context, "invalid UTF-8");
+    char *repaired = js_malloc(context, length + 2 * invalid), *end = repaired;
+    if (!repaired) return JS_EXCEPTION;
+    for (size_t at = 0; at < length;) {
+        int step = sequence(bytes + at, length - at);
+        memcpy(end, step < 0 ? (const void *)"\xef\xbf\xbd" : bytes + at, step < 0 ? 3 : step);
+        end += step < 0 ? 3 : step;
+        at += abs(step);
+    }
+    JSValue text = JS_NewStringLen(context, repaired, end - repaired);
+    js_free(context, repaired);
+    return text;
+}
+
+/* encode(text): an ArrayBuffer of UTF-8, with U+FFFD for each unpaired surrogate. */
+NATIVE(encode) {
+    size_t length;
+    const char *text = JS_ToCStringLen(context, &length, arguments[0]);
+    if (!text) return JS_EXCEPTION;
+    JSValue buffer = JS_NewArrayBufferCopy(context, (const uint8_t *)text, length);
+    JS_FreeCString(context, text);
+    if (JS_IsException(buffer)) return buffer;
+    uint8_t *bytes = JS_GetArrayBuffer(context, &length, buffer);
+    for (size_t at = 0; at + 2 < length; at++) {
+        if (bytes[at] == 0xed && bytes[at + 1] >= 0xa0) memcpy(bytes + at, "\xef\xbf\xbd", 3);
+    }
+    return buffer;
+}
+
+/* log(level, text). The host traps a guest that goes on after a refusal, so this stops at one. */
+NATIVE(write_log) {
+    if (!call.may_log) return JS_UNDEFINED;
+    size_t length;
+    const char *text = JS_ToCStringLen(context, &length, arguments[1]);
+    if (!text) return JS_EXCEPTION;
+    /* The host keeps this much of a line, and reads only memory that an instance starts with. */
+    static char line[256];
+    if (length > sizeof line) {
+        for (length = sizeof line; (text[length] & 0xc0) == 0x80;) length--;
+    }
+    memcpy(line, text, length);
+    if (host_log(JS_VALUE_GET_INT(arguments[0]), line, length) != 0) call.may_log = false;
+    JS_FreeCString(context, text);
+    return JS_UNDEFINED;
+}
+
+/* zoneRule(name): the numbers of the zone's rule as text, or undefined. */
+NATIVE(zone_rule) {
+    size_t length;
+    const char *name = JS_ToCStringLen(context, &length, arguments[0]);
+    if (!name) return JS_EXCEPTION;
+    JSValue rule = JS_UNDEFINED;
+    for (const char *word = zones, *line = zones; *word;) {
+        size_t width = strcspn(word, " \n");
+        if (word != line && width == length && memcmp(word, name, length) == 0) {
+            rule = JS_NewStringLen(context, line, strcspn(line, " "));
+            break;
+        }
+        word += width + 1;
+        if (word[-1] == '\n') line = word;
+    }
+    JS_FreeCString(context, name);
+    return rule;
+}
+
+/* Math.random: SplitMix64, seeded with an FNV-1a hash of the request. A generator that was seeded
+ * in the image would return the same numbers in every call. */
+NATIVE(next_random) {
+    if (call.random == 0) {
+        call.random = 0xcbf29ce484222325;
+        for (uint32_t at = 0; at < call.request_bytes; at++) {
+            call.random = (call.random ^ call.request[at]) * 0x100000001b3;
+        }
+    }
+    uint64_t bits = call.random += 0x9e3779b97f4a7c15;
+    bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
+    bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
+    return JS_NewFloat64(context, ((bits ^ bits >> 31) >> 11) * 0x1p-53);
+}
+
+JSValue make_natives(JSContext *context) {
+    static const struct {
+        const char *name;
+        JSCFunction *function;
+    } all[] = {{"decode", decode}, {"encode", encode}, {"log", write_log},
+               {"zoneRule", zone_rule}, {"random", next_random}};
+    JSValue natives = JS_NewObject(context);
+    for (size_t at = 0; at < sizeof all / sizeof all[0]; at++) {
+        JSValue function = JS_NewCFunction(context, all[at].function, all[at].name, 2);
+        JS_SetPropertyStr(context, natives, all[at].name, function);
+    }
+    return natives;
+}

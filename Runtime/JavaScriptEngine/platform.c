@@ -1,0 +1,104 @@
+/* What QuickJS needs from an operating system: a heap, and a clock.
+ *
+ * The clock shows the time of the request, and 0 while the top level is evaluated. Local time is
+ * UTC. Nothing here imports from the host, so all nodes build the same memory image.
+ */
+#include <errno.h>
+#include <malloc.h>
+#include <stdlib.h>
+#include <sys/time.h>
+#include <time.h>
+
+#include "engine.h"
+
+extern uint8_t __heap_end;
+
+/* Set while loading: the host copies every non-zero byte of the image before each call. */
+bool wipes_freed_memory;
+uintptr_t heap_peak;
+static JSMallocState *accounts;
+
+/* Memory grows only when the heap needs it, because the host resets all of it before each call.
+ * The host's limit makes growth fail beyond `memory_pages`. After a reset, the memory may already
+ * be larger than `end`. */
+void *sbrk(intptr_t bytes) {
+    static uintptr_t end = (uintptr_t)&__heap_end;
+    size_t present = __builtin_wasm_memory_size(0), wanted = (end + bytes + 0xffff) >> 16;
+    if (bytes < 0 || (wanted > present && __builtin_wasm_memory_grow(0, wanted - present) == -1u)) {
+        errno = ENOMEM;
+        return (void *)-1;
+    }
+    end += bytes;
+    return (void *)(end - bytes);
+}
+
+static void *counted(JSMallocState *state, void *block) {
+    if (!block) {
+        call.ran_out_of_memory = true;
+        return NULL;
+    }
+    size_t bytes = malloc_usable_size(block);
+    state->malloc_count++;
+    state->malloc_size += bytes + sizeof(size_t);
+    if ((uintptr_t)block + bytes > heap_peak) heap_peak = (uintptr_t)block + bytes;
+    return block;
+}
+
+static void *allocate(JSMallocState *state, size_t bytes) {
+    accounts = state;
+    return counted(state, malloc(bytes));
+}
+
+static void release(JSMallocState *state, void *block) {
+    if (!block) return;
+    size_t bytes = malloc_usable_size(block);
+    state->malloc_count--;
+    state->malloc_size -= bytes + sizeof(size_t);
+    if (wipes_freed_memory) explicit_bzero(block, bytes);
+    free(block);
+}
+
+static void *resize(JSMallocState *state, void *block, size_t bytes) {
+    if (bytes == 0) {
+        release(state, block);
+        return NULL;
+    }
+    if (!block) return allocate(state, bytes);
+    size_t before = malloc_usable_size(block);
+    if (wipes_freed_memory && bytes > before) {
+        void *larger = allocate(state, bytes);
+        if (!larger) return NULL;
+        memcpy(larger, block, before);
+        release(state, block);
+        return larger;
+    }
+    void *moved = realloc(block, bytes);
+    if (moved) {
+        state->malloc_count--;
+        state->malloc_size -= before + sizeof(size_t);
+    }
+    return counted(state, moved);
+}
+
+static size_t usable(const void *block) { return malloc_usable_size((void *)block); }
+
+const JSMallocFunctions allocator = {allocate, release, resize, usable};
+
+size_t heap_used(void) { return accounts->malloc_size; }
+
+int gettimeofday(struct timeval *time, void *zone) {
+    (void)zone;
+    *time = (struct timeval){call.now_millis / 1000, call.now_millis % 1000 * 1000};
+    return 0;
+}
+
+struct tm *localtime_r(const time_t *time, struct tm *parts) { return gmtime_r(time, parts); }
+
+/* The WASI calls that libc links in. QuickJS reaches them only to print debugging output. */
+#define UNSUPPORTED(name, ...) \
+    int32_t __imported_wasi_snapshot_preview1_##name(__VA_ARGS__) { return ENOSYS; }
+UNSUPPORTED(clock_time_get, int32_t clock, int64_t precision, int32_t result)
+UNSUPPORTED(fd_close, int32_t file)
+UNSUPPORTED(fd_fdstat_get, int32_t file, int32_t result)
+UNSUPPORTED(fd_seek, int32_t file, int64_t offset, int32_t whence, int32_t result)
+UNSUPPORTED(fd_write, int32_t file, int32_t parts, int32_t count, int32_t result)

@@ -1,0 +1,268 @@
+// Types of Quell's JavaScript API, level 1. `quell fn new` copies this file into each project.
+// Use it with "lib": ["es2022"] and without "dom", so that the compiler rejects what is missing.
+
+declare module "quell" {
+  /** A message that Quell would otherwise allow. */
+  export interface Message {
+    readonly stream: string | null;
+    /** Null if the check names no topic. */
+    readonly topic: string | null;
+    readonly class: "marketing" | "transactional";
+    /** The recipient hash, as 32 hexadecimal digits. */
+    readonly recipient: string;
+    /** In lower case. Throws unless function.yaml has `sees: [address]`. */
+    readonly address: { readonly local: string; readonly domain: string };
+  }
+
+  /** `notBefore` is a Date or Unix milliseconds. `atMost` needs `state` in function.yaml. */
+  export type Verdict = "allow" | "deny" | { notBefore: Date | number } | { atMost: number };
+
+  export type Reason =
+    | "unsubscribe" | "complaint" | "hard_bounce" | "soft_bounce" | "manual" | "import" | "legal"
+    | "erasure" | "pause";
+
+  /** The `variables` and `secrets` of function.yaml. A secret that is not set is undefined. */
+  export type Env = Readonly<Record<string, string | undefined>>;
+
+  export interface CheckContext {
+    /** The time of the request in Unix milliseconds; `Date.now()` returns the same. */
+    readonly now: number;
+  }
+
+  export interface Suppression {
+    address: string;
+    reason: Reason;
+    /** Without a stream, the suppression covers all mail of the tenant. */
+    stream?: string;
+    topic?: string;
+    /** When the event happened. The default is now. */
+    at?: Date | number;
+    /** Skip it if the recipient has, or once had, a suppression that does not expire. */
+    unlessKnown?: boolean;
+  }
+
+  export interface Context extends CheckContext {
+    /** The path after /f/NAME/ or the custom route, still percent-encoded. */
+    readonly path: string;
+    /** Exists only in functions of kind unsubscribe and preferences. */
+    readonly link: Link;
+    /** Kind http: stores a suppression if the response has a 2xx status. */
+    suppress(suppression: Suppression): void;
+    /** Set this to store the suppressions whatever the status is. */
+    keepSuppressions: boolean;
+    /** Events that needed no action, and events that were not understood, for metrics. */
+    ignored: number;
+    unrecognized: number;
+  }
+
+  /** What the node did before it called the handler. */
+  export type Outcome =
+    | "page" | "one-click" | "confirmed" | "confirmed-all" | "chosen" | "form" | "undone"
+    | "undo-refused" | "bad-token";
+
+  export interface Link {
+    readonly outcome: Outcome;
+    readonly tenant: string;
+    readonly stream: string | null;
+    readonly topic: string | null;
+    readonly recipient: string | null;
+    /** Kind preferences: the topics of the link's stream. */
+    readonly topics: string[];
+    /** After an undo: another suppression may still stop the mail. */
+    readonly stillStopped: boolean;
+    /** The value for a form field named `undo`. */
+    readonly undoToken: Html;
+    /** Widens the opt-out that this request made. */
+    suppress(scope: "all" | "stream" | { topic: string }, reason?: Reason): void;
+    /** Needs `capabilities: {forms: true}`. False if the text is empty or over 1,024 bytes. */
+    attachFeedback(text: string): boolean;
+  }
+
+  /** An entry of the change feed. */
+  export interface Change {
+    readonly cursor: string;
+    readonly person: string;
+    readonly ref?: string | null;
+    /** `*` stands for all streams or topics. */
+    readonly stream: string | null;
+    readonly topic: string | null;
+    readonly reason: string;
+    readonly suppressed: boolean;
+    readonly since?: string | null;
+    readonly until?: string | null;
+    readonly source?: string | null;
+    readonly feedback?: string;
+  }
+
+  /** A request to the host that `quell forward --to` names. */
+  export interface Delivery {
+    /** The default is POST. */
+    method?: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
+    /** Appended to the path of --to; starts with / or ?. */
+    path?: string;
+    headers?: HeadersInit;
+    /** Sent as JSON. Give either this or `body`. */
+    json?: unknown;
+    body?: BodyInit;
+    /** Statuses besides 2xx that count as delivered. */
+    accept?: number[];
+  }
+
+  type Awaitable<Value> = Value | Promise<Value>;
+  export type Deliveries = Delivery | Request | (Delivery | Request)[] | null;
+
+  /** The default export. The `kind` in function.yaml decides which method Quell calls. */
+  export interface Handlers {
+    check?(message: Message, ctx: CheckContext): Awaitable<Verdict>;
+    fetch?(request: Request, env: Env, ctx: Context): Awaitable<Response>;
+    /** Return null to skip the change. */
+    forward?(change: Change, env: Env): Awaitable<Deliveries>;
+  }
+
+  /** Text that `html` does not escape again. As a body, it sets the content type text/html. */
+  class Html {
+    private constructor();
+    private readonly text: string;
+    toString(): string;
+  }
+
+  /** Escapes each value. Arrays are joined; null, undefined and false are left out. */
+  export const html: {
+    (parts: TemplateStringsArray, ...values: unknown[]): Html;
+    /** Marks trusted text as HTML. */
+    raw(text: string): Html;
+  };
+
+  export class TimeZone {
+    /** Throws a RangeError for an unknown IANA name. */
+    constructor(name: string);
+    readonly name: string;
+    /** Minutes ahead of UTC. */
+    offset(time?: Date | number): number;
+    /** The local time. January is month 1, and Sunday is weekday 0. */
+    clock(time?: Date | number): {
+      year: number; month: number; day: number; weekday: number; hour: number; minute: number;
+    };
+    /** When the local clock next shows this time. */
+    next(hour: number, minute?: number, after?: Date | number): Date;
+  }
+}
+
+declare module "quell:test" {
+  import type { Context, Link, Message } from "quell";
+
+  export function test(name: string, body: () => unknown): void;
+
+  export const assert: {
+    ok(value: unknown, message?: string): void;
+    equal(actual: unknown, expected: unknown): void;
+    deepEqual(actual: unknown, expected: unknown): void;
+    match(text: string, pattern: RegExp): void;
+    throws(body: () => unknown, pattern?: RegExp): void;
+  };
+
+  /** A marketing message to ada@example.com, with these changes. */
+  export function message(
+    changes?: Partial<Omit<Message, "address">> & { address?: string }): Message;
+
+  /** A context that records what the handler stores. */
+  export function context(changes?: { now?: number; path?: string; link?: Partial<Link> }):
+    Context & { suppressions: unknown[]; feedback: string | null };
+}
+
+type HeadersInit = Iterable<readonly string[]> | Record<string, string>;
+type BodyInit =
+  string | import("quell").Html | URLSearchParams | FormData | ArrayBuffer | ArrayBufferView;
+interface RequestInit { method?: string; headers?: HeadersInit; body?: BodyInit | null }
+interface ResponseInit { status?: number; statusText?: string; headers?: HeadersInit }
+
+declare abstract class QuellFields {
+  append(name: string, value: string): void;
+  set(name: string, value: string): void;
+  delete(name: string, value?: string): void;
+  get(name: string): string | null;
+  getAll(name: string): string[];
+  has(name: string, value?: string): boolean;
+  forEach(body: (value: string, name: string, fields: this) => void): void;
+  entries(): IterableIterator<[string, string]>;
+  keys(): IterableIterator<string>;
+  values(): IterableIterator<string>;
+  [Symbol.iterator](): IterableIterator<[string, string]>;
+}
+
+declare class Headers extends QuellFields {
+  constructor(init?: HeadersInit);
+  getSetCookie(): string[];
+}
+
+declare class FormData extends QuellFields {}
+
+declare class URLSearchParams extends QuellFields {
+  constructor(init?: string | HeadersInit);
+  readonly size: number;
+  sort(): void;
+}
+
+declare class URL {
+  constructor(url: string | URL, base?: string | URL);
+  static canParse(url: string, base?: string): boolean;
+  href: string;
+  protocol: string;
+  username: string;
+  password: string;
+  host: string;
+  hostname: string;
+  port: string;
+  pathname: string;
+  search: string;
+  hash: string;
+  readonly origin: string;
+  readonly searchParams: URLSearchParams;
+  toJSON(): string;
+}
+
+declare abstract class QuellBody {
+  readonly headers: Headers;
+  /** The whole body, not a stream. */
+  readonly body: Uint8Array | null;
+  readonly bodyUsed: boolean;
+  arrayBuffer(): Promise<ArrayBuffer>;
+  bytes(): Promise<Uint8Array>;
+  formData(): Promise<FormData>;
+  json<Value = unknown>(): Promise<Value>;
+  text(): Promise<string>;
+}
+
+declare class Request extends QuellBody {
+  constructor(input: string | URL | Request, init?: RequestInit);
+  readonly method: string;
+  readonly url: string;
+  clone(): Request;
+}
+
+declare class Response extends QuellBody {
+  constructor(body?: BodyInit | null, init?: ResponseInit);
+  static json(value: unknown, init?: ResponseInit): Response;
+  static redirect(url: string | URL, status?: number): Response;
+  readonly ok: boolean;
+  readonly status: number;
+  readonly statusText: string;
+  clone(): Response;
+}
+
+declare class TextEncoder {
+  readonly encoding: string;
+  encode(text?: string): Uint8Array;
+}
+
+declare class TextDecoder {
+  constructor(label?: "utf-8" | "utf8", options?: { fatal?: boolean; ignoreBOM?: boolean });
+  readonly encoding: string;
+  decode(bytes?: ArrayBuffer | ArrayBufferView): string;
+}
+
+declare function atob(base64: string): string;
+declare function btoa(latin1: string): string;
+declare function queueMicrotask(job: () => void): void;
+declare const console: Record<
+  "debug" | "log" | "info" | "warn" | "error", (...values: unknown[]) => void>;
