@@ -67,7 +67,7 @@ public struct DeployerKey: Sendable {
 public struct Artifact: Sendable {
     /// Its rules.
     public private(set) var manifest: Manifest
-    /// Its module.
+    /// Its module, or its JavaScript bundle.
     public let wasm: [UInt8]
     /// What it must answer.
     public let smoke: [SmokeRequest]

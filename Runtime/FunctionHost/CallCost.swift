@@ -28,6 +28,49 @@ enum CallCost {
         } catch { throw .engine("a call failed: \(error.word)") }
     }
 
+    /// Repeats an artifact's first smoke request; throws when any call fails.
+    ///
+    /// - Returns: the nanoseconds of one call, then the resident bytes of this process after a
+    ///   tenth of the calls and after all of them.
+    static func measure(
+        artifact path: String,
+        library: EngineLibrary,
+        cache: String,
+        isolation: Isolation,
+        calls: Int
+    ) throws(LoadError) -> String {
+        let artifact = try Artifact(
+            bytes: Array(FileManager.default.contents(atPath: path) ?? Data())
+        )
+        guard let request = artifact.smoke.first?.request else { throw .smoke("is missing") }
+        let settings = FunctionSettings(
+            program: URL(filePath: "/proc/self/exe").resolvingSymlinksInPath().path(),
+            engineOverride: library.path,
+            modules: nil,
+            cache: cache,
+            cacheKey: [UInt8](repeating: 0, count: 32),
+            loops: 1
+        )
+        let guest = try Guest(try Workshop(settings).version(of: artifact))
+        var response: [UInt8] = []
+        var early = 0
+        let start = now()
+        do throws(CallFailure) {
+            for call in 0..<calls {
+                try guest.call(request, isolation, tenant: 1, into: &response)
+                if call == calls / 10 { early = residentBytes() }
+            }
+        } catch { throw .engine("a call failed: \(guest.exception?.withMessage ?? error.word)") }
+        let nanos = Double(now() - start) / Double(calls)
+        return withExtendedLifetime(guest) { "\(nanos) \(early) \(residentBytes())" }
+    }
+
+    private static func residentBytes() -> Int {
+        let statm = FileManager.default.contents(atPath: "/proc/self/statm") ?? Data()
+        let pages = String(decoding: statm, as: UTF8.self).split(separator: " ").dropFirst().first
+        return (pages.flatMap { Int($0) } ?? 0) * sysconf(Int32(_SC_PAGESIZE))
+    }
+
     private static func loop(
         _ guest: Guest,
         _ request: [UInt8],

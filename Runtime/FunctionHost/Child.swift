@@ -19,12 +19,12 @@ struct Child {
     static let verb = "function-child"
 
     /// Runs a child and waits for it.
-    func run(_ arguments: [String]) throws(LoadError) {
+    func run(_ arguments: [String], millis: Int = Limits.childMillis) throws(LoadError) {
         let words = folder + "/child-\(UInt64.random(in: .min ... .max)).txt"
         defer { unsafe unlink(words) }
         let pid = try start([program, Child.verb] + arguments, words)
         var status: Int32 = 0
-        for _ in 0..<(Limits.childMillis / 5) {
+        for _ in 0..<(millis / 5) {
             let ended = unsafe waitpid(pid, &status, WNOHANG)
             if ended == pid {
                 if status == 0 { return }
@@ -35,7 +35,7 @@ struct Child {
         }
         kill(pid, SIGKILL)
         _ = unsafe waitpid(pid, &status, 0)
-        throw .engine("the child process took over \(Limits.childMillis / 1_000) s")
+        throw .engine("the child process took over \(millis / 1_000) s")
     }
 
     private func lastWords(_ path: String, _ status: Int32) -> String {
@@ -65,9 +65,11 @@ public enum ChildWork {
     ///
     ///     probe LIBRARY PROFILE SLOTS RESERVED-BYTES
     ///     compile LIBRARY PROFILE WASM CODE
+    ///     compile-engine LIBRARY PROFILE WASM CODE
+    ///     script-cost LIBRARY wide ARTIFACT CACHE ISOLATION CALLS
     ///     cost LIBRARY wide WASM REQUEST ISOLATION MILLISECONDS
     ///
-    /// - Returns: what the work says; nothing but `cost` has anything to say.
+    /// - Returns: what the work says; only the two measurements say anything.
     public static func run(_ words: [String]) throws(LoadError) -> String? {
         guard words.count >= 3, let profile = Profile(rawValue: words[2]),
             let library = EngineLibrary.find(executable: "/", override: words[1])
@@ -80,8 +82,19 @@ public enum ChildWork {
             try reserve(bytes)
             try library.load()
             try EngineProbe.run(profile, slots: slots)
-        case ("compile", 5):
-            limit()
+        case ("script-cost", 7):
+            guard let isolation = Isolation(rawValue: words[5]), let calls = Int(words[6]),
+                calls > 0
+            else { throw .engine("invalid isolation mode or number of calls") }
+            return try CallCost.measure(
+                artifact: words[3],
+                library: library,
+                cache: words[4],
+                isolation: isolation,
+                calls: calls
+            )
+        case ("compile", 5), ("compile-engine", 5):
+            limit(words[0] == "compile" ? Limits.compileSeconds : Limits.engineCompileSeconds)
             try library.load()
             try compile(from: words[3], to: words[4], profile)
         case ("cost", 7):
@@ -108,8 +121,8 @@ public enum ChildWork {
         }
     }
 
-    private static func limit() {
-        var seconds = rlimit(rlim_cur: Limits.compileSeconds, rlim_max: Limits.compileSeconds)
+    private static func limit(_ most: UInt) {
+        var seconds = rlimit(rlim_cur: most, rlim_max: most)
         var address = rlimit(
             rlim_cur: Limits.compileAddressBytes,
             rlim_max: Limits.compileAddressBytes

@@ -68,7 +68,8 @@ struct CodeCache {
 
     /// Keeps code; a disk that refuses costs the next start a compiling, nothing else.
     func keep(_ code: [UInt8], of digest: String) -> Bool {
-        let temporary = path(digest) + ".tmp"
+        // Several commands may share the folder.
+        let temporary = path(digest) + ".\(getpid()).tmp"
         let descriptor = unsafe open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { return false }
         let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)

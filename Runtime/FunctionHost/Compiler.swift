@@ -50,9 +50,12 @@ public enum Compiler {
 public final class CompiledModule: Sendable {
     let engine: Engine
     let shared: Shared
+    /// Whether this is the JavaScript engine that ships with Quell.
+    let runsScripts: Bool
 
-    /// - Parameter code: what `Compiler.compile` made on this machine; never bytes from elsewhere.
-    public init(code: [UInt8], _ engine: Engine) throws(LoadError) {
+    /// Loads what `Compiler.compile` made on this machine; never bytes from elsewhere.
+    public init(code: [UInt8], _ engine: Engine, runsScripts: Bool = false) throws(LoadError) {
+        self.runsScripts = runsScripts
         var module: OpaquePointer?
         let failed = unsafe code.withUnsafeBufferPointer { bytes in
             unsafe wasmtime_module_deserialize(

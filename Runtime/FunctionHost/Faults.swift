@@ -15,6 +15,8 @@ public struct Fault: Sendable {
     /// Bytes from the module's begin to where the call was, the innermost function first; empty
     /// where the function itself came to an end.
     public let places: [Int]
+    /// For a script's exception, its type, file and line; never its message.
+    public let detail: String?
     /// How often.
     public fileprivate(set) var count = 1
     /// When first, in milliseconds since 1970.
@@ -35,11 +37,15 @@ public final class FaultBook: Sendable {
     func note(
         _ failure: CallFailure,
         _ places: [Int],
+        _ detail: String?,
         _ request: @autoclosure () -> String,
         at millis: UInt64
     ) {
         kept.withLock { faults in
-            if let at = faults.firstIndex(where: { $0.failure == failure && $0.places == places }) {
+            let same = faults.firstIndex {
+                $0.failure == failure && $0.places == places && $0.detail == detail
+            }
+            if let at = same {
                 faults[at].count += 1
                 faults[at].lastMillis = millis
                 return
@@ -52,6 +58,7 @@ public final class FaultBook: Sendable {
                 Fault(
                     failure: failure,
                     places: places,
+                    detail: detail,
                     firstMillis: millis,
                     lastMillis: millis,
                     request: request()

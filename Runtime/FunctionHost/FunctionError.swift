@@ -20,6 +20,8 @@ public enum LoadError: Error, Equatable, CustomStringConvertible {
     case untrusted(String)
     /// It fails one of its own smoke requests.
     case smoke(String)
+    /// Its JavaScript cannot be loaded.
+    case script(String)
 
     /// One line.
     public var description: String {
@@ -31,7 +33,7 @@ public enum LoadError: Error, Equatable, CustomStringConvertible {
         case .wrongABI(let why): "does not conform to ABI 1: \(why)"
         case .forbidden(let why): "not permitted: \(why)"
         case .artifact(let why): "not an artifact: \(why)"
-        case .untrusted(let why): why
+        case .untrusted(let why), .script(let why): why
         case .smoke(let why): "smoke request \(why)"
         }
     }

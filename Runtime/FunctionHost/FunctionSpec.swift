@@ -176,6 +176,14 @@ struct CallLimits: Sendable {
         deadlineTicks = UInt64(spec.deadlineMillis) / Limits.tickMillis + 1
     }
 
+    /// The same limits with another deadline.
+    func lasting(millis: Int) -> CallLimits {
+        var longer = self
+        longer.deadlineNanos = UInt64(millis) * 1_000_000
+        longer.deadlineTicks = UInt64(millis) / Limits.tickMillis + 1
+        return longer
+    }
+
     /// The limits for one request. A large batch gets the deadline once for each part of it.
     func scaled(toRequestBytes bytes: Int) -> CallLimits {
         let parts = UInt64(max(bytes - 1, 0) / Limits.deadlineRequestBytes + 1)

@@ -51,6 +51,11 @@ public final class FunctionVersion: Sendable {
     public let faults = FaultBook()
     let module: CompiledModule
     let window: Window
+    /// The loaded script; nil for a WebAssembly module.
+    let script: Script?
+
+    /// SHA-256 of a script's memory image, which is the same on all nodes of one release.
+    package var imageDigest: String? { script?.digest }
 
     /// Makes a version of a module that `ModuleScan` let pass, by asking it for its ABI.
     convenience init(
@@ -70,9 +75,11 @@ public final class FunctionVersion: Sendable {
         methods: [FunctionMethod],
         failure: FailurePolicy,
         file: [UInt8] = [],
-        grants: Grants = Grants()
+        grants: Grants = Grants(),
+        script: Script? = nil
     ) throws(LoadError) {
         self.file = file
+        self.script = script
         self.grants = grants
         self.smoke = smoke
         self.methods = methods
@@ -80,6 +87,10 @@ public final class FunctionVersion: Sendable {
         self.module = module
         self.spec = spec
         self.digest = digest
+        if let script {
+            window = script.window
+            return
+        }
         let linkage = try Linkage(module, spec, LogRing())
         let (abi, memory, address) = try FunctionVersion.ask(linkage, spec)
         guard abi == Abi.version else {

@@ -6,6 +6,9 @@
 //     warm     the same instance, put back only when the call before was another tenant's, or
 //              nobody's
 //
+// A script starts from the image that its top level left, and `strict` is served by `reset`: a
+// fresh instance of the JavaScript engine costs ten times as much and has the same content.
+//
 // After any failure the instance is thrown away: a trap leaves half of a call behind.
 
 import CWasmtime
@@ -26,12 +29,18 @@ import FunctionKit
     private var image = MemoryImage([])
     private var residentCalls = 0
     private var lastTenant: UInt64 = 0
+    private let isScript: Bool
+    /// What a script threw in the latest call that failed; nil if that call ended otherwise.
+    private(set) var exception: ScriptException?
 
     /// Links the version for this thread, and makes the instance that calls share.
-    init(_ version: FunctionVersion) throws(LoadError) {
+    init(_ version: FunctionVersion, deadlineMillis: Int? = nil) throws(LoadError) {
         self.version = version
         kind = Int32(version.spec.kind.rawValue)
-        limits = CallLimits(version.spec)
+        let usual = CallLimits(version.spec)
+        limits = deadlineMillis.map(usual.lasting) ?? usual
+        isScript = version.script != nil
+        if let script = version.script { image = script.image }
         window = version.window
         // The scan has looked for what outlives a call only where calls were to share.
         mayShare = version.spec.isolation != .strict
@@ -62,13 +71,13 @@ import FunctionKit
     ) throws(CallFailure) {
         guard request.count <= requestBytesMost else { throw .unavailable }
         calls.bump()
-        if isolation == .strict || !mayShare {
+        if isolation == .strict || !mayShare, !isScript {
             let instance = try Instance(linkage, limits)
             try run(instance, request, into: &response)
             return
         }
         let instance = try taken()
-        let isShared = isolation == .warm && tenant != 0 && tenant == lastTenant
+        let isShared = isolation == .warm && mayShare && tenant != 0 && tenant == lastTenant
         if residentCalls > 0, !isShared { instance.restore(image) }
         lastTenant = tenant
         residentCalls += 1
@@ -82,6 +91,7 @@ import FunctionKit
         var response: [UInt8] = []
         do throws(CallFailure) {
             let instance = try Instance(linkage, limits)
+            if isScript { try instance.start(from: image) }
             try run(instance, request, into: &response)
             let place = Int(try instance.number("quell_io", limits))
             let image = instance.image()
@@ -91,14 +101,20 @@ import FunctionKit
         } catch { return nil }
     }
 
-    /// Where the latest call that failed was.
-    var places: [Int] { linkage.host.places }
+    /// Where the latest call that failed was. Places in the JavaScript engine help no author.
+    var places: [Int] { isScript ? [] : linkage.host.places }
+
+    /// A failure of the latest call in words; a script's exception with its file and line.
+    package func words(for failure: CallFailure) -> String {
+        (failure == exception?.failure ? exception?.summary : nil) ?? failure.word
+    }
 
     /// Keeps a failure for whoever wrote the function, unless it is the node's.
     func note(_ failure: CallFailure, _ request: @autoclosure () -> String, at millis: UInt64) {
         guard failure != .unavailable else { return }
         let hasPlace = failure != .badResponse
-        version.faults.note(failure, hasPlace ? places : [], request(), at: millis)
+        let detail = hasPlace ? exception?.summary : nil
+        version.faults.note(failure, hasPlace ? places : [], detail, request(), at: millis)
     }
 
     /// Does something of which nothing gets into the function's log.
@@ -121,7 +137,13 @@ import FunctionKit
         into response: inout [UInt8]
     ) throws(CallFailure) {
         let limits = limits.scaled(toRequestBytes: request.count)
-        unsafe try instance.call(kind, request, window, limits, values, into: &response)
+        do throws(CallFailure) {
+            unsafe try instance.call(kind, request, window, limits, values, into: &response)
+        } catch {
+            let threw = unsafe error == .badResponse && values[0].i32 == Script.threw
+            exception = threw ? version.script?.exception(in: instance) : nil
+            throw exception?.failure ?? error
+        }
     }
 
     /// The shared instance, out of its place, so that a failure cannot put it back.
@@ -129,6 +151,7 @@ import FunctionKit
         if let instance = resident.take() { return instance }
         let instance = try Instance(linkage, limits)
         if image.bytesCount == 0 { image = MemoryImage(instance.image()) }
+        if isScript { try instance.start(from: image) }
         residentCalls = 0
         return instance
     }

@@ -5,19 +5,25 @@
 // once.
 
 import CWasmtime
+import Glibc
 
 /// What a memory held, without its zeros, which are nearly all of it and mostly still there.
 struct MemoryImage {
-    private static let blockBytes = 256
+    /// What `quell_clear_memory` looks at in one step.
+    private static let blockBytes = 512
 
     let bytesCount: Int
     private(set) var parts: [(place: Int, bytes: [UInt8])] = []
 
     init(_ memory: [UInt8]) {
         bytesCount = memory.count
+        let zeros = [UInt8](repeating: 0, count: MemoryImage.blockBytes)
         for place in stride(from: 0, to: memory.count, by: MemoryImage.blockBytes) {
             let block = memory[place...].prefix(MemoryImage.blockBytes)
-            guard block.contains(where: { $0 != 0 }) else { continue }
+            let isZero = unsafe block.withUnsafeBytes { bytes in
+                unsafe bytes.baseAddress.map { unsafe memcmp($0, zeros, bytes.count) == 0 } ?? true
+            }
+            if isZero { continue }
             if parts.last.map({ $0.place + $0.bytes.count }) != place { parts.append((place, [])) }
             parts[parts.count - 1].bytes += block
         }
@@ -31,7 +37,8 @@ struct MemoryImage {
     private let instance: wasmtime_instance_t
     private let entry: wasmtime_func_t
     private let base: UnsafeMutablePointer<UInt8>
-    private let bytesCount: Int
+    private let firstBytesCount: Int
+    private let growing: wasmtime_memory_t?
     private let host: HostContext
 
     /// Instantiates; `.unavailable` when the pool is empty.
@@ -60,7 +67,8 @@ struct MemoryImage {
                 unsafe wasmtime_instance_export_get(context, &instance, "quell_handle", 12, &found),
                 unsafe found.kind == UInt8(QUELL_EXTERN_FUNC)
             else { throw .unavailable }
-            bytesCount = unsafe wasmtime_memory_data_size(context, &memory)
+            firstBytesCount = unsafe wasmtime_memory_data_size(context, &memory)
+            growing = linkage.module.runsScripts ? memory : nil
             unsafe entry = unsafe found.of.func
             unsafe self.base = unsafe base
             self.instance = instance
@@ -75,18 +83,54 @@ struct MemoryImage {
 
     deinit { unsafe wasmtime_store_delete(store) }
 
+    /// The size of the memory now. Only the JavaScript engine's can grow.
+    private var bytesCount: Int {
+        guard var memory = growing else { return firstBytesCount }
+        return unsafe wasmtime_memory_data_size(context, &memory)
+    }
+
+    /// Gives a new instance of the JavaScript engine the memory of a loaded script.
+    func start(from image: MemoryImage) throws(CallFailure) {
+        guard var memory = growing else { throw .unavailable }
+        var before: UInt64 = 0
+        let pages = UInt64(max(image.bytesCount - bytesCount, 0) / 65_536)
+        if let failed = unsafe wasmtime_memory_grow(context, &memory, pages, &before) {
+            unsafe wasmtime_error_delete(failed)
+            throw .unavailable
+        }
+        restore(image)
+    }
+
+    /// A copy of a part of the memory; shorter or empty where the memory ends.
+    func bytes(at place: Int, most: Int) -> [UInt8] {
+        guard place >= 0, place < bytesCount else { return [] }
+        let count = min(most, bytesCount - place)
+        return unsafe Array(UnsafeBufferPointer(start: base + place, count: count))
+    }
+
+    /// Copies bytes into the memory; false if they do not fit there.
+    func write(_ bytes: ArraySlice<UInt8>, at place: Int) -> Bool {
+        guard place >= 0, place <= bytesCount - bytes.count else { return false }
+        unsafe (base + place).update(from: Array(bytes), count: bytes.count)
+        return true
+    }
+
     /// A copy of the whole memory.
     func image() -> [UInt8] {
         unsafe Array(UnsafeBufferPointer(start: base, count: bytesCount))
     }
 
-    /// Puts back a copy; an instance of the same module, so of the same size.
+    /// Puts back a copy, and clears whatever the memory has grown by since.
     func restore(_ image: MemoryImage) {
-        precondition(image.bytesCount == bytesCount, "one module has one size")
-        unsafe quell_clear_memory(base, bytesCount)
+        let bytesCount = bytesCount
+        precondition(image.bytesCount <= bytesCount, "the image is of another module")
+        var end = 0
         for (place, bytes) in image.parts {
+            unsafe quell_clear_memory(base + end, place - end)
             unsafe (base + place).update(from: bytes, count: bytes.count)
+            end = place + bytes.count
         }
+        unsafe quell_clear_memory(base + end, bytesCount - end)
     }
 
     /// One request through the window.
@@ -126,8 +170,12 @@ struct MemoryImage {
         }
     }
 
-    /// Calls an export without parameters; only while a version is made.
-    func number(_ name: StaticString, _ limits: CallLimits) throws(CallFailure) -> Int32 {
+    /// Calls an export; only while a version is made.
+    func number(
+        _ name: StaticString,
+        _ limits: CallLimits,
+        _ arguments: [Int32] = []
+    ) throws(CallFailure) -> Int32 {
         var instance = instance
         var found = unsafe wasmtime_extern_t()
         let isFound = name.withUTF8Buffer { text in
@@ -143,9 +191,11 @@ struct MemoryImage {
         }
         guard isFound, unsafe found.kind == UInt8(QUELL_EXTERN_FUNC) else { throw .unavailable }
         var function = unsafe found.of.func
-        var value = wasmtime_val_raw_t()
-        unsafe try enter(&function, limits, &value, 1)
-        return unsafe value.i32
+        let count = max(arguments.count, 1)
+        var values = [wasmtime_val_raw_t](repeating: wasmtime_val_raw_t(), count: count)
+        for at in arguments.indices { unsafe values[at].i64 = Int64(arguments[at]) }
+        unsafe try enter(&function, limits, &values, count)
+        return unsafe values[0].i32
     }
 
     private func enter(
@@ -154,7 +204,7 @@ struct MemoryImage {
         _ values: UnsafeMutablePointer<wasmtime_val_raw_t>,
         _ count: Int
     ) throws(CallFailure) {
-        unsafe host.begin(base, bytesCount, limits)
+        unsafe host.begin(base, firstBytesCount, limits)
         unsafe wasmtime_context_set_epoch_deadline(context, limits.deadlineTicks)
         var trap: OpaquePointer?
         let failed = unsafe wasmtime_func_call_unchecked(context, &function, values, count, &trap)

@@ -21,8 +21,9 @@ enum Limits {
     static let residentBytes = 131_072
     /// Elements of a module's tables: one an indirect callee, 15 in the largest of ours.
     static let tableElementsCount = 1_024
-    /// Bytes of native stack that a call may use; a serving loop's thread has 4 MiB.
-    static let nativeStackBytes = 262_144
+    /// Bytes of native stack that a call may use; a serving loop's thread has 4 MiB. The JavaScript
+    /// engine must reach its own limit first, so that it can name the line.
+    static let nativeStackBytes = 1_048_576
     /// Slots of the pool for each serving loop: two functions, a resident and a fresh instance of
     /// each, before and after a switch of version; and the resident ones of deployed functions.
     static let slotsPerLoopCount = 8 + 2 * functionsCount
@@ -50,6 +51,18 @@ enum Limits {
     static let deadlineRequestBytes: Int = 1_081_344
     /// Seconds of processor time of a compiling child: 80 KB take 0.1 s.
     static let compileSeconds: UInt = 5
+    /// The same for the JavaScript engine, which takes 1.5 s on a fast processor.
+    static let engineCompileSeconds: UInt = 60
+    /// Milliseconds that this child gets in all; a small node shares its processor with it.
+    static let engineChildMillis = 120_000
+    /// Milliseconds for a script's top level, and for one of its tests. Loading takes 5 to 50 ms.
+    static let scriptLoadMillis = 500
+    /// Bytes of the engine's description of an exception (engine.c).
+    static let scriptReportBytes = 1_024
+    /// Pages that a test file gets on top of the function's, for its own code and test data.
+    static let scriptTestPagesCount = 16
+    /// The time in a test, in Unix milliseconds: the same as in a fixture.
+    static let scriptTestMillis: UInt64 = 1_700_000_000_000
     /// Bytes of address space of a compiling child: the library, its threads' arenas, 80 KB of
     /// wasm.
     static let compileAddressBytes: UInt = 2_147_483_648
@@ -61,8 +74,8 @@ enum Limits {
     static let childMillis = 20_000
     /// Bytes of a child's last words that are kept.
     static let childWordsBytes = 4_096
-    /// Bytes of compiled code: 208 KB for 79 KB of wasm, page-aligned.
-    static let codeBytes = 4_194_304
+    /// Bytes of compiled code: 208 KB for 79 KB of wasm, and some MB for the JavaScript engine.
+    static let codeBytes = 16_777_216
     /// Bytes of the library: 29.7 MB in 51.0.0.
     static let libraryBytes = 67_108_864
     /// Lines of a function's log that are kept, 256 bytes each at most.

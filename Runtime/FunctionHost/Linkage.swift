@@ -111,7 +111,10 @@ import Glibc
         }
         var pre: OpaquePointer?
         do throws(LoadError) {
-            if spec.capabilities.contains(.log) { unsafe try Linkage.define(linker, host) }
+            // The JavaScript engine always imports it, and is told whether it may call it.
+            if spec.capabilities.contains(.log) || module.runsScripts {
+                unsafe try Linkage.define(linker, host)
+            }
             if let failed = unsafe wasmtime_linker_instantiate_pre(
                 linker,
                 module.shared.pointer,

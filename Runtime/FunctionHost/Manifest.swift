@@ -73,6 +73,11 @@ public struct Manifest: Equatable, Sendable {
     public let grants: Grants
     /// What its deployer says of this version; only for people.
     public var message = ""
+    /// The level of the JavaScript API that its bundle needs; 0 for a WebAssembly module.
+    public var javaScriptLevel = 0
+
+    /// The level of the JavaScript API that this release provides.
+    public static let currentJavaScriptLevel = 1
 
     /// Puts rules together.
     public init(
@@ -120,6 +125,10 @@ public struct Manifest: Equatable, Sendable {
             methods.map(\.rawValue).joined(separator: ","), failure.rawValue,
         ]
         var lines = zip(Manifest.members, values).map { "\($0): \($1)\n" } + grants.lines
+        // First of the optional lines, so that an older release names it when it refuses it.
+        if javaScriptLevel > 0 {
+            lines.insert("javascript: \(javaScriptLevel)\n", at: Manifest.members.count)
+        }
         // Only where it says something: what was signed before has no such line.
         if !message.isEmpty { lines.append("message: \(Grants.encoded(message))\n") }
         if spec.stateMinutes > 0 { lines.append("state: \(spec.stateMinutes)\n") }
@@ -136,6 +145,13 @@ public struct Manifest: Equatable, Sendable {
             throw .artifact("its manifest has \(lines.count - 1) members")
         }
         var others = lines[Manifest.members.count...].dropLast()
+        let level = others.first.flatMap { line in
+            line.hasPrefix("javascript: ") ? Int(line.dropFirst(12)) : nil
+        }
+        if level != nil { others.removeFirst() }
+        guard level ?? 0 <= Manifest.currentJavaScriptLevel else {
+            throw .artifact("it needs a newer JavaScript API; upgrade Quell")
+        }
         let state = others.last.flatMap { line in
             line.hasPrefix("state: ") ? Int(line.dropFirst(7)) : nil
         }
@@ -188,6 +204,7 @@ public struct Manifest: Equatable, Sendable {
             grants: try Grants(others)
         )
         self.message = message ?? ""
+        javaScriptLevel = level ?? 0
         guard canonical == bytes else { throw .artifact("its manifest is not in canonical form") }
         try check()
     }
@@ -234,7 +251,7 @@ public struct Manifest: Equatable, Sendable {
 extension Manifest {
     /// Whether it has a limit, a caller or a feature that nodes of release 0.2.0 refuse.
     public var needsFormat4: Bool {
-        spec.memoryPages > Limits.format3MemoryPagesCount
+        javaScriptLevel > 0 || spec.memoryPages > Limits.format3MemoryPagesCount
             || spec.requestBytes > Limits.format3RequestBytes
             || !grants.callers.allSatisfy(\.isInFormat3)
             || grants.sightFlags != 0 || grants.hasForms || kind == .forward

@@ -31,8 +31,10 @@ extension Guest {
     }
 
     /// The same, with the memory that each call takes.
-    public func measuredOutcomes(rounds: Int) -> [SmokeOutcome] {
-        version.smoke.map {
+    ///
+    /// `others` are asked after the version's own requests.
+    public func measuredOutcomes(rounds: Int, others: [SmokeRequest] = []) -> [SmokeOutcome] {
+        (version.smoke + others).map {
             var outcome = outcome($0, rounds)
             if outcome.problem == nil { outcome.peakBytes = peak(of: asked($0)) }
             return outcome
@@ -66,11 +68,24 @@ extension Guest {
         } catch {
             return SmokeOutcome(
                 name: smoke.name,
-                problem: error.word,
+                problem: problem(error),
                 responseBytes: 0,
                 nanoseconds: 0,
                 places: error == .badResponse ? [] : places
             )
+        }
+    }
+
+    /// The word for a failure; for a script, what its author needs to know.
+    private func problem(_ failure: CallFailure) -> String {
+        guard version.script != nil else { return failure.word }
+        switch failure {
+        case .trap, .stack: return exception?.withMessage ?? failure.word
+        case .badResponse where saysTooMuch: return "the response exceeds `response_bytes`"
+        case .badResponse:
+            return "the node would reject this response; check its headers, and `capabilities` "
+                + "and `staged_effects` in function.yaml"
+        default: return failure.word
         }
     }
 
@@ -122,7 +137,8 @@ extension Guest {
         guard let found = word(response), let wanted = word(smoke.expected) else {
             return "other decisions than expected"
         }
-        return "\(found), expected \(wanted)"
+        // Several bytes mean deny.
+        return found == wanted ? nil : "\(found), expected \(wanted)"
     }
 
     /// How many messages a smoke request asks about: as many words come first in its answer.

@@ -4,6 +4,9 @@
 //     module ─► scan ─► code from the cache, else from a child ─► asked for its ABI ─► version
 //     artifact ─► the same, under its manifest ─► its smoke requests ─► version
 //
+// A JavaScript artifact has a bundle in place of a module, which the shipped engine loads
+// (Script.swift). That engine is compiled when the first such artifact arrives.
+//
 // Takes milliseconds with a warm cache and a tenth of a second without, so it has no place on a
 // loop: the start-up, a thread of its own and the command line call it.
 
@@ -11,6 +14,7 @@ import Crypto
 import Foundation
 import FunctionKit
 import Glibc
+import Synchronization
 
 /// The engine of this process, and how to make versions for it.
 public final class Workshop: Sendable {
@@ -18,6 +22,7 @@ public final class Workshop: Sendable {
     private let engine: Engine
     private let cache: CodeCache
     private let settings: FunctionSettings
+    private let javaScript = Mutex<CompiledModule?>(nil)
 
     /// Finds, tries and loads the engine; once a process.
     public init(_ settings: FunctionSettings) throws(LoadError) {
@@ -53,16 +58,48 @@ public final class Workshop: Sendable {
     /// The same, its smoke requests not asked yet.
     public func untried(_ artifact: Artifact) throws(LoadError) -> FunctionVersion {
         let manifest = artifact.manifest
+        let isScript = manifest.javaScriptLevel > 0
+        let module = isScript ? try scriptEngine() : try module(artifact.wasm, manifest.spec)
         return try FunctionVersion(
-            try module(artifact.wasm, manifest.spec),
+            module,
             manifest.spec,
             digest: hexText(artifact.digest),
             smoke: artifact.smoke,
             methods: manifest.methods,
             failure: manifest.failure,
             file: manifest.kind == .forward ? artifact.bytes : [],
-            grants: manifest.grants
+            grants: manifest.grants,
+            script: isScript ? try script(artifact.wasm, module, manifest.spec) : nil
         )
+    }
+
+    private func script(
+        _ bundle: [UInt8],
+        _ engine: CompiledModule,
+        _ spec: FunctionSpec
+    ) throws(LoadError) -> Script {
+        guard bundle.count <= spec.artifactBytes else {
+            throw .script("\(bundle.count) bytes of JavaScript, at most \(spec.artifactBytes)")
+        }
+        return try Script(bundle, engine, spec, kind: Int32(spec.kind.rawValue))
+    }
+
+    /// The JavaScript engine. It is part of the installation, so it is not scanned.
+    func scriptEngine() throws(LoadError) -> CompiledModule {
+        if let module = javaScript.withLock({ $0 }) { return module }
+        let places = EngineLibrary.places(beside: settings.program, folder: "javascript")
+        let files = places.lazy.compactMap {
+            FileManager.default.contents(atPath: $0 + "/engine.wasm")
+        }
+        guard let wasm = files.first else {
+            throw .engine(
+                "this build of Quell has no JavaScript engine; install a package, or see what "
+                    + "`make build` reports"
+            )
+        }
+        let module = try compiled(Array(wasm), runsScripts: true)
+        javaScript.withLock { $0 = module }
+        return module
     }
 
     /// Address space that this process has taken, and some to grow: the maps of a large store alone
@@ -130,25 +167,33 @@ public final class Workshop: Sendable {
         _ spec: FunctionSpec
     ) throws(LoadError) -> CompiledModule {
         try ModuleScan.check(wasm, spec)
+        return try compiled(wasm, runsScripts: false)
+    }
+
+    private func compiled(_ wasm: [UInt8], runsScripts: Bool) throws(LoadError) -> CompiledModule {
         let digest = hexText(Array(SHA256.hash(data: wasm)))
-        if let module = kept(digest) { return module }
-        let code = try compile(wasm, digest)
+        if let module = kept(digest, runsScripts) { return module }
+        let code = try compile(wasm, digest, runsScripts)
         _ = cache.keep(code, of: digest)
-        return try CompiledModule(code: code, engine)
+        return try CompiledModule(code: code, engine, runsScripts: runsScripts)
     }
 
     /// Code of an earlier life; nil also where it verifies and does not load, being of another
     /// wasmtime.
-    private func kept(_ digest: String) -> CompiledModule? {
+    private func kept(_ digest: String, _ runsScripts: Bool) -> CompiledModule? {
         guard let code = cache.code(of: digest) else { return nil }
         do throws(LoadError) {
-            return try CompiledModule(code: code, engine)
+            return try CompiledModule(code: code, engine, runsScripts: runsScripts)
         } catch { return nil }
     }
 
-    private func compile(_ wasm: [UInt8], _ digest: String) throws(LoadError) -> [UInt8] {
-        let source = "\(cache.folder)/\(digest).wasm.tmp"
-        let target = "\(cache.folder)/\(digest).code.tmp"
+    private func compile(
+        _ wasm: [UInt8],
+        _ digest: String,
+        _ isEngine: Bool
+    ) throws(LoadError) -> [UInt8] {
+        let source = "\(cache.folder)/\(digest).\(getpid()).wasm.tmp"
+        let target = "\(cache.folder)/\(digest).\(getpid()).code.tmp"
         defer {
             unsafe unlink(source)
             unsafe unlink(target)
@@ -157,8 +202,10 @@ public final class Workshop: Sendable {
             throw .engine("\(source): cannot be written")
         }
         let child = Child(program: settings.program, folder: cache.folder)
+        let verb = isEngine ? "compile-engine" : "compile"
         try child.run(
-            ["compile", library.path, engine.profile.rawValue, source, target]
+            [verb, library.path, engine.profile.rawValue, source, target],
+            millis: isEngine ? Limits.engineChildMillis : Limits.childMillis
         )
         guard let code = FileManager.default.contents(atPath: target) else {
             throw .engine("\(target): cannot be read")

@@ -143,4 +143,7 @@ package final class ForwardFunction {
         }
         return try guest.forward(change, secrets: secrets)
     }
+
+    /// Why the latest call failed.
+    func words(for failure: CallFailure) -> String { guest?.words(for: failure) ?? failure.word }
 }

@@ -95,7 +95,8 @@ package final class FunctionDestination: Destination {
     private func send(_ line: [UInt8]) -> Undelivered? {
         let requests: [OutboundRequest]
         do throws(CallFailure) { requests = try function.requests(for: line) } catch {
-            let cause: String = "the function \(function.name) failed: \(error.word)"
+            let cause: String =
+                "the function \(function.name) failed: \(function.words(for: error))"
             return Undelivered(cause: cause, isRejection: error != .unavailable)
         }
         if !requests.starts(with: accepted) { accepted = [] }

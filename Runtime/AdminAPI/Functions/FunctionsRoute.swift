@@ -136,6 +136,7 @@ extension JSONWriter {
         beginArray()
         for place in fault.places { integer(UInt64(clamping: place)) }
         endArray()
+        if let detail = fault.detail { field("detail", detail) }
         field("count", fault.count)
         key("first")
         time(millis: fault.firstMillis)
@@ -211,6 +212,7 @@ extension JSONWriter {
             beginArray()
             for route in version.grants.routes { string(route.pattern) }
             endArray()
+            if let image = version.imageDigest { field("image", image) }
             field("calls", version.tally.calls)
             field("overruled", version.tally.overruled)
             key("failures")

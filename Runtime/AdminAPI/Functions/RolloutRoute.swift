@@ -45,6 +45,13 @@ extension AdminService {
         }
         let name = artifact.manifest.spec.name
         try asker.mayChange(name)
+        if artifact.manifest.javaScriptLevel > 0, catalog.format ?? 0 < 4 {
+            throw Refused(
+                .conflict,
+                "Nodes of an older release cannot run JavaScript; "
+                    + "run `quell upgrade finalize` first."
+            )
+        }
         if artifact.manifest.needsFormat4, catalog.format ?? 0 < 4 {
             throw Refused(
                 .conflict,

@@ -180,6 +180,9 @@ typedef wasmtime_error_t *(*quell_deadline_callback_t)(
        size_t count, wasm_trap_t **trap), (context, func, values, count, trap)) \
     F(uint8_t *, wasmtime_memory_data, \
       (wasmtime_context_t *context, const wasmtime_memory_t *memory), (context, memory)) \
+    F(wasmtime_error_t *, wasmtime_memory_grow, \
+      (wasmtime_context_t *context, const wasmtime_memory_t *memory, uint64_t pages, \
+       uint64_t *before), (context, memory, pages, before)) \
     F(size_t, wasmtime_memory_data_size, \
       (wasmtime_context_t *context, const wasmtime_memory_t *memory), (context, memory)) \
     F(void, wasmtime_error_message, (const wasmtime_error_t *error, wasm_name_t *out), \

@@ -509,13 +509,16 @@ extension Shape {
         ],
         optional: [
             "error": text, "calls": count, "overruled": count, "failures": anyObject,
-            "log": list(text), "routes": list(text),
+            "log": list(text), "routes": list(text), "image": text,
             "lines": list(object(["at": time, "digest": text, "number": count, "text": text])),
             "faults": list(
-                object([
-                    "digest": text, "cause": text, "places": list(count), "count": count,
-                    "first": time, "last": time, "request": text,
-                ])
+                object(
+                    [
+                        "digest": text, "cause": text, "places": list(count), "count": count,
+                        "first": time, "last": time, "request": text,
+                    ],
+                    optional: ["detail": text]
+                )
             ),
         ]
     )

@@ -98,6 +98,8 @@ public struct FaultRow: Sendable {
     public let cause: String
     /// Where in the module, in bytes from its begin, the innermost function first.
     public let places: [Int]
+    /// For a script's exception, its type, file and line.
+    public let detail: String?
     /// How often.
     public let count: Int64
     /// When last, RFC 3339.
@@ -112,6 +114,7 @@ public struct FaultRow: Sendable {
         self.digest = digest
         self.cause = cause
         places = json["places"]?.array?.compactMap { $0.integer.map { Int($0) } } ?? []
+        detail = json["detail"]?.string
         count = json["count"]?.integer ?? 0
         last = json["last"]?.string ?? ""
         request = json["request"]?.string ?? ""

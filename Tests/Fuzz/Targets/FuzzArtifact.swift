@@ -3,6 +3,8 @@
 //     input as a file             read, it is written again the same, and nobody has signed it;
 //                                 refused, the error says what is wrong
 //     input as a module           the scan lets it pass or names the fault, and never reads past it
+//     input as a script           a line table that is read names a position for every line; as
+//                                 an exception's report, none of it reaches the summary
 //     input as a program          pairs (place, change) applied to a signed artifact: no change of
 //                                 it is trusted
 
@@ -38,7 +40,7 @@ enum FuzzArtifact {
     }()
 
     static func finding(_ bytes: [UInt8]) -> String? {
-        if let finding = file(bytes) ?? module(bytes) { return finding }
+        if let finding = file(bytes) ?? module(bytes) ?? script(bytes) { return finding }
         let changed = change(signed, by: bytes)
         return changed == signed ? nil : trusted(changed)
     }
@@ -62,6 +64,15 @@ enum FuzzArtifact {
         } catch {
             return isNamed(error) ? nil : "the error names nothing: \(error.description)"
         }
+    }
+
+    private static func script(_ bytes: [UInt8]) -> String? {
+        let (_, lines) = SourceLines.split(Array("\n//# quellLines=".utf8) + bytes)
+        for line: UInt32 in [0, 1, .max] where lines.position(line: line, column: line).isEmpty {
+            return "a position has no name"
+        }
+        let summary = ScriptException(bytes, SourceLines(files: [])).summary
+        return summary.contains("@") ? "a report's text is in its summary" : nil
     }
 
     /// Nothing but the very artifact that was signed is trusted; signatures may come and go.

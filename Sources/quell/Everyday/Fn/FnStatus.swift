@@ -317,7 +317,7 @@ struct FnLogs: ParsableCommand {
     private func words(_ fault: FaultRow) -> String {
         let names = FaultNames(digest: fault.digest)
         let times = fault.count == 1 ? "once" : "\(fault.count) times"
-        return "fault \(FaultNames.words(fault.cause, fault.places, names)); "
+        return "fault \(fault.detail ?? FaultNames.words(fault.cause, fault.places, names)); "
             + "\(times) in \(fault.digest.prefix(12)); "
             + "first by \(fault.request)"
     }

@@ -1,0 +1,92 @@
+// A JavaScript bundle after its top level has run: the memory image that every call starts from.
+//
+//     bundle ─► an instance of the shipped engine evaluates it ─► memory image ─► each loop's Guest
+//
+// The artifact holds source code, not the engine, so an upgrade of Quell also updates the engine
+// under every function. Evaluation has no clock and no randomness, so all nodes build the same
+// image. It runs inside the sandbox and under a deadline, like any call.
+// Runtime/JavaScriptEngine/engine.c is the other side.
+
+import Crypto
+import FunctionKit
+
+/// A loaded script; all loops share it.
+struct Script: Sendable {
+    /// The kind that makes the engine load `quell:test`; no request on a node has it.
+    static let testKind: Int32 = 255
+    /// What the engine returns when the script threw an exception.
+    static let threw: Int32 = -5
+
+    let image: MemoryImage
+    /// SHA-256 of the memory, in hexadecimal digits.
+    let digest: String
+    let window: Window
+    private let reportAddress: Int
+    private let lines: SourceLines
+
+    /// Evaluates the top level of a bundle.
+    init(
+        _ bundle: [UInt8],
+        _ engine: CompiledModule,
+        _ spec: FunctionSpec,
+        kind: Int32
+    ) throws(LoadError) {
+        let (source, lines) = SourceLines.split(bundle)
+        let linkage = try Linkage(engine, spec, LogRing())
+        let calls = engine.engine.ticker.watch()
+        defer { engine.engine.ticker.forget(calls) }
+        calls.bump()
+        let loaded: Loaded
+        do throws(CallFailure) {
+            loaded = try Loaded(source, linkage, spec, kind: kind)
+        } catch {
+            let why = error == .deadline ? "it does not finish in time" : error.word
+            throw .script("the top level of the script failed: \(why)")
+        }
+        if let report = loaded.report { throw .script(ScriptException(report, lines).withMessage) }
+        image = MemoryImage(loaded.memory)
+        digest = hexText(Array(SHA256.hash(data: loaded.memory)))
+        window = try Window(loaded.memory.span, at: loaded.tableAddress)
+        reportAddress = loaded.reportAddress
+        self.lines = lines
+    }
+
+    /// The exception of a call that has just returned `threw`.
+    func exception(in instance: borrowing Instance) -> ScriptException {
+        ScriptException(instance.bytes(at: reportAddress, most: Limits.scriptReportBytes), lines)
+    }
+
+    /// The results of the calls that load a script.
+    private struct Loaded {
+        var memory: [UInt8] = []
+        var tableAddress = 0
+        var reportAddress = 0
+        /// The engine's description of an exception; nil if the top level finished.
+        var report: [UInt8]?
+
+        init(
+            _ source: ArraySlice<UInt8>,
+            _ linkage: Linkage,
+            _ spec: FunctionSpec,
+            kind: Int32
+        ) throws(CallFailure) {
+            let limits = CallLimits(spec).lasting(millis: Limits.scriptLoadMillis)
+            let instance = try Instance(linkage, limits)
+            reportAddress = Int(try instance.number("quell_report", limits))
+            let sizes = [spec.requestBytes, spec.responseBytes, source.count].map { Int32($0) }
+            let place = Int(try instance.number("quell_prepare", limits, sizes))
+            guard place > 0, instance.write(source, at: place) else {
+                report = Array("InternalError\nout of memory\n".utf8)
+                return
+            }
+            let mayLog: Int32 = spec.capabilities.contains(.log) ? 1 : 0
+            let arguments = [kind, mayLog, Int32(limits.memoryBytes)]
+            guard try instance.number("quell_load", limits, arguments) == 0 else {
+                report = instance.bytes(at: reportAddress, most: Limits.scriptReportBytes)
+                return
+            }
+            tableAddress = Int(try instance.number("quell_io", limits))
+            memory = instance.image()
+        }
+    }
+}
