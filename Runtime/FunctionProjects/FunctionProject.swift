@@ -4,6 +4,7 @@
 //     fixtures ─────────────────┤
 //     wasm ─────────────────────┴─► artifact ─► tried as a node would, under its limits ─► signed
 
+import CommandSupport
 import Foundation
 import FunctionHost
 import FunctionKit
@@ -27,6 +28,25 @@ public struct FixtureReport: Sendable {
     /// Where in the module the call ended, the innermost function first; empty where it came to its
     /// end.
     public let places: [Int]
+    /// Whether a failure prevents a deploy. A WebAssembly function's deploy depends only on its
+    /// smoke requests, as in earlier releases.
+    public var isRequired = true
+
+    fileprivate init(_ outcome: SmokeOutcome, prefix: String = "") {
+        name = prefix + outcome.name
+        problem = outcome.problem
+        micros = Double(outcome.nanoseconds) / 1_000
+        responseBytes = outcome.responseBytes
+        peakBytes = outcome.peakBytes
+        places = outcome.places
+    }
+
+    /// For a file that cannot be run.
+    fileprivate init(name: String, problem: String) {
+        self.name = name
+        self.problem = problem
+        (micros, responseBytes, peakBytes, places) = (0, 0, nil, [])
+    }
 }
 
 /// A signed artifact.
@@ -84,6 +104,8 @@ public struct FunctionProject {
     public var sources: String { folder + "/" + file.sources }
     /// Path of a module that something else builds; nil where Quell builds the sources.
     public var module: String? { file.module.map { folder + "/" + $0 } }
+    /// Its TypeScript or JavaScript entry file, inside the folder; nil for other languages.
+    package var entry: String? { file.entry }
     /// Bytes of the guest's stack.
     public var stackBytes: Int { file.stackBytes }
     /// Pages of 64 KiB of its memory.
@@ -109,6 +131,17 @@ public struct FunctionProject {
 
     /// Puts module and fixtures together, unsigned.
     private func artifact(_ wasm: [UInt8]) throws(NodeFailure) -> Artifact {
+        if entry != nil, wasm.count > artifactBytes {
+            let (source, lines) = SourceLines.split(wasm)
+            let line = UInt32(clamping: source.prefix(artifactBytes).count { $0 == 0x0a } + 1)
+            let most = FunctionSpec.most("artifact_bytes")
+            throw .configuration(
+                "\(folder)/function.yaml:\(file.sizeLine): limits.artifact_bytes: is "
+                    + "\(artifactBytes) and the bundle has \(wasm.count) bytes; "
+                    + "it passes the limit at \(lines.position(line: line, column: 1)); "
+                    + "make it smaller" + (wasm.count <= most ? " or raise the limit" : "")
+            )
+        }
         guard wasm.count <= artifactBytes else {
             throw .configuration(
                 "\(folder)/function.yaml: limits.artifact_bytes: is \(artifactBytes) and the "
@@ -168,15 +201,17 @@ public struct FunctionProject {
         return packed
     }
 
-    /// Asks every fixture of the module, in the host that nodes use and under the same limits.
+    /// Runs every fixture and every test file, in the host that nodes use.
     ///
     /// - Parameters:
     ///   - program: absolute path of this program, for its children.
     ///   - scratch: a folder for compiled code.
+    ///   - withTests: false runs only the smoke requests.
     public func tried(
         _ wasm: [UInt8],
         program: String,
-        scratch: String
+        scratch: String,
+        withTests: Bool = true
     ) throws(NodeFailure) -> [FixtureReport] {
         let artifact = try artifact(wasm)
         do throws(LoadError) {
@@ -185,7 +220,8 @@ public struct FunctionProject {
                     program: program,
                     engineOverride: ProcessInfo.processInfo.environment["QUELL_WASM_ENGINE"],
                     modules: nil,
-                    cache: scratch,
+                    // All scripts share the engine's code, which takes a second to compile.
+                    cache: entry == nil ? scratch : Toolchain.cache(scratch) + "/code",
                     // Nobody else reads this folder's code; the key only tells whole from cut.
                     cacheKey: [UInt8](repeating: 0, count: 32),
                     loops: 1
@@ -194,17 +230,69 @@ public struct FunctionProject {
             guard let guest = try workshop.untried(artifact).guest() else {
                 throw LoadError.engine("no memory for an instance")
             }
-            return guest.measuredOutcomes(rounds: Limits.fixtureRoundsCount).map {
-                FixtureReport(
-                    name: $0.name,
-                    problem: $0.problem,
-                    micros: Double($0.nanoseconds) / 1_000,
-                    responseBytes: $0.responseBytes,
-                    peakBytes: $0.peakBytes,
-                    places: $0.places
-                )
+            let (others, unreadable) = withTests ? unlistedFixtures() : ([], [])
+            var reports =
+                guest.measuredOutcomes(rounds: Limits.fixtureRoundsCount, others: others)
+                .map { FixtureReport($0) } + unreadable
+            if entry == nil {
+                for at in artifact.smoke.count..<reports.count { reports[at].isRequired = false }
+            } else if withTests {
+                for path in testFiles() { reports += testReports(path, workshop) }
             }
+            return reports
         } catch { throw .configuration("\(folder): \(error.description)") }
+    }
+
+    /// The requests in fixtures/ that `smoke` does not name. NAME.txt is the answer to NAME.http.
+    private func unlistedFixtures() -> (requests: [SmokeRequest], unreadable: [FixtureReport]) {
+        let paths = Set(FileManager.default.subpaths(atPath: folder + "/fixtures") ?? [])
+        let listed = Set(file.smoke.map { $0.request.trimmingPrefix("./") })
+        var requests: [SmokeRequest] = []
+        var unreadable: [FixtureReport] = []
+        for path in paths.sorted() where !listed.contains("fixtures/\(path)") {
+            guard path.hasSuffix(file.manifest.kind == .forward ? ".json" : ".http") else {
+                continue
+            }
+            let answer = path.dropLast(5) + ".txt"
+            let proof = ManifestFile.Proof(
+                request: "fixtures/\(path)",
+                expected: paths.contains(String(answer)) ? "fixtures/\(answer)" : nil,
+                line: 1
+            )
+            do throws(NodeFailure) {
+                requests.append(try request(proof))
+            } catch {
+                unreadable.append(FixtureReport(name: proof.request, problem: error.description))
+            }
+        }
+        return (requests, unreadable)
+    }
+
+    /// The `*.test.ts` and `*.test.js` files, outside node_modules and hidden folders.
+    private func testFiles(below path: String = "") -> [String] {
+        let files = FileManager.default
+        // A file has no entries.
+        let names = (try? files.contentsOfDirectory(atPath: "\(folder)/\(path)")) ?? []
+        return names.sorted().filter { !$0.hasPrefix(".") && $0 != "node_modules" }.flatMap {
+            name in
+            if name.hasSuffix(".test.ts") || name.hasSuffix(".test.js") { return [path + name] }
+            let isLink =
+                (try? files.destinationOfSymbolicLink(atPath: "\(folder)/\(path)\(name)")) != nil
+            return isLink ? [] : testFiles(below: path + name + "/")
+        }
+    }
+
+    private func testReports(_ path: String, _ workshop: Workshop) -> [FixtureReport] {
+        let problem: String
+        do {
+            let bundle = try Bundler.bundle(path, in: folder, as: name + ".test")
+            let outcomes = try workshop.testOutcomes(of: bundle, memoryPages: memoryPages) {
+                note("\(path): \($0)")
+            }
+            if !outcomes.isEmpty { return outcomes.map { FixtureReport($0, prefix: path + ": ") } }
+            problem = "defines no test; call test() from \"quell:test\""
+        } catch { problem = "\(error)" }
+        return [FixtureReport(name: path, problem: problem)]
     }
 
     /// The public half of a deployer key, as hexadecimal digits; nil for what is none.

@@ -3,4 +3,10 @@
 enum Limits {
     /// How often `quell fn test` asks a fixture for its time: the best of them is shown.
     static let fixtureRoundsCount = 20
+    /// Pages of a script's memory by default: 9 for the engine, and room for the largest bundle.
+    ///
+    /// An instance takes only those that it uses.
+    static let scriptPagesCount = 32
+    /// The fewest pages in which the engine can load a small script.
+    static let scriptLeastPagesCount = 12
 }

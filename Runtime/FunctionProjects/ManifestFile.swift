@@ -28,6 +28,10 @@ struct ManifestFile {
     let sources: String
     /// A module that something else builds, in their place.
     let module: String?
+    /// The TypeScript or JavaScript file that exports the function, in their place.
+    let entry: String?
+    /// The line of `limits.artifact_bytes`, or of the nearest section.
+    let sizeLine: Int
     /// Bytes of the guest's own stack.
     let stackBytes: Int
 
@@ -81,13 +85,20 @@ struct ManifestFile {
             [Isolation.strict, .reset, .warm],
             otherwise: kind == .check ? .reset : .strict
         )
-        let limits = try ManifestLimits(try top.section("limits", allowed: ManifestLimits.keys))
-        let capabilities = try ManifestFile.capabilities(top, kind, limits)
+        let build = try top.section("build", allowed: ["sources", "wasm", "entry"])
+        entry = try build?.optionalText("entry")
+        let section = try top.section("limits", allowed: ManifestLimits.keys)
+        sizeLine = section?.line(of: "artifact_bytes") ?? top.line(of: "build")
+        let limits = try ManifestLimits(section, isScript: entry != nil)
+        let capabilities = try ManifestFile.capabilities(top, kind, limits, isScript: entry != nil)
         let failure = try ManifestFile.failure(top, kind)
         let routes = try ManifestRoutes(top, kind, name)
         let methods = routes.methods
         try ManifestFile.checkStaging(top, kind, limits, methods)
-        manifest = Manifest(
+        var grants = try ManifestGrants.read(top, kind, limits.stagedEffects, routes.own)
+        // The JavaScript API has names in place of IDs.
+        if entry != nil, kind == .check { grants.seesNames = true }
+        var manifest = Manifest(
             spec: limits.spec(
                 name,
                 kind,
@@ -99,17 +110,21 @@ struct ManifestFile {
             version: try top.text("version"),
             failure: failure,
             methods: methods,
-            grants: try ManifestGrants.read(top, kind, limits.stagedEffects, routes.own)
+            grants: grants
         )
         if let fix = manifest.grants.sightFault(manifest.spec) {
             throw top.wrong("sees", "is not valid", fix)
         }
+        if entry != nil { manifest.javaScriptLevel = Manifest.currentJavaScriptLevel }
+        self.manifest = manifest
         smoke = try ManifestFile.proofs(top)
-        let build = try top.section("build", allowed: ["sources", "wasm"])
         module = try build?.optionalText("wasm")
         let folder = try build?.optionalText("sources")
         if let build, module != nil, folder != nil {
             throw build.wrong("wasm", "conflicts with `sources`", "keep one of them")
+        }
+        if let build, entry != nil, module != nil || folder != nil {
+            throw build.wrong("entry", "conflicts with `sources` and `wasm`", "keep one of them")
         }
         sources = folder ?? "Sources"
         stackBytes = limits.stackBytes
@@ -118,7 +133,8 @@ struct ManifestFile {
     private static func capabilities(
         _ top: ManifestSection,
         _ kind: FunctionKind,
-        _ limits: ManifestLimits
+        _ limits: ManifestLimits,
+        isScript: Bool
     ) throws(ConfigError) -> Set<Capability> {
         let section = try top.section("capabilities", allowed: ManifestGrants.capabilityKeys)
         let stages = try section?.list("stage", among: ["suppress"]) ?? []
@@ -132,6 +148,9 @@ struct ManifestFile {
         if stages.isEmpty, limits.stagedEffects > 0 {
             throw top.wrong("limits", "allow effects", "add `capabilities: {stage: [suppress]}`")
         }
+        let isUnset = try section?.optionalText("log") == nil
+        // `console.log` works by default, except where it could write an address.
+        if isScript, isUnset { return try top.texts("sees").contains("address") ? [] : [.log] }
         let logs = try section?.flag("log") ?? false
         return logs ? [.log] : []
     }
@@ -231,17 +250,26 @@ private struct ManifestLimits {
     ]
     private var values: [String: Int] = [:]
 
-    init(_ section: ManifestSection?) throws(ConfigError) {
+    init(_ section: ManifestSection?, isScript: Bool) throws(ConfigError) {
+        if isScript, let section, try section.optionalText("stack_bytes") != nil {
+            throw section.wrong("stack_bytes", "is set", "JavaScript has a fixed stack; remove it")
+        }
         for key in ManifestLimits.keys {
-            let (least, most, usual) = ManifestLimits.bounds(key)
+            let (least, most, usual) = ManifestLimits.bounds(key, isScript: isScript)
             values[key] =
                 try section?.number(key, least...most, otherwise: usual) ?? usual
         }
     }
 
-    private static func bounds(_ key: String) -> (least: Int, most: Int, usual: Int) {
+    private static func bounds(
+        _ key: String,
+        isScript: Bool
+    ) -> (least: Int, most: Int, usual: Int) {
         let most = FunctionSpec.most(key)
         return switch key {
+        case "artifact_bytes" where isScript: (64, most, most)
+        case "memory_pages" where isScript:
+            (Limits.scriptLeastPagesCount, most, Limits.scriptPagesCount)
         case "artifact_bytes": (64, most, 81_920)
         case "memory_pages": (1, most, 1)
         case "deadline_ms": (1, most, 5)

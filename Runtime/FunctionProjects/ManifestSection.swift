@@ -63,6 +63,9 @@ struct ManifestSection {
         ConfigError("\(path):\(values[key]?.line ?? line): \(prefix)\(key): \(what); \(fix)")
     }
 
+    /// The line of a key; the section's own if the key is missing.
+    func line(of key: String) -> Int { values[key]?.line ?? line }
+
     /// A plain value that must be there.
     func text(_ key: String) throws(ConfigError) -> String {
         guard let text = try optionalText(key) else {

@@ -82,7 +82,8 @@ package struct FunctionKitSources {
         // They lie beside the shim, here as in the source tree.
         let folder = URL(filePath: shim).deletingLastPathComponent().path() + model
         guard names.contains(model), let paths = FileManager.default.subpaths(atPath: folder) else {
-            throw Failure(.usage, "\(model): choose one of \(names.joined(separator: ", "))")
+            let all = (names + ScriptTemplates.examples).joined(separator: ", ")
+            throw Failure(.usage, "\(model): choose one of \(all)")
         }
         var files: [(path: String, text: String)] = []
         for path in paths.sorted() where !path.hasPrefix(".") {
@@ -121,7 +122,11 @@ package struct Toolchain {
     package init() throws(Failure) {
         kit = try FunctionKitSources.find()
         guard let found = Toolchain.tools() else {
-            throw Failure(.configuration, "no swiftc in PATH; install Swift 6.3 from swift.org")
+            throw Failure(
+                .configuration,
+                "no swiftc in PATH; install Swift 6.3 from swift.org, or write the function in "
+                    + "TypeScript, which needs no compiler: `quell fn new NAME --language ts`"
+            )
         }
         bin = found
         for tool in ["clang", "wasm-ld"]
@@ -150,14 +155,16 @@ package struct Toolchain {
     }
 
     /// Runs a program in the caller's environment, and waits for it and for what it prints.
-    private static func execute(
+    static func execute(
         _ program: String,
         _ arguments: [String],
-        withErrors: Bool
+        withErrors: Bool,
+        in folder: String? = nil
     ) throws -> (isSuccess: Bool, text: String) {
         let process = Process()
         process.executableURL = URL(filePath: program)
         process.arguments = arguments
+        if let folder { process.currentDirectoryURL = URL(filePath: folder) }
         let pipe = Pipe()
         process.standardInput = FileHandle.nullDevice
         process.standardOutput = pipe

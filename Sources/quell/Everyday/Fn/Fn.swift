@@ -14,10 +14,10 @@ import NodeConfig
 struct Fn: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fn",
-        abstract: "Write, test and deploy WebAssembly functions.",
+        abstract: "Write, test and deploy functions in TypeScript, JavaScript or Swift.",
         discussion: """
             EXAMPLE
-              quell fn new greet
+              quell fn new greet --language ts
               quell fn test greet
               quell fn deploy greet
               curl http://127.0.0.1:8100/f/greet/Ada
@@ -61,7 +61,9 @@ struct BuiltFunction {
     /// Builds the folder's sources, or takes the module that its manifest names.
     init(_ project: FunctionProject) throws(Failure) {
         let started = ProcessInfo.processInfo.systemUptime
-        if let module = project.module {
+        if let entry = project.entry {
+            wasm = try Bundler.bundle(entry, in: project.folder, as: project.name)
+        } else if let module = project.module {
             try Toolchain.make(project.folder + "/.build")
             wasm = try Files.read(module, limitBytes: Toolchain.moduleBytes)
         } else {
@@ -78,6 +80,9 @@ struct BuiltFunction {
         seconds = ProcessInfo.processInfo.systemUptime - started
     }
 
+    /// What `wasm` holds.
+    var format: String { project.entry == nil ? "wasm" : "JavaScript" }
+
     /// The module with its names.
     private var names: String {
         project.module ?? "\(project.folder)/.build/\(project.name).names"
@@ -86,18 +91,19 @@ struct BuiltFunction {
     /// Why a fixture failed, with function and line where its call came to no end; nil: it passed.
     func problem(_ report: FixtureReport) -> String? {
         report.problem.map {
-            report.places.isEmpty
+            report.places.isEmpty && project.entry == nil
                 ? $0 : FaultNames.words($0, report.places, FaultNames(file: names))
         }
     }
 
     /// Asks every fixture under the limits of production.
-    func tried() throws(Failure) -> [FixtureReport] {
+    func tried(withTests: Bool = true) throws(Failure) -> [FixtureReport] {
         do throws(NodeFailure) {
             return try project.tried(
                 wasm,
                 program: try FunctionKitSources.programOrFail(),
-                scratch: DevCluster.absolute(project.folder) + "/.build/code"
+                scratch: DevCluster.absolute(project.folder) + "/.build/code",
+                withTests: withTests
             )
         } catch { throw Failure(.configuration, error.description) }
     }
@@ -109,7 +115,7 @@ struct BuiltFunction {
     ) throws(Failure) -> PackedFunction {
         do throws(NodeFailure) {
             let packed = try project.packed(wasm, message: message, deployerKey: deployerKey)
-            FaultNames.keep(names, of: packed.digest)
+            if project.entry == nil { FaultNames.keep(names, of: packed.digest) }
             return packed
         } catch { throw Failure(.configuration, error.description) }
     }
@@ -121,10 +127,12 @@ struct FnBegin: ParsableCommand {
         abstract: "Create the directory of a new function from a template.",
         discussion: """
             By default, the new function handles HTTP requests at /f/NAME/. With --like, it starts \
-            as a copy of a function that ships with Quell.
+            as a copy of a function that ships with Quell. TypeScript and JavaScript need no Swift \
+            toolchain.
 
             EXAMPLE
-              quell fn new greet
+              quell fn new greet --language ts
+              quell fn new rules --like role-accounts
               quell fn new our-page --like unsubscribe
             """
     )
@@ -134,11 +142,37 @@ struct FnBegin: ParsableCommand {
     var name: String
     @Option(
         name: .long,
-        help: "Shipped function to copy: cap, check, preferences, unsubscribe or webhook."
+        help: """
+            Shipped function to copy. TypeScript: crm, quiet-hours, role-accounts or survey. \
+            Swift: cap, check, preferences, unsubscribe or webhook.
+            """
     )
     var like: String?
+    @Option(name: .long, help: "Language of the function. (default: swift)")
+    var language: Language?
     @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
+
+    enum Language: String, CaseIterable, ExpressibleByArgument {
+        case ts, js, swift
+    }
+
+    /// The files of a TypeScript or JavaScript function; nil for one in Swift.
+    private func scriptFiles() throws(Failure) -> ScriptTemplates.Contents? {
+        guard let like else {
+            guard let language, language != .swift else { return nil }
+            return try ScriptTemplates.files(name, isTyped: language == .ts)
+        }
+        let isExample = ScriptTemplates.examples.contains(like)
+        if let language, language != (isExample ? .ts : .swift) {
+            let examples = ScriptTemplates.examples.joined(separator: ", ")
+            throw Failure(
+                .usage,
+                "--like \(like) does not exist in \(language.rawValue); in ts there are \(examples)"
+            )
+        }
+        return isExample ? try ScriptTemplates.example(like, as: name) : nil
+    }
 
     func run() throws {
         guard name.range(of: "^[a-z][a-z0-9-]{0,31}$", options: .regularExpression) != nil else {
@@ -150,8 +184,9 @@ struct FnBegin: ParsableCommand {
         // Functions of these names can be nothing else.
         let kinds = ["check", "preferences", "unsubscribe"]
         let model = like ?? (kinds.contains(name) ? name : nil)
+        let scripts = try scriptFiles()
         let files =
-            try model.map { model throws(Failure) in
+            try scripts ?? model.map { model throws(Failure) in
                 try FunctionKitSources.find().shipped(model, as: name)
             } ?? FnTemplates.http(name)
         for (path, text) in files { try write("\(name)/\(path)", text) }
@@ -165,12 +200,15 @@ struct FnBegin: ParsableCommand {
             )
         } else {
             for (path, _) in files { print("  \(name)/\(path)") }
-            print(
-                kit.map { "What a handler sees is FunctionKit: \($0)" }
-                    ?? "It cannot be built here yet: \(lack)"
-            )
+            if scripts == nil {
+                print(
+                    kit.map { "What a handler sees is FunctionKit: \($0)" }
+                        ?? "It cannot be built here yet: \(lack)"
+                )
+            }
             let source = files.first {
                 $0.path.hasPrefix("Sources/") && !$0.path.hasSuffix("/Entry.swift")
+                    || ["src/index.ts", "src/index.js"].contains($0.path)
             }
             print("Edit \(name)/\(source?.path ?? "Sources"), then:")
             print("  quell fn test \(name)")
@@ -201,13 +239,15 @@ struct FnBegin: ParsableCommand {
 struct FnBuild: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "build",
-        abstract: "Compile a function to WebAssembly and write an unsigned .qfn file.",
+        abstract: "Compile or bundle a function and write an unsigned .qfn file.",
         discussion: "EXAMPLE\n  quell fn build greet"
     )
     @OptionGroup var folder: FnFolder
 
     func run() throws {
         let built = try BuiltFunction(try folder.project())
+        // Only the engine finds a syntax error in a file that esbuild has not seen.
+        if built.project.entry != nil { _ = try built.tried(withTests: false) }
         let packed = try built.packed(nil)
         let name = built.project.name
         let path = "\(built.project.folder)/.build/\(name).qfn"
@@ -222,7 +262,7 @@ struct FnBuild: ParsableCommand {
                 ])
             )
         } else {
-            print("\(path)\t\(built.wasm.count) bytes of wasm\t\(packed.digest)")
+            print("\(path)\t\(built.wasm.count) bytes of \(built.format)\t\(packed.digest)")
         }
     }
 }
@@ -230,8 +270,14 @@ struct FnBuild: ParsableCommand {
 struct FnTest: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "test",
-        abstract: "Build a function and run its fixtures under production limits.",
-        discussion: "Exit code 1: a fixture failed.\n\nEXAMPLE\n  quell fn test greet"
+        abstract: "Build a function and run its fixtures and test files.",
+        discussion: """
+            Runs every request in fixtures/ under production limits, and every *.test.ts and \
+            *.test.js file in the engine that nodes use. Exit code 1: a fixture or test failed.
+
+            EXAMPLE
+              quell fn test greet
+            """
     )
     @OptionGroup var folder: FnFolder
 
@@ -277,7 +323,7 @@ extension BuiltFunction {
             "peak \(BuiltFunction.kibibytes($0)) of "
         }
         print(
-            "\(project.name): \(wasm.count) bytes of wasm, \(peak ?? "")"
+            "\(project.name): \(wasm.count) bytes of \(format), \(peak ?? "")"
                 + "\(project.memoryPages * 64) KiB of memory, built in \(took)"
         )
     }

@@ -442,10 +442,17 @@ extension BuiltFunction {
     /// The signed artifact, once every fixture has passed.
     func proved(
         _ deployerKey: [UInt8],
-        message: String? = nil
+        message: String? = nil,
+        reports: [FixtureReport]? = nil
     ) throws(Failure) -> PackedFunction {
-        for report in try tried() {
+        let all: [FixtureReport]
+        if let reports { all = reports } else { all = try tried() }
+        for report in all {
             guard let problem = problem(report) else { continue }
+            guard report.isRequired else {
+                note("\(project.folder)/\(report.name): \(problem); it is not a smoke request")
+                continue
+            }
             throw Failure(
                 .configuration,
                 "\(project.folder)/\(report.name): \(problem); nothing was deployed"

@@ -46,7 +46,7 @@ struct FnDev: ParsableCommand {
                 let built = try BuiltFunction(try folder.project())
                 let reports = try built.tried()
                 if !folder.json { built.report(reports) }
-                let packed = try built.proved(key)
+                let packed = try built.proved(key, reports: reports)
                 let deployment = try Deployer(doors).deploy(packed)
                 let digest = String(packed.digest.prefix(12))
                 print(
@@ -72,7 +72,9 @@ struct FnDev: ParsableCommand {
         let root = folder.folder
         guard let paths = FileManager.default.enumerator(atPath: root) else { return [] }
         var lines: [String] = []
-        for path in paths.compactMap({ $0 as? String }) where !path.hasPrefix(".build") {
+        while let path = paths.nextObject() as? String {
+            if path == ".build" || path == "node_modules" { paths.skipDescendants() }
+            if path.hasPrefix(".build") { continue }
             do {
                 let facts = try FileManager.default.attributesOfItem(atPath: "\(root)/\(path)")
                 let time = (facts[.modificationDate] as? Date)?.timeIntervalSince1970 ?? 0

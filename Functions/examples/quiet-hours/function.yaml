@@ -1,0 +1,11 @@
+# No marketing mail at night, and at most three messages to a recipient in 24 hours.
+name: check
+version: 1.0.0
+kind: check
+state:
+  lifetime: 24h            # the period over which `atMost` counts
+smoke:
+  - request: fixtures/noon.http
+    expect: fixtures/noon.txt
+build:
+  entry: src/index.ts

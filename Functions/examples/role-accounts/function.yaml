@@ -1,0 +1,10 @@
+# Denies marketing mail to role accounts and to a list of domains.
+name: check
+version: 1.0.0
+kind: check
+sees: [address]            # only an admin can activate the first version that has this line
+smoke:
+  - request: fixtures/person.http
+    expect: fixtures/person.txt
+build:
+  entry: src/index.ts

@@ -1,0 +1,14 @@
+# An unsubscribe page that asks why the recipient leaves, and stores the answer with the opt-out.
+name: unsubscribe
+version: 1.0.0
+kind: unsubscribe
+limits:
+  staged_effects: 8        # for "all mail"
+capabilities:
+  stage: [suppress]
+  forms: true              # the page has its own form, and attaches feedback
+smoke:
+  - request: fixtures/page.http
+  - request: fixtures/answer.http
+build:
+  entry: src/index.ts

@@ -1,0 +1,60 @@
+// Unsubscribes first and then asks why, so that the survey never stands in the recipient's way.
+
+import { html } from "quell";
+import type { Context, Env, Html, Link } from "quell";
+
+const REASONS = ["Too many messages", "Not relevant", "I never signed up", "Other"];
+
+function page(title: string, content: Html, status = 200): Response {
+  return new Response(html`<!doctype html>
+<html lang="en">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>${title}</title>
+<h1>${title}</h1>
+${content}`, { status });
+}
+
+const question = (link: Link): Html => html`<form method="post">
+  <input type="hidden" name="confirm" value="1">
+  <button>Unsubscribe from ${link.topic ?? link.stream ?? link.tenant}</button>
+  <button name="scope" value="all">Stop all mail from ${link.tenant}</button>
+</form>`;
+
+// The field `quell-form` tells the node that this form is not a one-click opt-out.
+// 300 characters take at most 900 bytes, which leaves room for the reason.
+const survey = (link: Link): Html => html`<form method="post">
+  <input type="hidden" name="quell-form" value="survey">
+  <fieldset><legend>Why are you leaving?</legend>
+    ${REASONS.map((why) =>
+      html`<label><input type="radio" name="why" value="${why}" required> ${why}</label><br>`)}
+  </fieldset>
+  <label>Comment <input name="comment" maxlength="300"></label>
+  <button>Send</button>
+</form>
+<form method="post"><button name="undo" value="${link.undoToken}">Undo</button></form>`;
+
+export default {
+  async fetch(request: Request, _env: Env, { link }: Context): Promise<Response> {
+    switch (link.outcome) {
+      case "bad-token":
+        return page("This link is not valid", html`<p>Use the link in a newer message.</p>`, 404);
+      case "one-click":
+        return new Response("You are unsubscribed.\n");
+      case "confirmed": case "confirmed-all": case "chosen":
+        return page("You are unsubscribed", survey(link));
+      case "form": {
+        const form = await request.formData();
+        const answer = [form.get("why"), form.get("comment")].filter(Boolean).join(": ");
+        if (link.attachFeedback(answer)) return page("Thank you", html``);
+        return page("Your answer was not saved", html`<p>It was empty or too long.</p>`);
+      }
+      case "undone":
+        return page("Your unsubscribe was undone", html`${
+          link.stillStopped && html`<p>Another opt-out still stops this mail.</p>`}`);
+      case "undo-refused":
+        return page("It is too late to undo", html`<p>You are still unsubscribed.</p>`);
+      default:
+        return page("Unsubscribe?", question(link));
+    }
+  },
+};
