@@ -6,6 +6,7 @@
 #     PREFIX/bin/quell
 #     PREFIX/lib/quell/functions/*.wasm       the shipped functions
 #     PREFIX/lib/quell/wasmtime/              the engine, when Scripts/setup.sh has fetched it
+#     PREFIX/lib/quell/javascript/            the JavaScript engine and its types, if it was built
 #     PREFIX/share/quell/kit/                 FunctionKit, for `quell fn build` from any folder, and
 #                                             the shipped functions, for `quell fn new --like`
 #     PREFIX/share/man/man1/quell*.1.gz       a man page for each command
@@ -40,6 +41,15 @@ for manifest in Functions/*/function.yaml; do
     mkdir "$target"
     cp -R "$manifest" "$folder/Sources" "$folder/fixtures" "$target/"
 done
+rm -rf "$prefix/share/quell/kit/examples" "$prefix/lib/quell/javascript"
+tar -C Functions --exclude .build -cf - examples | tar -C "$prefix/share/quell/kit" -xof -
+if [ -f .build/javascript/engine.wasm ]; then
+    install -D -m 0644 -t "$prefix/lib/quell/javascript" .build/javascript/engine.wasm \
+        .build/javascript/quell.d.ts .build/javascript/LICENSE.quickjs
+    cp /usr/share/doc/wasi-libc/copyright "$prefix/lib/quell/javascript/LICENSE.wasi-libc"
+else
+    echo 'install: no .build/javascript/engine.wasm; JavaScript functions will be refused' >&2
+fi
 
 completion() {
     mkdir -p "$prefix/share/$(dirname "$2")"

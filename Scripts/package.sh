@@ -24,6 +24,7 @@ fail() { printf 'package: %s\n' "$1" >&2; exit 1; }
 program=.build/release/quell
 [[ -x $program ]] || fail "$program is not there; run \`make build\` first"
 [[ -d .build/wasmtime/wasmtime ]] || fail "the engine is not there; run \`make setup\` first"
+[[ -f .build/javascript/engine.wasm ]] || fail "no JavaScript engine; run \`make package\`"
 if ldd "$program" | grep -q swift; then
     fail "$program needs Swift's libraries; run \`make build\`, which links them in"
 fi
@@ -69,7 +70,7 @@ Architecture: $machine
 Maintainer: The Quell authors <quell@localhost>
 Installed-Size: $(du -sk --exclude=DEBIAN "$root" | cut -f1)
 Depends: adduser, $depends
-Recommends: libgmime-3.0-0
+Recommends: esbuild, libgmime-3.0-0
 Suggests: librdkafka1
 Section: mail
 Priority: optional
@@ -90,6 +91,8 @@ cp -R "$root/usr/bin" "$root/usr/lib" "$root/usr/share" "$folder/"
 mv "$folder/share/doc/quell" "$folder/doc"
 rmdir "$folder/share/doc"
 mv "$folder/share/zsh/vendor-completions" "$folder/share/zsh/site-functions"
+cp -L /usr/bin/esbuild "$folder/lib/quell/javascript/"
+cp /usr/share/doc/esbuild/copyright "$folder/doc/copyright.esbuild"
 # Whatever is not in every Debian, with its licence.
 ldd "$program" | awk '$2 == "=>" { print $1, $3 }' | while read -r soname path; do
     case $soname in libc.* | libm.* | libpthread.* | libdl.* | librt.* | libgcc_s.* | libstdc++.*)

@@ -62,6 +62,18 @@ def test_the_package_has_all_of_it(packages):
     assert {"adduser", "libuv1", "liblmdb0", "libssl3"} <= set(re.findall(r"[\w-]+", depends))
 
 
+def test_typescript_needs_only_the_tarball(packages, tmp_path):
+    """No program is in PATH: the engine, its types, esbuild and the examples all ship."""
+    for words in (["new", "rules", "--like", "role-accounts"], ["test", "rules"]):
+        done = subprocess.run(
+            [packages[1] / "bin" / "quell", "fn", *words], cwd=tmp_path, capture_output=True,
+            env={"HOME": str(tmp_path), "PATH": ""}, text=True, timeout=120, check=False)
+        assert done.returncode == 0, done
+    assert "index.test.ts: allows transactional mail\tpassed" in done.stdout
+    assert "esbuild" in subprocess.check_output(
+        ["dpkg-deb", "-f", packages[0], "Recommends"], text=True)
+
+
 @pytest.mark.integration
 def test_the_units_are_sound(packages, tmp_path):
     """systemd reads them without a complaint."""
