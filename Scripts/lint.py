@@ -4,8 +4,9 @@
 
 Swift files go through `swift format lint --strict`, Python through `ruff check`, shell scripts
 through `shellcheck`, and JavaScript through eslint. The Python client also goes through
-`mypy --strict`, and the console's script through `tsc --checkJs`. Older files are left alone,
-renamed ones as well: reformatting them would only hide who wrote which line and why.
+`mypy --strict`, and the console's script through `tsc --checkJs`. TypeScript goes through
+`tsc --strict`, and what esbuild makes of it through eslint. Older files are left alone, renamed
+ones as well: reformatting them would only hide who wrote which line and why.
 """
 
 import os
@@ -19,6 +20,10 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 # The commit of release 0.1.0: all that was there before it stays as it is.
 RELEASE = "7c32178"
+STRICT_TSC = [
+    "tsc", "--strict", "--noEmit", "--target", "es2022", "--lib", "es2022", "--module", "es2022",
+    "--moduleResolution", "node", "--resolveJsonModule", "--allowSyntheticDefaultImports",
+    "--typeRoots", os.devnull]
 # Each tool's command, and the files that it checks as a regular expression.
 TOOLS = {
     "swift-format": (r".*\.swift", ["swift", "format", "lint", "--strict"]),
@@ -32,6 +37,10 @@ TOOLS = {
     "tsc": (r"Runtime/CConsole/.*\.js", [
         "tsc", "--allowJs", "--checkJs", "--noEmit", "--skipLibCheck", "--target", "es2021",
         "--lib", "es2022,dom,dom.iterable", "--typeRoots", os.devnull]),
+    "tsc-engine": (r"Runtime/JavaScriptEngine/library/.*\.ts", STRICT_TSC),
+    "tsc-examples": (
+        r"Functions/examples/.*\.ts", [*STRICT_TSC, "Runtime/JavaScriptEngine/quell.d.ts"]),
+    "eslint-ts": (r".*(?<!\.d)\.ts", [str(ROOT / "Scripts" / "eslint-ts.sh")]),
 }
 # Debian's eslint finds its modules there even under a Node that is not Debian's.
 ENVIRONMENT = {**os.environ, "NODE_PATH": "/usr/share/nodejs"}
