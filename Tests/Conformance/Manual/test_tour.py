@@ -12,16 +12,16 @@ import re
 import shlex
 import signal
 import subprocess
-import textwrap
 import threading
 import time
 
 import pytest
 
 from cluster import BINARY, ROOT, eventually, quell
-from fn import CACHE, kit
+from fn import CACHE
 from planted import marks_in
 from ports import free_block
+from scripts import ENGINE, needs_engine
 
 PAGE_PORT, PORTS = 8100, 30
 HOME = "/home/you/quell"
@@ -32,8 +32,8 @@ VARIES = [
     (r"\b[0-9a-f]{16}\b", "ID"), (r"\(pid \d+\)", "(pid N)"), (r"\d+ ms old", "N ms old"),
     (r"\d+ behind", "N behind"),
     (r"\b[0-9a-f]{12}\b", "VERSION"), (r"in \d+ ms", "in N ms"), (r"[\d.]+ us\t", "N us\t"),
-    (r"\d+ bytes of wasm", "N bytes of wasm"), (r"built in [\d.]+ s", "built in N s"),
-    (r"[\d.]+( of 64)? KiB", r"N\1 KiB"),
+    (r"\d+ bytes of JavaScript", "N bytes of JavaScript"), (r"built in [\d.]+ s", "built in N s"),
+    (r"[\d.]+( of 2048)? KiB", r"N\1 KiB"),
     (r"[\d.]+ s \(\d+ rows/s\)", "N s (N rows/s)"),
     (r"\d+ bytes\tratio [\d.-]+\t\d+ round trips\t[\d.]+ s", "MEASURED")]
 # A person types slower than a shell: these only ask, and are asked again until all has settled.
@@ -140,8 +140,8 @@ class Reader:
             assert f"\n$ {command}\n" in (ROOT / DEPLOYMENT_GUIDE).read_text(), (
                 f"no test runs `{command}`: it is not in {DEPLOYMENT_GUIDE}")
             return None
-        if command.startswith("quell fn new"):
-            kit()
+        if "--language ts" in command and not ENGINE.exists():
+            pytest.skip("this build has no JavaScript engine; Scripts/javascript.sh says why")
         if command.startswith("kill -9"):
             self.rest()
         # A repair that finds nothing on the page only asks, too.
@@ -205,14 +205,14 @@ def test_page(page, tmp_path):
         reader.leave()
 
 
+@needs_engine
 def test_tutorial_shows_the_generated_handler(tmp_path):
-    """The Swift code in the tutorial is the handler that `quell fn new` writes."""
+    """The code in the tutorial is the handler that `quell fn new` writes."""
     page = (ROOT / "Docs" / "getting-started" / "first-function.md").read_text()
-    shown, = re.findall(r"^```swift\n(.*?)^```", page, re.M | re.S)
-    done = quell("fn", "new", "greet", cwd=tmp_path)
+    shown, = re.findall(r"^```ts\n(.*?)^```", page, re.M | re.S)
+    done = quell("fn", "new", "greet", "--language", "ts", cwd=tmp_path)
     assert done.returncode == 0, done
-    written = (tmp_path / "greet" / "Sources" / "Greet.swift").read_text()
-    assert textwrap.indent(shown, "    ") in written
+    assert shown == (tmp_path / "greet" / "src" / "index.ts").read_text()
 
 
 @pytest.mark.parametrize("line, is_right", [
