@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import ROOT, Cluster, eventually
+from cluster import ROOT, Cluster, eventually, quell
 from fn import deploy, edit, fn, greet, greets
 
 PAGE = ROOT / "Docs" / "functions" / "other-languages.md"
@@ -70,3 +70,39 @@ def test_ordinary_swift(one, tmp_path):
     deploy(one, folder)
     eventually(lambda: greets(one.node, "Hello, Ada?!\n"), "it serves")
     assert "note 2 seen" in fn(one, "logs", "greet")
+
+
+ZERO = """static char in[17408], out[512];
+static unsigned table[8];
+__attribute__((export_name("quell_abi"))) int abi(void) { return 0x10000; }
+__attribute__((export_name("quell_io"))) unsigned *io(void) {
+    table[0] = (unsigned)in, table[1] = sizeof in, table[2] = (unsigned)out, table[3] = sizeof out;
+    return table;
+}
+__attribute__((export_name("quell_handle"))) int handle(int kind, int length) {
+    return (length - 64) / 32;
+}
+"""
+
+
+def test_verdict_zero_and_unlisted_fixtures(one, tmp_path):
+    """Byte 0 passes as `deny`. A fixture outside `smoke` fails `fn test`, and warns in a deploy."""
+    (tmp_path / "fixtures").mkdir()
+    for name, text in {
+            "zero.c": ZERO, "fixtures/a.http": "GET /v1/check?stream=marketing\n",
+            "fixtures/a.txt": "deny\n",
+            "function.yaml": "name: check\nversion: 1.0.0\nkind: check\nbuild: {wasm: zero.wasm}\n"
+                             "smoke: [{request: fixtures/a.http, expect: fixtures/a.txt}]\n",
+    }.items():
+        (tmp_path / name).write_text(text)
+    subprocess.run(
+        ["clang", "--target=wasm32", "-Os", "-nostdlib", "zero.c", "-o", "zero.wasm",
+         "-Wl,--no-entry,-z,stack-size=8192,--initial-memory=65536,--max-memory=65536"],
+        cwd=tmp_path, check=True, timeout=60)
+    assert "passed" in fn(None, "test", str(tmp_path))
+    (tmp_path / "fixtures" / "b.http").write_text("GET /v1/check?stream=marketing\n")
+    (tmp_path / "fixtures" / "b.txt").write_text("allow\n")
+    assert "b.http\tFAILED: deny, expected allow" in fn(None, "test", str(tmp_path), code=1)
+    done = quell("fn", "deploy", tmp_path, "--cluster", one.file)
+    assert done.returncode == 0 and "b.http: deny, expected allow" in done.stderr, done
+    fn(one, "rm", "check")

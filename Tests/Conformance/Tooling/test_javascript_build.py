@@ -1,0 +1,46 @@
+"""Scripts/javascript.sh without QuickJS's source, and with a wrong one. apt is a stub here."""
+
+import os
+import shutil
+import subprocess
+
+import pytest
+
+from cluster import ROOT
+from scripts import needs_engine
+
+pytestmark = needs_engine
+
+
+@pytest.fixture
+def build(tmp_path):
+    """Runs the script in an empty tree, on a machine whose apt fails."""
+    for folder in ("Scripts", "bin"):
+        (tmp_path / folder).mkdir()
+    shutil.copy(ROOT / "Scripts" / "javascript.sh", tmp_path / "Scripts")
+    for folder in ("Runtime", "Sources"):
+        (tmp_path / folder).symlink_to(ROOT / folder)
+    (tmp_path / "bin" / "apt-get").write_text("#!/bin/sh\nexit 100\n")
+    (tmp_path / "bin" / "apt-get").chmod(0o755)
+
+    def run(**variables):
+        done = subprocess.run(
+            [tmp_path / "Scripts" / "javascript.sh"], capture_output=True, text=True, timeout=60,
+            env={"PATH": f"{tmp_path}/bin:{os.environ['PATH']}", **variables}, check=False)
+        assert not (tmp_path / ".build" / "javascript" / "engine.wasm").exists()
+        return done.returncode, done.stderr
+    return run
+
+
+def test_the_build_continues_without_the_source(build):
+    """Unless the engine is required, as for a package and in CI."""
+    code, said = build()
+    assert code == 0 and "WITHOUT JavaScript" in said and "QUELL_QUICKJS_TARBALL" in said
+    code, said = build(QUELL_REQUIRE_JAVASCRIPT="yes")
+    assert code == 1 and "cannot fetch" in said
+
+
+def test_another_tarball_is_refused(build):
+    """A wrong hash is an error, not a missing source."""
+    code, said = build(QUELL_QUICKJS_TARBALL=str(ROOT / "LICENSE"))
+    assert code == 1 and "SHA-256" in said
