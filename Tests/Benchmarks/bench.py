@@ -20,7 +20,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent), str(HERE.parent / "Live")]
 
-ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y")
+ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y", "js")
 """In this order: the first four share one full node, `e` restarts it, the others make their own."""
 
 BY_NAME = ("t", "z")
@@ -88,6 +88,7 @@ def measure(session, keys, many):
     from handovers import handover_rows
     from multitude import multitude_rows
     from reading import http_rows, resp_rows
+    from scripted import script_rows
     from spreading import visible_rows
     from standing import counting_rows, latency_rows, memory_rows, start_rows, upkeep_rows
     from writing import click_rows, import_rows
@@ -95,6 +96,7 @@ def measure(session, keys, many):
             "e": start_rows, "f": memory_rows, "g": latency_rows,
             "h": majority_rows, "i": visible_rows, "k": counting_rows, "n": cache_rows,
             "u": upkeep_rows, "w": call_rows, "x": deployed_rows, "y": version_rows,
+            "js": script_rows,
             "t": handover_rows, "z": multitude_rows}
     rows, failures = [], []
     for key in (key for key in ROWS + BY_NAME if key in keys):

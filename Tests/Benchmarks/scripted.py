@@ -1,0 +1,104 @@
+"""Row js: the role-accounts example in TypeScript, alone and over HTTP beside Node with Redis."""
+
+import os
+import urllib.parse
+from pathlib import Path
+
+import cluster
+import people
+from calling import LIBRARY
+from deployed import KNOWN, at_rest, deploy, fn
+from drivers import write_requests, wrk
+from processes import Failed, Server, run, settle, tool
+from reading import half_hit
+from references import Redis
+from rounds import alternate
+from session import Row, middle, paired
+
+# Isolation, the goal in microseconds, and the calls of one round.
+COSTS = (("reset", 15, 20_000), ("warm", 2.5, 100_000))
+DENIED = [b"info+x@example.com", b"ada@eu.disposable.example"]
+
+
+class NodeService(Server):
+    """node_redis.js."""
+
+    def __init__(self, folder, port, redis_port):
+        folder.mkdir()
+        super().__init__("node", [
+            "env", "NODE_PATH=/usr/share/nodejs", tool("node"),
+            Path(__file__).with_name("node_redis.js"), port, redis_port], port, folder / "log")
+
+
+def pin(pid, cores):
+    """Keeps every thread of a process on these cores."""
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        os.sched_setaffinity(int(thread), cores)
+
+
+def cost_rows(session, folder):
+    """One call through the host, `reset` and `warm` in turn."""
+    fn(session, "build", str(folder))
+    taken = {isolation: [] for isolation, _, _ in COSTS}
+    for _ in range(session.rounds):
+        for isolation, _, calls in COSTS:
+            said = run([
+                cluster.BINARY, "function-child", "script-cost", LIBRARY, "wide",
+                folder / ".build" / "check.qfn", session.dir / "cache" / "quell" / "code",
+                isolation, calls], 120)
+            taken[isolation].append(float(said.split()[0]) / 1e3)
+    return [
+        Row("js", f"host cost of the role-accounts check, {isolation}",
+            f"{middle(micros):.2f} us ({min(micros):.2f}..{max(micros):.2f})",
+            goal=f"<= {goal} us", is_met=middle(micros) <= goal, figures={"micros": micros})
+        for (isolation, goal, _), micros in zip(COSTS, taken.values())]
+
+
+def path(person):
+    """The check of one address."""
+    return "/v1/check?" + urllib.parse.urlencode(
+        {"stream": "marketing", "topic": "news", "address": person.decode()}, safe="@")
+
+
+def script_rows(session):
+    """js: a TypeScript check: its cost in the host, and HTTP checks beside Node with Redis."""
+    fn(session, "new", "rules", "--like", "role-accounts")
+    rows = cost_rows(session, session.dir / "rules")
+    asked = people.sample(KNOWN, 20_000)
+    cores = os.sched_getaffinity(0)
+    shared = {max(cores)}
+    with session.node("--loops", "1") as node, session.server(Redis) as redis, \
+            session.server(NodeService, redis.port) as service:
+        for connection in (people.resp(node), people.Resp(redis.port)):
+            people.add(connection, people.suppressed(KNOWN))
+        settle(node)
+        deploy(session, node, session.dir / "rules")
+        port, key = cluster.split(node.http)[1], f"Bearer {node.cluster.api_key}"
+        ours, theirs = ([
+            cluster.call(f"127.0.0.1:{at}", "GET", path(person), headers={"Authorization": key})
+            .json()["results"][0]["decision"] for person in DENIED + asked[:100]]
+            for at in (port, service.port))
+        if ours != theirs or ours[:2] != ["deny", "deny"]:
+            raise Failed("Quell and Node answer differently; nothing is timed")
+        requests = write_requests(
+            session.dir / "scripted.txt", map(path, asked), header=f"Authorization: {key}")
+        for pid in (node.pid, redis.pid, service.pid):
+            pin(pid, shared)
+        # wrk inherits the other cores.
+        os.sched_setaffinity(0, cores - shared or shared)
+        try:
+            sides = [lambda at=at: wrk(at, requests, 50, session.seconds).rate
+                     for at in (service.port, port)]
+            for side in sides:
+                side()
+            before, calls = at_rest(node)
+            measured = alternate(*sides, session.rounds, session.say)
+        finally:
+            os.sched_setaffinity(0, cores)
+        # Half of the addresses are suppressed. Each of the others must have reached the function.
+        called, total = at_rest(node)[1] - calls, half_hit(node, before)
+        if called < 0.45 * total:
+            raise Failed(f"{called} calls for {total} checks")
+    return rows + [paired(
+        "js", "HTTP GET check through the TypeScript rule, reset, one core | the same rule on "
+        "Node with Redis, one core", measured, "k/s", ">= 2", lambda ratio: ratio >= 2, 1e-3)]
