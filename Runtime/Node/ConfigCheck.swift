@@ -6,10 +6,10 @@ public import NodeConfig
 import Servers
 
 extension Config {
-    /// A certificate that an ACME client has yet to issue, which needs this node to be running.
-    var awaitedCertificate: String? {
-        guard acmeFolder != nil else { return nil }
-        return tls?.chains.first { unsafe access($0, F_OK) != 0 && errno == ENOENT }
+    /// The certificates that an ACME client has yet to issue, which needs this node to be running.
+    var awaitedCertificates: [String] {
+        guard acmeFolder != nil, let tls else { return [] }
+        return tls.chains.filter { unsafe access($0, F_OK) != 0 && errno == ENOENT }
     }
 
     /// Refuses an `acme_dir` that is no directory, which would fail every renewal unnoticed.
@@ -24,7 +24,7 @@ extension Node {
     ///
     /// - Returns: warnings about what does not prevent a start, or may be provided before it.
     public static func check(_ config: Config) throws(ConfigError) -> [String] {
-        var warnings: [String] = try checkTLS(config)
+        var warnings: [String] = try checkTLS(config, requiresValidDates: false)
         if case .file(let path) = config.accessLog {
             let exists: Bool = unsafe access(path, F_OK) == 0
             let target: String = exists ? path : (path as NSString).deletingLastPathComponent + "/."
@@ -49,15 +49,24 @@ extension Node {
     }
 
     /// The part of `check` that concerns certificates.
-    public static func checkTLS(_ config: Config) throws(ConfigError) -> [String] {
+    ///
+    /// A node runs with an expired certificate, so that need not be an error.
+    public static func checkTLS(
+        _ config: Config,
+        requiresValidDates: Bool = true
+    ) throws(ConfigError) -> [String] {
         try config.checkACMEFolder()
         guard let tls = config.tls else { return [] }
-        if let missing = config.awaitedCertificate {
-            return ["\(missing): does not exist; TLS handshakes fail until it is issued"]
+        let missing: [String] = config.awaitedCertificates
+        var warnings: [String] = missing.map {
+            "\($0): does not exist; TLS handshakes for its names fail until it is issued"
         }
-        for certificate in try CertificateFiles(tls).context().certificates {
-            if let cause = certificate.validityFault { throw ConfigError(cause) }
+        guard let issued = tls.without(missing) else { return warnings }
+        for certificate in try CertificateFiles(issued).context().certificates {
+            guard let cause = certificate.validityFault else { continue }
+            if requiresValidDates { throw ConfigError(cause) }
+            warnings.append(cause)
         }
-        return []
+        return warnings
     }
 }

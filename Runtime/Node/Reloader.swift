@@ -36,9 +36,9 @@ struct Reloader: Sendable {
     private let metrics: ListenerMetrics
     /// What the listeners use now; nil without TLS, and before the first certificate.
     private var loaded: (files: CertificateFiles, context: TLSContext)?
-    /// What the last look at the files found, if that was not what is loaded.
+    /// What the last poll of the files found, if that was not what is loaded.
     private var pending: CertificateFiles?
-    /// The error of the last look, and whether it was logged.
+    /// The error of the last poll, and whether it was logged.
     private var fault: (text: String, isLogged: Bool)?
 
     /// Loads the certificates for the first time.
@@ -47,14 +47,8 @@ struct Reloader: Sendable {
         self.metrics = metrics
         let config: Config = live.config
         guard let tls = config.tls else { return }
-        if let missing = config.awaitedCertificate {
-            live.log.warning(
-                "waiting for a certificate; TLS handshakes fail until it exists",
-                ["file": missing]
-            )
-            return
-        }
-        let files = try CertificateFiles(tls)
+        guard let issued = issuedTLS(of: config, warns: true) else { return }
+        let files = try CertificateFiles(issued)
         let context: TLSContext = try files.context()
         // The node must start all the same: it votes, and it serves the challenge for the renewal.
         for case let cause? in context.certificates.map(\.validityFault) {
@@ -82,8 +76,8 @@ struct Reloader: Sendable {
             result = try live.config.reread()
             let config: Config = result.config
             var certificates: (files: CertificateFiles, context: TLSContext)?
-            if let tls = config.tls, loaded != nil || config.awaitedCertificate == nil {
-                let files = try CertificateFiles(tls)
+            if let issued = issuedTLS(of: config, warns: true) {
+                let files = try CertificateFiles(issued)
                 certificates = (files, try checked(files))
             }
             live.adopt(config, accessLog: try LogOutput.open(config.accessLog))
@@ -108,18 +102,16 @@ struct Reloader: Sendable {
         live.log.notice("reloaded the configuration", names(result.applied))
     }
 
-    /// Acts only on what two looks in a row have found: a renewal writes several files.
+    /// Acts only on what two polls in a row have found: a renewal writes several files.
     private mutating func watchCertificates() {
         let config: Config = live.config
-        guard let tls = config.tls, loaded != nil || config.awaitedCertificate == nil else {
-            return
-        }
+        guard let tls = config.tls, let issued = issuedTLS(of: config, warns: false) else { return }
         do {
-            let files = try CertificateFiles(tls)
+            let files = try CertificateFiles(issued)
             if files != loaded?.files {
                 guard files == pending else { return pending = files }
                 use(files, try checked(files), under: tls)
-                live.log.notice("loaded new certificates", ["files": "\(tls.chains.count)"])
+                live.log.notice("loaded new certificates", ["files": "\(issued.chains.count)"])
             }
             (pending, fault) = (nil, nil)
             metrics.certificatesFailed.set(0)
@@ -130,8 +122,28 @@ struct Reloader: Sendable {
             guard fault?.isLogged == false else { return }
             fault?.isLogged = true
             metrics.certificatesFailed.set(1)
-            live.log.error("the changed TLS files cannot be used; the node keeps the old", error)
+            live.log.error(
+                "the changed TLS files cannot be used; the node keeps its current certificates",
+                error
+            )
         }
+    }
+
+    /// The TLS settings without the certificates that are yet to be issued; nil if none is left.
+    ///
+    /// A certificate in use is never left out: if its file is gone, loading fails and it stays.
+    private func issuedTLS(of config: Config, warns: Bool) -> TLSConfig? {
+        let inUse: [String] = loaded?.context.certificates.map(\.file.path) ?? []
+        let missing: [String] = config.awaitedCertificates.filter { !inUse.contains($0) }
+        guard let tls = config.tls else { return nil }
+        for path in missing where warns {
+            live.log.warning(
+                "waiting for a certificate; TLS handshakes for its names fail until it exists",
+                ["file": path]
+            )
+        }
+        // A node that has certificates must not report success for a list without any.
+        return tls.without(missing) ?? (loaded == nil ? nil : tls)
     }
 
     /// Refuses a new certificate that is not valid now.

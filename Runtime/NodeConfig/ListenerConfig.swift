@@ -44,6 +44,20 @@ public struct TLSConfig: Equatable, Sendable {
     /// The listeners that require a client certificate.
     let authenticating: Set<ListenerKind>
     let requiresTLS13: Bool
+
+    /// The same without these chains and their keys; nil if none is left.
+    package func without(_ skipped: [String]) -> TLSConfig? {
+        let kept: [Int] = chains.indices.filter { !skipped.contains(chains[$0]) }
+        guard !kept.isEmpty else { return nil }
+        return TLSConfig(
+            chains: kept.map { chains[$0] },
+            keys: kept.map { keys[$0] },
+            clientAuthorities: clientAuthorities,
+            listeners: listeners,
+            authenticating: authenticating,
+            requiresTLS13: requiresTLS13
+        )
+    }
 }
 
 extension ConfigReader {

@@ -317,6 +317,20 @@ def test_renewal(root, tmp_path):
     kept.close()
 
 
+def test_a_certificate_that_is_not_issued_yet(root, tmp_path):
+    """The node serves the others meanwhile, and loads it when it appears."""
+    first, second = root.issue("present"), root.issue("awaited", "u.b.example")
+    cert, key = tmp_path / "later.pem", tmp_path / "later.key"
+    with Configured(tmp_path, root, tls_cert=[first.cert, cert], tls_key=[first.key, key],
+                    acme_dir=tmp_path) as node:
+        node.until(lambda: shown(node) == first.der, "the certificate that exists")
+        assert node.logged("waiting for a certificate")[0]["file"] == str(cert)
+        key.write_bytes(second.key.read_bytes())
+        cert.write_bytes(second.cert.read_bytes())
+        node.until(lambda: node.logged("loaded new certificates"), "the new certificate")
+        assert shown(node, name="u.b.example") == second.der
+
+
 def test_files_as_people_bring_them(root, tmp_path):
     """Harmless variations load; every other file is refused with its name and the cause."""
     good, other = root.issue("good"), root.issue("other")
@@ -340,12 +354,14 @@ def test_files_as_people_bring_them(root, tmp_path):
         assert done.returncode == 78 and f"{file}: {cause}" in done.stderr, done
     locked, weak = root.issue("locked", password=b"secret"), root.issue("weak", rsa_bits=1024)
     early = root.issue("early", days=(2, 9))
+    done = checked(early.cert, early.key)
+    assert done.returncode == 0, done
+    assert f"warning: {early.cert}: the certificate is not valid before" in done.stderr, done
     for cert, key, text in (
             (good.cert, other.key, f"{other.key}: the key does not match"),
             (good.cert, None, "set tls_key"), (tmp_path, good.key, "is not a regular file"),
             (locked.cert, locked.key, f"{locked.key}: the key is encrypted"),
             (weak.cert, weak.key, f"{weak.cert}: ee key too small"),
-            (early.cert, early.key, f"{early.cert}: the certificate is not valid before"),
             (good.cert, secret.decode(), "file names, not PEM text"),
             (good.cert, tmp_path / "absent", "absent: cannot be read: No such file")):
         done = checked(cert, key)
