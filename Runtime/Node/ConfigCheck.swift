@@ -12,6 +12,25 @@ extension Config {
         return tls.chains.filter { unsafe access($0, F_OK) != 0 && errno == ENOENT }
     }
 
+    /// Settings that are valid but probably a mistake.
+    var warnings: [String] {
+        var found: [String] = []
+        for kind in plainRemoteListeners where tls != nil && kind != .admin {
+            found.append(
+                "the \(kind.rawValue) listener is open to other hosts without TLS, although "
+                    + "tls_cert is set"
+            )
+        }
+        let command: String = backupUploadCommand.replacingOccurrences(of: "%%", with: "")
+        if !command.isEmpty, !command.contains("%f") {
+            found.append(
+                "backup_upload_command has no %f; unless it keeps each file's name, every upload "
+                    + "overwrites the last one"
+            )
+        }
+        return found
+    }
+
     /// Refuses an `acme_dir` that is no directory, which would fail every renewal unnoticed.
     func checkACMEFolder() throws(ConfigError) {
         guard let folder = acmeFolder, unsafe access(folder + "/.", X_OK) != 0 else { return }
@@ -45,7 +64,7 @@ extension Node {
         if config.isAdminOpen {
             warnings.append("the admin listener is open to other hosts without TLS")
         }
-        return warnings
+        return warnings + config.warnings
     }
 
     /// The part of `check` that concerns certificates.

@@ -204,7 +204,7 @@ public enum Node {
         _ reports: Mailbox<StoreEvent>
     ) throws -> Ending? {
         // A cache node only dials its peers.
-        for (kind, host, port) in config.listeners where kind != .peer || !config.isCache {
+        for (kind, host, port) in config.listeners {
             try PortOwner.probe(host: host, port: port)
             if kind == .peer { try PortOwner.probe(host: host, port: port, SOCK_DGRAM) }
         }
@@ -309,6 +309,9 @@ public enum Node {
                 "the admin port is open to other hosts: use TLS, or set admin_listen to 127.0.0.1",
                 ["admin.address": "\(host):\(parts.config.adminPort)"]
             )
+        }
+        for cause in parts.config.warnings {
+            log.warning("check the configuration", ["cause": cause])
         }
         if let why = opened.restored {
             log.warning("restored directory: no lease, checks return unknown", ["cause": why])

@@ -166,9 +166,9 @@ extension Config {
         return host.map { ($0, port) }
     }
 
-    /// The listeners that are on.
+    /// The listeners that are on; a cache node has none for peers.
     public var listeners: [(kind: ListenerKind, host: String, port: Int)] {
-        ListenerKind.allCases.compactMap { kind in
+        ListenerKind.allCases.filter { $0 != .peer || !isCache }.compactMap { kind in
             address(of: kind).map { (kind, $0.host, $0.port) }
         }
     }
@@ -178,6 +178,12 @@ extension Config {
 
     /// Whether other machines reach the admin port without TLS, so that its keys can be read.
     package var isAdminOpen: Bool { !(adminHost.map(isLoopback) ?? true) && !usesTLS(.admin) }
+
+    /// The listeners on which other machines send keys or email addresses without TLS.
+    package var plainRemoteListeners: [ListenerKind] {
+        listeners.filter { $0.kind.carriesSecrets && !usesTLS($0.kind) && !isLoopback($0.host) }
+            .map { $0.kind }
+    }
 
     /// The rules that concern several listeners.
     func checkListeners(_ reader: ConfigReader) throws(ConfigError) {
@@ -193,7 +199,10 @@ extension Config {
                 )
             }
             guard port <= UInt16.max else {
-                throw ConfigError("\(place): port \(port) does not exist; set metrics_port")
+                throw ConfigError(
+                    "\(place): the \(kind.rawValue) listener would use port \(port), but the "
+                        + "highest port is 65535; lower base_port or set \(kind.rawValue)_port"
+                )
             }
             for other in listeners[..<index] where other.port == port {
                 guard other.host == host || isWildcard(host) || isWildcard(other.host) else {

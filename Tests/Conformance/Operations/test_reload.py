@@ -68,6 +68,32 @@ def test_config_check(tmp_path):
     assert not (tmp_path / "data").exists()
 
 
+def test_config_check_warns(tmp_path):
+    """About a listener that TLS leaves out, and an upload command that may overwrite its files."""
+    issued = Authority(tmp_path).issue("node")
+    node = Configured(
+        tmp_path, listen="192.0.2.1", admin_listen="127.0.0.1", insecure_listen=True,
+        tls_cert=issued.cert, tls_key=issued.key, tls_listeners=["http"], backup=tmp_path,
+        backup_upload_command="cp %p one-file")
+    done = quell("config", "check", node.file)
+    assert done.returncode == 0 and "the resp listener is open" in done.stderr, done
+    assert "has no %f" in done.stderr and "http listener" not in done.stderr, done
+    node.write(tls_listeners=None, backup_upload_command="cp %p to/%f")
+    done = quell("config", "check", node.file)
+    assert done.returncode == 0 and "is open" not in done.stderr and "%f" not in done.stderr, done
+
+
+def test_config_check_of_a_cache_node(tmp_path):
+    """It has no peer listener."""
+    file = tmp_path / "cache.yaml"
+    file.write_text("name: c1\nstorage_mode: cache\njoin: [127.0.0.1:8103]\n"
+                    "public_url: https://unsubscribe.example.com\n")
+    done = quell("config", "check", file, "--json")
+    assert done.returncode == 0, done
+    assert [row["name"] for row in json.loads(done.stdout)["listeners"]] == [
+        "http", "admin", "resp"]
+
+
 @pytest.fixture(scope="module")
 def running(tmp_path_factory):
     """A node whose `mass_bounces` comes from a flag."""
