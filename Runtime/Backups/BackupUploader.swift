@@ -99,7 +99,7 @@ package final class BackupUploader: Sendable {
         }
     }
 
-    /// Uploads files until none is left, one fails, or a newer one should go first.
+    /// Uploads files until none is left, the command fails, or a newer one should go first.
     private func uploadPending() throws {
         // The schedule creates the directory, or reports why it cannot.
         guard BackupFolder.isFolder(place.folder) else { return }
@@ -110,24 +110,36 @@ package final class BackupUploader: Sendable {
         }
         let (sent, pending) = (chains.links.filter(isDone), chains.links.filter { !isDone($0) })
         var restorable: Set<[UInt8]> = Set(BackupChains(sent).wholeLinks.map(\.head.identity))
-        let newest: UInt64? = sent.last { restorable.contains($0.head.identity) }?.head.madeMillis
-        publish(madeMillis: newest, pendingCount: pending.count)
+        // An incomplete backup, which a damaged node makes, is uploaded but has no age.
+        let newest: BackupChains.Link? = sent.last {
+            restorable.contains($0.head.identity) && $0.head.wholeMillis != 0
+        }
+        publish(madeMillis: newest?.head.madeMillis, pendingCount: pending.count)
         guard !pending.isEmpty else { return }
         // What a restore would use goes first; a backlog of older chains must not delay it.
         let current: Set<String> = Set(chains.latest.links.map(\.path))
         let order: [BackupChains.Link] =
             pending.filter { current.contains($0.path) }
             + pending.filter { !current.contains($0.path) }
+        var skipped: [UploadFailure] = []
         for (index, link) in order.enumerated() {
-            if state.withLock({ $0.isClosed || $0.isWoken && index > 0 }) { return }
-            try upload(link.path)
+            let hasSent: Bool = index > skipped.count
+            if state.withLock({ $0.isClosed || $0.isWoken && hasSent }) { break }
+            do throws(UploadFailure) { try upload(link.path) } catch {
+                guard error.isAboutFile else { throw error }
+                skipped.append(error)
+                continue
+            }
             let counts: Bool = link.head.parent.map { restorable.contains($0.identity) } ?? true
             if counts { restorable.insert(link.head.identity) }
             publish(
-                madeMillis: counts ? link.head.madeMillis : nil,
-                pendingCount: order.count - index - 1
+                madeMillis: counts && link.head.wholeMillis != 0 ? link.head.madeMillis : nil,
+                pendingCount: order.count - index - 1 + skipped.count
             )
         }
+        guard let first: UploadFailure = skipped.first else { return }
+        let more: String = skipped.count > 1 ? " (1 of \(skipped.count) skipped files)" : ""
+        throw UploadFailure(description: first.description + more)
     }
 
     private func publish(madeMillis: UInt64?, pendingCount: Int) {
@@ -155,7 +167,8 @@ package final class BackupUploader: Sendable {
             let isAside: Bool = unsafe error == .damaged && rename(path, path + ".damaged") == 0
             throw UploadFailure(
                 description: isAside
-                    ? "\(path) is damaged and was renamed to *.damaged" : "\(path) \(error)"
+                    ? "\(path) is damaged and was renamed to *.damaged" : "\(path) \(error)",
+                isAboutFile: true
             )
         }
         defer { state.withLock { $0.group = nil } }
@@ -166,7 +179,9 @@ package final class BackupUploader: Sendable {
                     if state.isClosed { kill(-group, SIGKILL) }
                 }
             }
-        } catch { throw UploadFailure(description: "\(path): \(error)") }
+        } catch {
+            throw UploadFailure(description: "\(path): \(error)", isAboutFile: error.isAboutFile)
+        }
         let marker: String = markers + "/" + BackupFolder.fileName(path)
         let descriptor: Int32 = unsafe open(marker, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else {

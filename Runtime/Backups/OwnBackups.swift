@@ -41,15 +41,18 @@ package struct BackupSchedule {
         revoked.shown += 1
     }
 
+    /// Whether a revocation is in no backup yet.
+    package var isHurried: Bool { revoked.shown > revoked.kept }
+
     /// One begins; true when it must be made however young the last one is.
     package mutating func begin() -> Bool {
         revoked.begun = revoked.shown
         return revoked.begun > revoked.kept
     }
 
-    /// There is one of this moment.
-    package mutating func made(atMillis made: UInt64) {
-        madeMillis = max(madeMillis ?? 0, made)
+    /// There is one of this moment; an incomplete one does not count as the last backup.
+    package mutating func made(atMillis made: UInt64, isComplete: Bool = true) {
+        if isComplete { madeMillis = max(madeMillis ?? 0, made) }
         revoked.kept = revoked.begun
         dueMillis = revoked.shown > revoked.kept ? 0 : made + everyMillis
     }
@@ -106,6 +109,8 @@ package struct BackupPlace: Sendable {
         }
         let chains = BackupChains(found)
         let next: Due = due(after: chains, nowMillis: nowMillis)
+        // An incomplete backup is no reason to wait, and nothing can be added to it.
+        if chains.newestWhole?.head.wholeMillis == 0 { return .full }
         guard case .increment = next, let path = chains.newestWhole?.path else { return next }
         return .increment(try BackupFile(path).head)
     }

@@ -11,6 +11,8 @@ import Glibc
 /// Why a file was not uploaded.
 struct UploadFailure: Error, CustomStringConvertible {
     let description: String
+    /// The cause is in this file, so other files can still be uploaded.
+    var isAboutFile: Bool = false
 }
 
 /// A shell command with `%p` for a file's path and `%f` for its name.
@@ -38,7 +40,8 @@ struct UploadCommand: Sendable {
         guard name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) })
         else {
             throw UploadFailure(
-                description: "its name may contain only letters, digits and `._-`; rename the file"
+                description: "its name may contain only letters, digits and `._-`; rename the file",
+                isAboutFile: true
             )
         }
         var about = stat()

@@ -57,6 +57,10 @@ final class BackupDoor: BackupControl {
     private var parent: BackupHead?
     /// The node's own must be made, however young the last one is.
     private var isUrgent = false
+    /// The running backup lacks records, because the node is damaged.
+    private var isIncomplete = false
+    /// When the node last finished such a backup of its own.
+    private var incompleteNanos: UInt64?
 
     init(on node: NodeLoop) {
         self.node = node
@@ -171,6 +175,12 @@ final class BackupDoor: BackupControl {
     /// Once a tick, while none is made.
     private func beginOwn(now: UInt64) {
         guard let schedule, schedule.isDue(nowMillis: Clock.wallMilliseconds()) else { return }
+        // Every backup of a damaged node is a full one, too large for the pace of increments.
+        if node.desk.isDamaged, !schedule.isHurried, let last = incompleteNanos,
+            now < last + min(node.config.backupEveryNanos, Limits.incompleteBackupNanos)
+        {
+            return
+        }
         if let why = obstacle { return ownFailed(why) }
         isUrgent = self.schedule?.begin() ?? false
         parent = nil
@@ -190,6 +200,10 @@ final class BackupDoor: BackupControl {
         case .piece: return
         case .strange(let what):
             return node.log.warning("skipping a file in the backup directory", ["cause": what])
+        case .ended where isIncomplete:
+            incompleteNanos = Clock.bootNanoseconds()
+            schedule?.made(atMillis: Clock.wallMilliseconds(), isComplete: false)
+            node.log.warning("a scheduled backup is incomplete, because this node is damaged")
         case .ended:
             schedule?.made(atMillis: Clock.wallMilliseconds())
             node.log.notice("a scheduled backup was made and verified")
@@ -203,6 +217,7 @@ final class BackupDoor: BackupControl {
     private func start(_ exchange: Exchange?, wholeMillis: UInt64, isProved: Bool) {
         phase = .idle
         isOwn = exchange == nil
+        isIncomplete = node.desk.isDamaged || wholeMillis == 0
         let id = hexText(UInt64.random(in: .min ... .max))
         do {
             // The lease that was waited for may have upheld an accusation.

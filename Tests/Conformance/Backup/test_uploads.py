@@ -92,6 +92,18 @@ def test_an_increment_without_its_full_backup_does_not_count(fresh, tmp_path: Pa
     eventually(lambda: not any(map(is_running, pid.read_text().split())), "no program is left")
 
 
+def test_a_badly_named_file_does_not_block_the_others(fresh, tmp_path: Path) -> None:
+    """The increment after it is uploaded, but does not count without it."""
+    one, folder, remote = fresh(), tmp_path / "spool", tmp_path / "remote"
+    folder.mkdir()
+    remote.mkdir()
+    backed_up(one, "--to", folder)[0].rename(folder / "quell-a copy.qbk")
+    later = backed_up(one, "--to", folder, "--increment")[0]
+    uploading(one, folder, f'cp "%p" {remote}/%f')
+    eventually(lambda: "rename the file" in one.node.log.read_text(), "the cause")
+    assert (remote / later.name).exists() and one.node.metric(AGE) == NONE
+
+
 @pytest.mark.parametrize("variables, said", [
     ({"QUELL_BACKUP_UPLOAD_COMMAND": "cp %p /mnt"}, "also set `backup`"),
     ({"QUELL_BACKUP_UPLOAD_COMMAND": "cp %%p %f", "QUELL_BACKUP": "b"}, "must contain %p")])
