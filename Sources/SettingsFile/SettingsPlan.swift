@@ -83,6 +83,10 @@ package struct SettingsPlan {
     package var json: [String] { steps.flatMap(\.differences).map(\.json) }
     /// Tenants, streams and topics that will be deleted permanently.
     package var deleted: [String] { deletions.flatMap(\.differences).map(\.subject) }
+    /// Retention periods that become shorter, and so delete history permanently.
+    package var shortened: [String] {
+        changes.flatMap(\.differences).filter { $0.warning != nil }.map(\.subject)
+    }
 
     /// Compares a file with a cluster.
     package init(from stored: StoredSettings, to wanted: WantedSettings, prunes: Bool)

@@ -40,6 +40,10 @@ extension WantedItem {
     /// Reads a map by name, or a list of names.
     fileprivate static func all(in list: FileValue, _ level: Level) throws(Failure) -> [WantedItem]
     {
+        // A truncated file or an empty template must not make --prune delete everything.
+        if case .nothing = list.content {
+            throw list.fault("`\(level.key)` has no value; write `\(level.key): {}` for none")
+        }
         guard case .list(let names) = list.content else {
             return try list.entries(of: level.key).map { entry throws(Failure) in
                 try WantedItem(entry.key, entry.value, level)

@@ -22,8 +22,10 @@ bootstrap: true
 # `settings`.
 restore: false
 
-# A file for `quell settings apply`, which a Job applies whenever it changes. It deletes nothing.
-# A new cluster is ready only once it has a tenant, so name one here:
+# A file for `quell settings apply`, which a Job applies whenever it changes. It deletes nothing:
+# the Job fails if the file adds or shortens a retention period of an existing tenant. Make that
+# change with `quell retention` first.
+# Required for a new cluster, which is ready only once it has a tenant:
 #
 #   settings:
 #     tenants:

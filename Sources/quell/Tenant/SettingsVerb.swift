@@ -48,7 +48,8 @@ struct SettingsVerb: ParsableCommand {
             abstract: "Change the cluster's settings to those of a file.",
             discussion: """
                 The command validates the whole file before it changes anything, and prints each \
-                difference. Without --prune, it keeps whatever the file omits.
+                difference. Without --prune, it deletes nothing: it keeps whatever the file \
+                omits, and refuses a shorter retention period.
                 """
         )
         @Argument(help: "YAML or JSON file; - reads standard input.")
@@ -58,8 +59,8 @@ struct SettingsVerb: ParsableCommand {
         @Flag(
             name: .long,
             help: """
-                Permanently delete the tenants, streams and topics that the file omits, and reset \
-                omitted settings.
+                Permanently delete the tenants, streams and topics that the file omits, reset \
+                omitted settings, and allow shorter retention periods.
                 """
         )
         var prune: Bool = false
@@ -80,8 +81,15 @@ struct SettingsVerb: ParsableCommand {
             let lines: [String] = plan.lines
             if !options.json { for line in lines { print(line) } }
             fflush(nil)
+            if !prune, !plan.shortened.isEmpty {
+                let cause: String =
+                    "a new or shorter retention period deletes history and needs --prune ("
+                    + plan.shortened.joined(separator: ", ") + ")"
+                guard dryRun else { throw Failure(.usage, "nothing was changed; \(cause)") }
+                note("warning: \(cause)")
+            }
             if !dryRun {
-                try confirm(plan.deleted)
+                try confirm(plan)
                 try plan.apply(to: client)
             }
             guard !options.json else {
@@ -101,7 +109,8 @@ struct SettingsVerb: ParsableCommand {
             note("note: not in the file, and kept without --prune: \(some)\(more)")
         }
 
-        private func confirm(_ deleted: [String]) throws(Failure) {
+        private func confirm(_ plan: SettingsPlan) throws(Failure) {
+            let deleted: [String] = plan.deleted + plan.shortened.map { "older history (\($0))" }
             guard !deleted.isEmpty, !yes else { return }
             let names: String = deleted.joined(separator: ", ")
             guard file != "-", isatty(STDIN_FILENO) == 1 else {
@@ -111,7 +120,9 @@ struct SettingsVerb: ParsableCommand {
                 )
             }
             note("This permanently deletes \(names).")
-            note("Checks that name them will fail, and their names cannot be used again.")
+            if !plan.deleted.isEmpty {
+                note("Checks that name them will fail, and their names cannot be used again.")
+            }
             note("Type yes to continue:")
             let typed: String = (readLine() ?? "").trimmingCharacters(in: .whitespaces)
             guard typed.lowercased() == "yes" else { throw Failure(.no, "nothing was changed") }

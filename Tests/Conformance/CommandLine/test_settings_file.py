@@ -55,24 +55,36 @@ def test_export_edit_dry_run_and_apply_twice(one, tmp_path):
     assert settings(one, "apply", file, "--tenant", "demo", "--prune").stdout == "no changes\n"
     file.write_text(text.replace("          news: {}\n", "          news: {}\n          events:\n")
                     + '    pages: {name: Demo Books, color: "#7a1f5c"}\n'
-                    + "    retention: {hard_bounce: 90d}\n"
                     + "    public_url: https://u.demo.example\n")
     diff = ["+ tenant demo: public_url = https://u.demo.example",
             '+ tenant demo: pages.color = "#7a1f5c"', "+ tenant demo: pages.name = Demo Books",
-            "+ tenant demo: retention.hard_bounce = 90d  [deletes older history]",
             "+ topic demo/marketing/events"]
     before = writes(one)
     assert settings(one, "apply", file, "--dry-run").stdout.splitlines() == [
-        *diff, "5 changes to apply (dry run)"]
+        *diff, "4 changes to apply (dry run)"]
     assert settings(one, "export", "--tenant", "demo").stdout == text and writes(one) == before
-    assert settings(one, "apply", file).stdout.splitlines() == [*diff, "5 changes applied"]
+    assert settings(one, "apply", file).stdout.splitlines() == [*diff, "4 changes applied"]
     applied = writes(one)
     assert applied > before
     assert settings(one, "apply", file).stdout == "no changes\n" and writes(one) == applied
     link = Api(one.node).links([address()], topic="events")[0]
     assert link["url"].startswith("https://u.demo.example/u/")
     assert "Demo Books" in call(one.node.http, "GET", "/u/" + link["token"]).text
-    assert "hard_bounce\t90 days" in quell("retention", "--cluster", one.file).stdout
+
+
+def test_a_shorter_retention_is_a_deletion(one):
+    """It needs --prune and a confirmation; a longer period, or one for a new tenant, does not."""
+    apply(one, {"brief": {"retention": {"import": "60d"}}})
+    apply(one, {"brief": {"retention": {"import": "90d"}}})
+    shorter = {"brief": {"retention": {"import": "40d"}, "streams": ["a"]}}
+    done = apply(one, shorter, "--dry-run")
+    assert "[deletes older history]" in done.stdout and "needs --prune" in done.stderr, done
+    assert "needs --prune" in apply(one, shorter, "--yes", code=64).stderr
+    assert "--yes" in apply(one, shorter, "--prune", "--tenant", "brief", code=64).stderr
+    assert exported(one, "brief") == {"retention": {"import": "90d"}}
+    apply(one, shorter, "--prune", "--yes", "--tenant", "brief")
+    done = quell("retention", "--tenant", "brief", "--cluster", one.file)
+    assert "import\t40 days" in done.stdout, done
 
 
 def test_the_guides_file_founds_a_new_cluster(tmp_path):
@@ -166,6 +178,8 @@ HEAD = "tenants:\n  bad:\n"
 
 @pytest.mark.parametrize("text, said", [
     ("", "expected `tenants:`"), ("tenant: {}", ":1: unknown key `tenant`; did you mean"),
+    ("tenants:", ":1: `tenants` has no value"), (HEAD + "    streams:", "`streams` has no value"),
+    (HEAD + "    streams: {a: {topics: }}", "`topics` has no value"),
     (HEAD + "    steams: [a]", ":3: unknown key `steams`; did you mean `streams`"),
     (HEAD + "    pages:\n      color: #7a1f5c", ":4: `color` has no value"),
     (HEAD + "    pages:\n      color: '#ffffff'", ":4: pages.color"),
