@@ -52,6 +52,7 @@ def test_lint_and_schemas(tmp_path: Path) -> None:
 @pytest.mark.parametrize("release, values, said", [
     ("quell", {}, "set publicUrl"), ("quell", {**URL, "voters": {"count": 2}}, "count"),
     ("quell", {**URL, "backups": {}}, "backups"), ("a" * 19, URL, "shorter release name"),
+    ("quell", URL, "set settings.tenants"),
     ("quell", {**URL, "backup": {"destination": "bucket/quell"}}, "destination")])
 def test_values_that_cannot_work(release: str, values: Manifest, said: str) -> None:
     """Helm refuses them before anything is installed."""

@@ -79,7 +79,8 @@ tls:
   publicSecrets: []
 
 service:
-  # The type of the Service for unsubscribe links, and its annotations.
+  # The type of the Service for unsubscribe links, and its annotations. It includes voters that are
+  # starting or stopping, so the load balancer must check /readyz?for=unsubscribe on each pod.
   optOutsType: ClusterIP
   optOutsAnnotations: {}
 
