@@ -16,7 +16,7 @@ public struct Config: Sendable {
     public var name: String
     /// Absolute path of the data directory.
     public var dataDirectory: String
-    /// The default address of the next four listeners; nil, here and there, for `off`.
+    /// The default address of the HTTP, admin, RESP and peer listeners; nil means `off`.
     public var listenHost: String?
     /// The address that the public HTTP listener binds.
     public var httpHost: String?

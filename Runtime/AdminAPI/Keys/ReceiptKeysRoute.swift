@@ -14,13 +14,13 @@ import Wire
 
 extension AdminService {
     func receiptKeys(into answer: inout HTTPAnswer) {
-        let used: [UInt8]? = catalog.notary?.publicKey
+        let signing: [UInt8]? = catalog.notary?.publicKey
         list("receipt_keys", catalog.receiptKeys, into: &answer) { key, json in
-            let state: String = key.notary == nil ? "retired" : "accepted"
+            let state: String = key.notary == nil ? "retired" : "verifying"
             json.field("id", key.id)
             json.field("public_key", hexText(key.publicKey))
             json.moment("created", key.createdMillis)
-            json.field("state", key.publicKey == used ? "used" : state)
+            json.field("state", key.publicKey == signing ? "signing" : state)
         }
     }
 

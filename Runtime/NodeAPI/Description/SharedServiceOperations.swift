@@ -46,7 +46,7 @@ extension Operation {
             "receipt_keys": .list(
                 .object([
                     "id": .id, "public_key": .digest, "created": Shape.time.orNull,
-                    "state": .words(["used", "accepted", "retired"]),
+                    "state": .words(["signing", "verifying", "retired"]),
                 ])
             )
         ])

@@ -6,7 +6,7 @@ internal import Wire
 public struct ReceiptKeyRow: Sendable {
     /// The first 16 digits of the public key.
     public let id: String
-    /// `used`, `accepted` or `retired`.
+    /// `signing`, `verifying` or `retired`.
     public let state: String
     /// 64 hexadecimal digits.
     public let publicKey: String

@@ -150,7 +150,7 @@ struct RestoreVerb: ParsableCommand {
             return print(JSONText.object(members))
         }
         print("restored \(done.marksCount) marks to \(directory)")
-        print("opt-outs from \(done.wholeText) on may be missing: nobody is allowed yet")
+        print("opt-outs from \(done.wholeText) on may be missing: no check returns allow yet")
         if let user {
             print("the files belong to user \(user): run the node as that user")
         } else if geteuid() == 0 {
@@ -160,6 +160,6 @@ struct RestoreVerb: ParsableCommand {
             "start it with: quell serve --name \(name) --zone \(zone) --data \(directory) "
                 + "--cluster-key \(keys)/cluster.key"
         )
-        print("then, once all is merged that still knows more: quell recover accept")
+        print("then import the missing opt-outs, and resume sending with: quell recover accept")
     }
 }

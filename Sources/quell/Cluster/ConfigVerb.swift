@@ -32,7 +32,7 @@ struct ConfigCheck: ParsableCommand {
 
     @Argument(help: "The YAML file. (default: /etc/quell/quell.yaml, else ./quell.yaml)")
     var file: String?
-    @Option(name: .long, help: "The same, as `quell serve` takes it.")
+    @Option(name: .long, help: "The YAML file, as an alternative to the argument.")
     var config: String?
     @Flag(name: .long, help: "Print the result as JSON.")
     var json = false

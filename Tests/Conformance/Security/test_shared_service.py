@@ -200,7 +200,7 @@ def test_old_receipts_verify_after_a_rotation(three, tmp_path):
     assert published() == new_key_text and verify(old, published()).returncode == 1
     assert verify(old, old_key).returncode == 0
     assert [line.split("\t")[1] for line in verb(node, "proof", "keys").splitlines()] == [
-        "retired", "used"]
+        "retired", "signing"]
 
 
 def test_concurrent_recovery_keys_converge(three):
