@@ -25,6 +25,10 @@ package protocol Destination: AnyObject {
     var keepsPlace: Bool { get }
     /// Changes that it has taken and could not pass on yet.
     var owedCount: Int { get }
+    /// Changes of the current batch for which a function returned no request.
+    var skippedCount: Int { get }
+    /// Responses other than 2xx that a function has accepted, since the start.
+    var acceptedErrorsCount: Int { get }
     /// Whether it wants a turn without any change.
     var hasWork: Bool { get }
     /// Where the last batch ended, if it keeps that; nil before the first.
@@ -51,6 +55,8 @@ package protocol Destination: AnyObject {
 extension Destination {
     package var keepsPlace: Bool { false }
     package var owedCount: Int { 0 }
+    package var skippedCount: Int { 0 }
+    package var acceptedErrorsCount: Int { 0 }
     package var hasWork: Bool { false }
     package func place() throws(ClientError) -> String? { nil }
     package func forget(_ people: Set<String>) throws(Failure) {}

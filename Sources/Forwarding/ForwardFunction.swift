@@ -16,7 +16,7 @@ package final class ForwardFunction {
     private static let secretsBytes: Int = 8_192
 
     let name: String
-    private let doors: Endpoints
+    private let nodes: Endpoints
     private let secretsFile: String?
     private let workshop: Workshop
     private var guest: Guest?
@@ -28,20 +28,20 @@ package final class ForwardFunction {
     ///
     /// - Parameters:
     ///   - name: of the function.
-    ///   - doors: the nodes.
+    ///   - nodes: their addresses and the API key.
     ///   - secretsFile: has a line `NAME=VALUE` for each secret that the manifest names.
     ///   - program: absolute path of this program, for the child that compiles.
     ///   - scratch: a folder for compiled code.
     /// - Throws: if there is no such function, or it cannot run here.
     package init(
         name: String,
-        doors: Endpoints,
+        nodes: Endpoints,
         secretsFile: String?,
         program: String,
         scratch: String
     ) throws(Failure) {
         self.name = name
-        self.doors = doors
+        self.nodes = nodes
         self.secretsFile = secretsFile
         let settings: FunctionSettings = FunctionSettings(
             program: program,
@@ -77,8 +77,11 @@ package final class ForwardFunction {
         do throws(LoadError) {
             version = try workshop.version(of: try Artifact(bytes: bytes))
         } catch { throw Failure(.configuration, "\(name): \(error.description)") }
-        guard version.spec.kind == .forward, let ready = version.guest() else {
-            throw Failure(.configuration, "\(name): cannot be started as a function to forward")
+        guard version.spec.kind == .forward else {
+            throw Failure(.configuration, "\(name): --function needs a function of kind forward")
+        }
+        guard let ready = version.guest() else {
+            throw Failure(.configuration, "\(name): its sandbox could not be started")
         }
         secrets = try readSecrets(version.grants.secrets)
         (guest, printed) = (ready, 0)
@@ -88,9 +91,9 @@ package final class ForwardFunction {
     /// The active artifact from the first node that has it; nil if it is the one that runs.
     private func download() throws(Failure) -> [UInt8]? {
         var failure: Failure = Failure(.unreachable, "no node address is configured")
-        for address in doors.ordered {
+        for address in nodes.ordered {
             do throws(ClientError) {
-                return try QuellClient(address: address, key: doors.key)
+                return try QuellClient(address: address, key: nodes.key)
                     .forwardFunction(name, known: guest?.version.digest ?? "")
             } catch {
                 if case .refused(404, _, let detail) = error {

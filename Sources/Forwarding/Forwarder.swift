@@ -27,6 +27,7 @@ package final class Forwarder {
     private var marks: [[UInt8]] = []
     private var failure: (any Error)?
     private var delivered = 0
+    private var skipped: Int = 0
     private var repeated = 0
     private var dead = 0
     private var node: QuellClient?
@@ -195,13 +196,11 @@ package final class Forwarder {
             let delivery: Delivery = try forget(&erased) ?? destination.deliver(told, place: place)
             switch delivery {
             case .taken:
-                delivered += told.count
-                if !told.isEmpty { report("delivered", told.count, place) }
+                record(finished: told.count, place)
                 return true
             case .buried(let cause, let count):
                 dead += count
-                delivered += told.count - count
-                if count < told.count { report("delivered", told.count - count, place) }
+                record(finished: told.count - count, place)
                 report("dead_letter", count, place, cause)
                 note("quell: \(cause)")
                 return true
@@ -232,6 +231,15 @@ package final class Forwarder {
                 pause = min(pause * 2, Forwarder.longestPause)
             }
         }
+    }
+
+    /// Counts and reports the changes of a batch that were delivered or skipped.
+    private func record(finished: Int, _ place: String) {
+        let unsent: Int = destination.skippedCount
+        delivered += finished - unsent
+        skipped += unsent
+        if finished > unsent { report("delivered", finished - unsent, place) }
+        if unsent > 0 { report("skipped", unsent, place) }
     }
 
     /// Removes erased recipients from the destination's files.
@@ -266,6 +274,10 @@ package final class Forwarder {
         let text = """
             # TYPE quell_forward_delivered_total counter
             quell_forward_delivered_total \(delivered)
+            # TYPE quell_forward_skipped_total counter
+            quell_forward_skipped_total \(skipped)
+            # TYPE quell_forward_accepted_errors_total counter
+            quell_forward_accepted_errors_total \(destination.acceptedErrorsCount)
             # TYPE quell_forward_repeated_total counter
             quell_forward_repeated_total \(repeated)
             # TYPE quell_forward_dead_total counter

@@ -23,6 +23,8 @@ package final class FunctionDestination: Destination {
     private var accepted: [OutboundRequest] = []
     /// Why changes of this batch became dead letters.
     private var causes: [String] = []
+    package private(set) var skippedCount: Int = 0
+    package private(set) var acceptedErrorsCount: Int = 0
 
     /// After a crash, this many changes are sent again at most.
     package let marksCount: Int = 100
@@ -30,9 +32,9 @@ package final class FunctionDestination: Destination {
     /// - Parameters:
     ///   - url: what the function's paths are appended to.
     ///   - attempts: how often a change may be rejected; nil for as often as fits into three days.
-    ///   - dead: the file of changes that were.
+    ///   - dead: the file for changes that were rejected that often.
     ///   - function: makes the function, once the URL is known to be valid.
-    /// - Throws: for what is no such URL, and what `function` throws.
+    /// - Throws: if the URL is not valid, or `function` throws.
     package init(
         url: String,
         attempts: Int?,
@@ -51,7 +53,7 @@ package final class FunctionDestination: Destination {
     }
 
     package func settled() {
-        (doneCount, accepted, causes) = (0, [], [])
+        (doneCount, skippedCount, accepted, causes) = (0, 0, [], [])
         rejections.reset()
     }
 
@@ -99,6 +101,7 @@ package final class FunctionDestination: Destination {
                 "the function \(function.name) failed: \(function.words(for: error))"
             return Undelivered(cause: cause, isRejection: error != .unavailable)
         }
+        if requests.isEmpty { skippedCount += 1 }
         if !requests.starts(with: accepted) { accepted = [] }
         for request in requests.dropFirst(accepted.count) {
             let response: WebResponse
@@ -118,6 +121,10 @@ package final class FunctionDestination: Destination {
                     isRejection: !Rejections.temporary.contains(status),
                     retrySeconds: response.retrySeconds
                 )
+            }
+            if !(200...299).contains(status) {
+                acceptedErrorsCount += 1
+                note("quell: status \(status) counts as delivered; \(function.name) accepts it")
             }
             accepted.append(request)
         }

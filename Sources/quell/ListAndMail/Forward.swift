@@ -166,7 +166,7 @@ struct Forward: ParsableCommand {
                 () throws(Failure) in
                 try ForwardFunction(
                     name: function,
-                    doors: doors,
+                    nodes: doors,
                     secretsFile: secret.map { String($0.dropFirst()) },
                     program: try FunctionKitSources.program(),
                     scratch: DevCluster.absolute(base + ".code")

@@ -53,7 +53,9 @@ class Contact(http.server.BaseHTTPRequestHandler):
 
 @pytest.fixture(scope="module", name="crm")
 def _crm(tmp_path_factory):
-    return prebuilt(printed("forwarding.md", tmp_path_factory.mktemp("crm")))
+    folder = printed("forwarding.md", tmp_path_factory.mktemp("crm"))
+    edit(folder, "Sources/Entry.swift", '("PATCH")', '("PATCH", accepted: [404])')
+    return prebuilt(folder)
 
 
 @pytest.fixture(scope="module", name="one")
@@ -87,7 +89,7 @@ def suppress(cluster, ref):
     Api(cluster.node).ok("POST", "/v1/suppressions", body)
 
 
-def test_requests_retries_and_the_cursor(one, forward):
+def test_requests_retries_and_the_cursor(one, forward, tmp_path):
     """A retry repeats only the failed request, and a restart continues behind the cursor."""
     with CRM() as server:
         server.statuses = {"busy": [503], "unknown": [404]}
@@ -96,11 +98,15 @@ def test_requests_retries_and_the_cursor(one, forward):
         running.wait()
         for ref in ("a b/c", None, "busy", "unknown", "last"):
             suppress(one, ref)
-        forward(server.url)
+        forward(server.url, "--metrics", tmp_path / "f.prom")
         eventually(lambda: "last" in server.contacts(), "the last contact", seconds=30)
         assert server.contacts() == ["a%20b%2Fc", "busy", "busy", "unknown", "last"]
         assert server.requests[0] == (
             "/api/contacts/a%20b%2Fc", "Bearer t0k=n", {"subscribed": False, "note": ""})
+        counts = ("delivered_total 4\n", "skipped_total 1\n", "accepted_errors_total 1\n")
+        eventually(lambda: all(line in (tmp_path / "f.prom").read_text() for line in counts),
+                   "the metrics")
+        assert "status 404 counts as delivered" in (tmp_path / "log").read_text()
 
 
 def test_dead_letters(one, forward, tmp_path):

@@ -6,15 +6,13 @@ export default {
   forward(change: Change, env: Env): Delivery | null {
     // The feed has no addresses, so the CRM cannot find a recipient without an external ID.
     if (!change.ref) return null;
-    // One record for each reason: lifting a bounce must not clear an unsubscribe.
+    // One record for each reason: removing a bounce must not clear an unsubscribe.
     const list = encodeURIComponent(`${change.stream}:${change.topic}`);
     return {
       method: "PUT",
       path: `/contacts/${encodeURIComponent(change.ref)}/opt-outs/${list}/${change.reason}`,
       headers: { Authorization: `Bearer ${env.CRM_TOKEN}` },
       json: { active: change.suppressed, comment: change.feedback },
-      // The contact may have been deleted.
-      accept: [404],
     };
   },
 };
