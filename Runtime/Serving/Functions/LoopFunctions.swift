@@ -112,13 +112,22 @@ final class LoopFunctions {
         return given
     }
 
+    /// Whether `preferences` gets the forms that are posted to `?preferences`.
+    ///
+    /// A form posts to its page's URL, so that function must then render every page there.
+    /// Otherwise `unsubscribe` renders the result of a plain opt-out, and gets the forms.
+    func preferencesHasForms(for person: Person) -> Bool {
+        preferences?.hasForms(for: person.recipient.low) == true
+    }
+
     /// The response to a page's own form; nil if no version that has forms answers.
     ///
     /// The built-in pages have none, and would drop what the recipient has written.
     func answerForm(_ request: Request, of person: Person, isPreferences: Bool) -> LinkAnswer? {
-        // An opt-out at `?preferences` gets a page of `unsubscribe`, whose form posts to that URL.
-        let isTheirs: Bool = isPreferences && preferences?.hasForms == true
-        guard let served = isTheirs ? preferences : unsubscribe, served.hasForms else { return nil }
+        let goesToPreferences: Bool = isPreferences && preferencesHasForms(for: person)
+        guard let served = goesToPreferences ? preferences : unsubscribe,
+            served.hasForms(for: person.recipient.low)
+        else { return nil }
         let canary: ServedVersion? = served.canary(for: person.recipient.low)
             .flatMap { $0.guest.version.grants.hasForms ? $0 : nil }
         let ask = { (guest: Guest) throws(CallFailure) -> LinkAnswer? in
@@ -150,8 +159,11 @@ final class LoopFunctions {
 
     private func builtIn(_ request: Request, isPreferences: Bool) -> (Response, Context) {
         var context = Context()
+        let isPlainOptOut: Bool =
+            request.outcome == .oneClick || request.outcome == .confirmed
+            || request.outcome == .confirmedAll
         let response =
-            isPreferences
+            isPreferences && !isPlainOptOut
             ? Preferences.handle(request, &context) : Unsubscribe.handle(request, &context)
         return (response, context)
     }

@@ -133,11 +133,10 @@ final class ServedFunction {
         seesNames = asked.contains(where: \.seesNames)
     }
 
-    /// Whether any version that could be asked has its own forms.
-    var hasForms: Bool {
-        [state.version, state.trial?.version, state.lastGood].contains {
-            $0?.grants.hasForms == true
-        }
+    /// Whether the active version, or a canary that serves this recipient, has its own forms.
+    func hasForms(for subject: UInt64) -> Bool {
+        state.version?.grants.hasForms == true
+            || canary(for: subject)?.guest.version.grants.hasForms == true
     }
 
     /// Whether a version should serve that this node has not, or that this loop has no room for.

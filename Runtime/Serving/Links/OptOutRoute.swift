@@ -9,7 +9,7 @@
 //
 //     ?preferences changes one thing: a form may also choose (FunctionKit's Choice), and the pages
 //     of a choice and of its undo are the function `preferences`'. All else means the same with it
-//     as without.
+//     as without, except that a `preferences` with its own forms renders every page there.
 
 import Cluster
 import FunctionKit
@@ -103,6 +103,9 @@ struct OptOutRoute {
             isPreferences = !chosen.isEmpty
             outcome = isPreferences ? .chosen : .confirmed
             if isPreferences { own = chosen }
+        }
+        if call.asksForPreferences, worker.functions.preferencesHasForms(for: claims.person) {
+            isPreferences = true
         }
         let (response, context) = worker.functions.shaped(
             request(call, described, outcome),

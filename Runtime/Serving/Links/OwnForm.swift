@@ -177,7 +177,7 @@ private enum UnsavedForm {
             case .unreadable:
                 (.contentTooLarge, "It is too long or incomplete. Please go back and shorten it.")
             case .unavailable: (.unavailable, "Please go back and send it again in a moment.")
-            case .subscribed: (.conflict, "It is kept only if you have unsubscribed.")
+            case .subscribed: (.conflict, "We save answers only after you unsubscribe.")
             case .erased: (.conflict, "Your data was erased, and nothing more is kept about you.")
             }
         let content: String = "<p role=\"alert\">\(cause) Your subscriptions have not changed.</p>"
