@@ -20,7 +20,7 @@ public struct CheckCall: Sendable {
 
     /// What its author is told of a function that counts and has nothing to count in.
     public static let withoutState =
-        "`.atMost` denies every check unless function.yaml has `state: {lifetime: 24h}`"
+        "a frequency cap denies every check unless function.yaml has `state: {lifetime: 24h}`"
 
     /// No questions yet.
     public init() {}
@@ -65,9 +65,9 @@ public struct CheckCall: Sendable {
     /// The request for a version with these grants; nil if the batch needs more than one call.
     public mutating func encoded(for grants: Grants, nowMillis: UInt64) -> [UInt8]? {
         Abi.writeCheckHeader(count: count, nowMillis: nowMillis, into: &request)
-        guard grants.sightFlags != 0 else { return request }
+        guard grants.seesFlags != 0 else { return request }
         let most: Int = FunctionKit.Limits.requestBytes
-        let end: Int = details.encode(request, from: 0, grants.sightFlags, mostBytes: most)
+        let end: Int = details.encode(request, from: 0, grants.seesFlags, mostBytes: most)
         return end == count ? details.request : nil
     }
 
@@ -83,7 +83,7 @@ public struct CheckCall: Sendable {
         Abi.writeCheckHeader(count: count, nowMillis: nowMillis, into: &request)
         let isolation = guest.version.spec.isolation
         do throws(CallFailure) {
-            let flags: UInt8 = guest.version.grants.sightFlags
+            let flags: UInt8 = guest.version.grants.seesFlags
             if flags == 0 {
                 try guest.call(request, isolation, tenant: tenant.raw, into: &response)
             } else {

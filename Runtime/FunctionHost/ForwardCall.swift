@@ -108,7 +108,7 @@ extension OutboundRequest {
         let taken: String? = fields.map(\.name).first {
             OutboundRequest.reserved.contains($0) || $0.hasPrefix("proxy-")
         }
-        return taken.map { "a request sets the header `\($0)`, which belongs to the forwarder" }
+        return taken.map { "a request sets the header `\($0)`, which only the forwarder may set" }
     }
 
     private var hasSafeTarget: Bool {

@@ -185,8 +185,12 @@ struct CallLimits: Sendable {
     }
 
     /// The limits for one request. A large batch gets the deadline once for each part of it.
-    func scaled(toRequestBytes bytes: Int) -> CallLimits {
-        let parts = UInt64(max(bytes - 1, 0) / Limits.deadlineRequestBytes + 1)
+    ///
+    /// `scriptChecks` is the number of messages if the call is a JavaScript check.
+    func scaled(toRequestBytes bytes: Int, scriptChecks: Int = 0) -> CallLimits {
+        let bySize: Int = max(bytes - 1, 0) / Limits.deadlineRequestBytes
+        let byCount: Int = max(scriptChecks - 1, 0) / Limits.deadlineScriptChecksCount
+        let parts = UInt64(max(bySize, byCount) + 1)
         var scaled = self
         scaled.deadlineNanos *= parts
         scaled.deadlineTicks *= parts

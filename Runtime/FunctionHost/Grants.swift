@@ -47,7 +47,7 @@ public struct Grants: Equatable, Sendable {
     public var hasForms: Bool = false
 
     /// The flags of its batches of checks.
-    var sightFlags: UInt8 {
+    var seesFlags: UInt8 {
         (seesAddress ? Abi.addressesFlag : 0) | (seesNames ? Abi.namesFlag : 0)
     }
 
@@ -142,7 +142,7 @@ public struct Grants: Equatable, Sendable {
             }
             if Set(routes).count != routes.count { return ("routes", "write each path once") }
         }
-        if sightFlags != 0, kind != .check {
+        if seesFlags != 0, kind != .check {
             return ("sees", "only a function of kind check can have it")
         }
         if hasForms, kind.abi != .link {
@@ -152,11 +152,11 @@ public struct Grants: Equatable, Sendable {
     }
 
     /// What to do about rules that conflict with `sees`; nil if there are none.
-    public func sightFault(_ spec: FunctionSpec) -> String? {
+    public func seesConflict(_ spec: FunctionSpec) -> String? {
         if seesAddress, spec.capabilities.contains(.log) {
             return "a function that sees addresses cannot log; remove `log` from `capabilities`"
         }
-        guard sightFlags != 0, spec.requestBytes < Limits.detailedCheckBytes else { return nil }
+        guard seesFlags != 0, spec.requestBytes < Limits.detailedCheckBytes else { return nil }
         return "it needs `limits.request_bytes` of at least \(Limits.detailedCheckBytes)"
     }
 

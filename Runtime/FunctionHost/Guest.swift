@@ -136,7 +136,7 @@ import FunctionKit
         _ request: [UInt8],
         into response: inout [UInt8]
     ) throws(CallFailure) {
-        let limits = limits.scaled(toRequestBytes: request.count)
+        let limits = limits.scaled(toRequestBytes: request.count, scriptChecks: checks(in: request))
         do throws(CallFailure) {
             unsafe try instance.call(kind, request, window, limits, values, into: &response)
         } catch {
@@ -144,6 +144,15 @@ import FunctionKit
             exception = threw ? version.script?.exception(in: instance) : nil
             throw exception?.failure ?? error
         }
+    }
+
+    /// The number of messages in a request to a JavaScript check; 0 for other functions.
+    private func checks(in request: [UInt8]) -> Int {
+        guard isScript, version.spec.kind == .check, request.count >= Abi.requestHeaderBytes else {
+            return 0
+        }
+        // Docs/reference/abi.md: the count is at offset 44.
+        return min(Int(request[44]) | Int(request[45]) << 8, FunctionKit.Limits.checkBatchCount)
     }
 
     /// The shared instance, out of its place, so that a failure cannot put it back.

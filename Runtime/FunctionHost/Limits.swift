@@ -49,6 +49,8 @@ enum Limits {
     static let deadlineMillis = 50
     /// Bytes of a request that one deadline covers: a body of 1 MiB. The largest request gets four.
     static let deadlineRequestBytes: Int = 1_081_344
+    /// Messages of a JavaScript check that one deadline covers. A full batch gets eight.
+    static let deadlineScriptChecksCount: Int = 64
     /// Seconds of processor time of a compiling child: 80 KB take 0.1 s.
     static let compileSeconds: UInt = 5
     /// The same for the JavaScript engine, which takes 1.5 s on a fast processor.

@@ -34,7 +34,14 @@ extension Guest {
                 tenant: request.claims?.person.tenant.raw ?? 0,
                 into: &buffer
             )
-            return try LinkAnswer.judged(buffer, request, version.spec, version.grants)
+            do throws(CallFailure) {
+                return try LinkAnswer.judged(buffer, request, version.spec, version.grants)
+            } catch {
+                if let cause = LinkAnswer.missingForms(buffer, version.grants) {
+                    version.log.note(cause)
+                }
+                throw error
+            }
         } catch {
             note(error, request.shape, at: request.nowMillis)
             throw error
@@ -43,6 +50,15 @@ extension Guest {
 }
 
 extension LinkAnswer {
+    /// What to tell the author if a response has feedback that the manifest does not allow.
+    static func missingForms(_ bytes: [UInt8], _ grants: Grants) -> String? {
+        do throws(AbiError) {
+            let decoded: Abi.Answer = try Abi.decodeResponse(bytes.span)
+            guard !grants.hasForms, !decoded.feedback.isEmpty else { return nil }
+        } catch { return nil }
+        return "attaching feedback needs `capabilities: {forms: true}` in function.yaml"
+    }
+
     /// Reads an answer and holds it against what was asked.
     static func judged(
         _ bytes: [UInt8],

@@ -238,7 +238,7 @@ public struct Manifest: Equatable, Sendable {
         if let fault = grants.fault(kind, mayStage: spec.stagedEffects > 0) {
             throw .artifact("`\(fault.line)` of its manifest: \(fault.fix)")
         }
-        if let fix = grants.sightFault(spec) { throw .artifact("`sees` of its manifest: \(fix)") }
+        if let fix = grants.seesConflict(spec) { throw .artifact("`sees` of its manifest: \(fix)") }
         guard message.utf8.count <= Limits.messageBytes else {
             throw .artifact("a message of more than \(Limits.messageBytes) bytes")
         }
@@ -254,6 +254,6 @@ extension Manifest {
         javaScriptLevel > 0 || spec.memoryPages > Limits.format3MemoryPagesCount
             || spec.requestBytes > Limits.format3RequestBytes
             || !grants.callers.allSatisfy(\.isInFormat3)
-            || grants.sightFlags != 0 || grants.hasForms || kind == .forward
+            || grants.seesFlags != 0 || grants.hasForms || kind == .forward
     }
 }

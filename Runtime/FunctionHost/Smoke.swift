@@ -124,6 +124,7 @@ extension Guest {
             do throws(AbiError) {
                 request = try Abi.decodeRequest(smoke.request.span)
             } catch { return "is not a request to a link" }
+            if let cause = LinkAnswer.missingForms(response, version.grants) { return cause }
             _ = try LinkAnswer.judged(response, request, version.spec, version.grants)
         case .forward: return try judgeOutbound(response, expected: smoke.expected)
         }

@@ -112,7 +112,7 @@ struct ManifestFile {
             methods: methods,
             grants: grants
         )
-        if let fix = manifest.grants.sightFault(manifest.spec) {
+        if let fix = manifest.grants.seesConflict(manifest.spec) {
             throw top.wrong("sees", "is not valid", fix)
         }
         if entry != nil { manifest.javaScriptLevel = Manifest.currentJavaScriptLevel }
