@@ -33,6 +33,13 @@ static char *source;
 static uint32_t source_bytes;
 static size_t collection_threshold;
 static bool may_log;
+/* Rejected promises that have no handler. The count includes any that the list had no room for. */
+typedef struct Rejection {
+    JSValue promise;
+    struct Rejection *next;
+} Rejection;
+static Rejection *unhandled;
+static int unhandled_count;
 /* The exception's name, its message on one line, and its stack. */
 static char report[1024];
 static struct {
@@ -59,12 +66,38 @@ char *EXPORT(quell_prepare)(uint32_t request, uint32_t response, uint32_t count)
     return buffers.request && buffers.response ? source : NULL;
 }
 
+/* QuickJS calls this when a promise without a handler is rejected, and if it gets one later. */
+static void track_rejection(
+    JSContext *context, JSValueConst promise, JSValueConst reason, JS_BOOL is_handled, void *unused
+) {
+    unhandled_count += is_handled ? -1 : 1;
+    if (!is_handled) {
+        Rejection *added = js_malloc_rt(runtime, sizeof *added);
+        if (!added) return;
+        *added = (Rejection){JS_DupValue(context, promise), unhandled};
+        unhandled = added;
+        return;
+    }
+    for (Rejection **link = &unhandled; *link; link = &(*link)->next) {
+        Rejection *found = *link;
+        if (!JS_StrictEq(context, found->promise, promise)) continue;
+        *link = found->next;
+        JS_FreeValue(context, found->promise);
+        js_free_rt(runtime, found);
+        return;
+    }
+}
+
 JSValue settled(JSContext *context, JSValue value) {
     if (JS_IsException(value)) return value;
     for (JSContext *owner; JS_IsJobPending(runtime);) {
         if (JS_ExecutePendingJob(runtime, &owner) < 0) return JS_EXCEPTION;
     }
     int state = JS_IsObject(value) ? (int)JS_PromiseState(context, value) : -1;
+    if (unhandled_count > 0 && state != JS_PROMISE_REJECTED) {
+        if (!unhandled) return JS_ThrowOutOfMemory(context);
+        return JS_Throw(context, JS_PromiseResult(context, unhandled->promise));
+    }
     if (state < 0) return value;
     JSValue result = JS_PromiseResult(context, value);
     JS_FreeValue(context, value);
@@ -155,6 +188,7 @@ int EXPORT(quell_load)(int kind, int logs, size_t memory_bytes) {
     if (runtime) {
         JS_SetMaxStackSize(runtime, STACK_BYTES - STACK_RESERVE_BYTES);
         JS_SetModuleLoaderFunc(runtime, NULL, refuse_import, NULL);
+        JS_SetHostPromiseRejectionTracker(runtime, track_rejection, NULL);
         context = JS_NewContext(runtime);
     }
     if (!context || call.ran_out_of_memory) {
@@ -187,8 +221,12 @@ int EXPORT(quell_handle)(int kind, uint32_t length) {
     }
     JSValue request = JS_NewArrayBufferCopy(context, buffers.request, length);
     if (JS_IsException(request)) return threw();
-    JSValue response = settled(context, JS_Call(context, dispatch, JS_UNDEFINED, 1, &request));
+    JSValue encode = settled(context, JS_Call(context, dispatch, JS_UNDEFINED, 1, &request));
     JS_FreeValue(context, request);
+    if (JS_IsException(encode)) return threw();
+    /* Only now have all jobs run, including those that the handler did not await. */
+    JSValue response = settled(context, JS_Call(context, encode, JS_UNDEFINED, 0, NULL));
+    JS_FreeValue(context, encode);
     if (JS_IsException(response)) return threw();
     size_t count;
     const uint8_t *bytes = JS_GetArrayBuffer(context, &count, response);

@@ -41,7 +41,8 @@ size_t heap_used(void);
 /* natives.c */
 JSValue make_natives(JSContext *context);
 
-/* engine.c: runs pending jobs, and replaces a promise by its result. Takes over `value`. */
+/* engine.c: runs pending jobs, and replaces a promise by its result. Takes over `value`.
+ * Throws if any promise was rejected and has no handler. */
 JSValue settled(JSContext *context, JSValue value);
 
 /* check.c */

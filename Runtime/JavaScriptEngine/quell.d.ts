@@ -2,8 +2,9 @@
 // Use it with "lib": ["es2022"] and without "dom", so that the compiler rejects what is missing.
 
 declare module "quell" {
-  /** A message that Quell would otherwise allow. */
+  /** A message to check. Its recipient may be suppressed already; "allow" cannot change that. */
   export interface Message {
+    /** `*` if the check is for all streams. Null if the node does not know the name. */
     readonly stream: string | null;
     /** Null if the check names no topic. */
     readonly topic: string | null;
@@ -35,7 +36,7 @@ declare module "quell" {
     /** Without a stream, the suppression covers all mail of the tenant. */
     stream?: string;
     topic?: string;
-    /** When the event happened. The default is now. */
+    /** When the event happened, as a Date or in Unix milliseconds. The default is now. */
     at?: Date | number;
     /** Skip it if the recipient has, or once had, a suppression that does not expire. */
     unlessKnown?: boolean;
@@ -104,7 +105,7 @@ declare module "quell" {
     /** Sent as JSON. Give either this or `body`. */
     json?: unknown;
     body?: BodyInit;
-    /** Statuses besides 2xx that count as delivered. */
+    /** Statuses besides 2xx that count as delivered. With 404, a wrong URL loses every change. */
     accept?: number[];
   }
 
@@ -158,7 +159,7 @@ declare module "quell:test" {
     equal(actual: unknown, expected: unknown): void;
     deepEqual(actual: unknown, expected: unknown): void;
     match(text: string, pattern: RegExp): void;
-    throws(body: () => unknown, pattern?: RegExp): void;
+    throws(body: () => unknown, expected?: RegExp | (new (...values: never[]) => unknown)): void;
   };
 
   /** A marketing message to ada@example.com, with these changes. */

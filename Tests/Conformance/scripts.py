@@ -14,7 +14,7 @@ needs_engine = pytest.mark.skipif(
     not ENGINE.exists() and not os.environ.get("QUELL_REQUIRE_JAVASCRIPT"),
     reason="this build has no JavaScript engine; Scripts/javascript.sh says why")
 FIXTURES = {"check": "GET /v1/check?stream=marketing\n", "http": "GET ok\n",
-            "unsubscribe": "GET /u/TOKEN\n"}
+            "unsubscribe": "GET /u/TOKEN\n", "preferences": "GET /u/TOKEN\n"}
 
 
 def run(*arguments, code=0, cwd="/", env=None):

@@ -2,10 +2,7 @@
 name: unsubscribe
 version: 1.0.0
 kind: unsubscribe
-limits:
-  staged_effects: 8        # for "all mail"
 capabilities:
-  stage: [suppress]
   forms: true              # the page has its own form, and attaches feedback
 smoke:
   - request: fixtures/page.http

@@ -4,7 +4,7 @@ import { encodeResponse, Field, joined, namedValues, number, RequestFields, view
 import { Pair } from "./fields";
 import { Html } from "./html";
 import { ORIGIN, Request, Response } from "./http";
-import { decode, encode } from "./natives";
+import { decode, Encode, encode } from "./natives";
 
 export type Environment = Record<string, string>;
 export interface FetchHandler {
@@ -32,6 +32,13 @@ function reasonCode(reason: string): number {
   return code;
 }
 
+function millis(time: Date | number): number {
+  const value = Math.floor(Number(time));
+  // Unix seconds would be read as a day in January 1970, and the event discarded as too old.
+  if (value >= 1e11 && Number.isSafeInteger(value)) return value;
+  throw new RangeError("at must be a Date or Unix milliseconds");
+}
+
 class Link {
   readonly outcome: string;
   readonly tenant: string;
@@ -48,8 +55,6 @@ class Link {
     this.stream = _fields.text(9) || null;
     this.topic = _fields.text(10) || null;
     this.stillStopped = this.outcome === "undone" && _fields.text(11) === "stopped";
-    // The node leaves this opt-out to the function, so a handler must not be able to forget it.
-    if (this.outcome === "confirmed-all") this.suppress("all");
   }
 
   get recipient(): string | null {
@@ -114,7 +119,7 @@ class Context {
     if (wanted.topic && !wanted.stream) throw new TypeError("a topic needs its stream");
     const [stream, topic, address] =
       [wanted.stream ?? "", wanted.topic ?? "", wanted.address].map(encode);
-    const time = number(Math.floor(Number(wanted.at ?? 0)), 8);
+    const time = number(wanted.at === undefined || wanted.at === null ? 0 : millis(wanted.at), 8);
     this._suppressions.push(joined([
       [reasonCode(wanted.reason)], number(stream.length, 1), number(topic.length, 1),
       [wanted.unlessKnown ? 1 : 0], number(address.length, 2), stream, topic, address]));
@@ -152,13 +157,17 @@ function linkFields(link: Link, response: Response, type: string, headers: Pair[
 
 export async function answerFetch(
   handler: FetchHandler, buffer: ArrayBuffer, isLink: boolean,
-): Promise<ArrayBuffer> {
+): Promise<Encode> {
   const fields = new RequestFields(buffer);
   const link = isLink ? new Link(fields) : undefined;
   const ctx = new Context(fields.now, isLink ? "" : fields.text(2), link);
   const env = Object.fromEntries(fields.pairs(14));
   const response = await handler.fetch(decodeRequest(fields, isLink), env, ctx);
   if (!(response instanceof Response)) throw new TypeError("fetch must return a Response");
+  return () => encodeAnswer(response, ctx, link);
+}
+
+function encodeAnswer(response: Response, ctx: Context, link?: Link): ArrayBuffer {
   let type = response.body ? "application/octet-stream" : "text/plain; charset=utf-8";
   const headers: Pair[] = [];
   for (const [name, value] of response.headers._listed()) {

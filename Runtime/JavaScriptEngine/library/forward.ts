@@ -4,7 +4,7 @@ import { encodeResponse, Field, joined, namedValues, number, RequestFields } fro
 import { Environment, withoutOrigin } from "./fetch";
 import { FieldsInit, Headers } from "./fields";
 import { BodyInit, extract, Request } from "./http";
-import { encode } from "./natives";
+import { Encode, encode } from "./natives";
 
 export interface ForwardHandler { forward(change: unknown, env: Environment): unknown }
 interface Delivery {
@@ -38,6 +38,9 @@ function encodeDelivery(delivery: Delivery): Field {
   if (type?.startsWith("text/plain") && typeof delivery.body !== "string") {
     throw new TypeError("the body must be text or bytes; use json for an object");
   }
+  if (bytes && delivery.method?.toUpperCase() === "GET") {
+    throw new TypeError("a GET request cannot have a body");
+  }
   const headers = new Headers(delivery.headers);
   // The forwarder sends application/json by default.
   if (type && !/^text\/plain|json$/.test(type) && !headers.has("content-type")) {
@@ -53,11 +56,13 @@ function encodeDelivery(delivery: Delivery): Field {
 
 export async function answerForward(
   handler: ForwardHandler, buffer: ArrayBuffer,
-): Promise<ArrayBuffer> {
+): Promise<Encode> {
   const fields = new RequestFields(buffer);
   const env = Object.fromEntries(fields.pairs(14));
   const result = await handler.forward(JSON.parse(fields.text(3)), env);
   // Only null and [] skip a change: a forgotten `return` must not drop opt-outs.
-  const deliveries = result === null ? [] : [result].flat();
-  return encodeResponse(200, deliveries.map(checked).map(encodeDelivery)).buffer;
+  return () => {
+    const deliveries = result === null ? [] : [result].flat();
+    return encodeResponse(200, deliveries.map(checked).map(encodeDelivery)).buffer;
+  };
 }

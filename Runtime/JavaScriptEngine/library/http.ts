@@ -94,6 +94,14 @@ export class Request extends Body {
     super(init.body ?? model?.body, init.headers ?? model?.headers);
     this.method = (init.method ?? model?.method ?? "GET").toUpperCase();
     this.url = model?.url ?? (input === undefined ? "" : new URL(String(input), ORIGIN).href);
+    if ((init.body ?? null) === null) return;
+    if (this.method === "GET" || this.method === "HEAD") {
+      throw new TypeError(`a ${this.method} request cannot have a body; set its method`);
+    }
+    // The standard would send "[object Object]".
+    if (typeof init.body === "object" && extract(init.body)[1]?.startsWith("text/plain")) {
+      throw new TypeError("the body must be text or bytes; use JSON.stringify for an object");
+    }
   }
 
   clone(): Request { return new Request(this); }

@@ -1,6 +1,8 @@
 // What engine.c and natives.c give to the library, and what they take from it.
 
-export type Dispatch = (request: ArrayBuffer) => Promise<ArrayBuffer>;
+/** Makes the response. The engine calls it after all pending jobs have run. */
+export type Encode = () => ArrayBuffer;
+export type Dispatch = (request: ArrayBuffer) => Promise<Encode>;
 
 interface Natives {
   decode(bytes: Uint8Array, fatal?: boolean): string;

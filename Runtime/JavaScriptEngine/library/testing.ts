@@ -36,8 +36,12 @@ function isDeepEqual(a: unknown, b: unknown): boolean {
     && keys.every((key) => key in b && isDeepEqual((a as Entries)[key], (b as Entries)[key]));
 }
 
-function checkError(error: unknown, pattern?: RegExp): void {
-  if (pattern && !pattern.test(String(error))) fail(`${error} does not match ${pattern}`);
+type Expected = RegExp | (new (...values: never[]) => unknown);
+
+function checkError(error: unknown, expected?: Expected): void {
+  if (expected instanceof RegExp) {
+    if (!expected.test(String(error))) fail(`${error} does not match ${expected}`);
+  } else if (expected && !(error instanceof expected)) fail(`${error} is not a ${expected.name}`);
 }
 
 export const assert = {
@@ -53,11 +57,11 @@ export const assert = {
   match(text: string, pattern: RegExp): void {
     if (!pattern.test(text)) fail(`${shown(text)} does not match ${pattern}`);
   },
-  throws(body: () => unknown, pattern?: RegExp): void {
+  throws(body: () => unknown, expected?: Expected): void {
     try {
       body();
     } catch (error) {
-      return checkError(error, pattern);
+      return checkError(error, expected);
     }
     fail("nothing was thrown");
   },
@@ -99,5 +103,5 @@ export function context(given: Entries = {}): Entries {
 natives.bind = (): Dispatch => async (request) => {
   const number = new DataView(request).getUint32(44, true);
   if (number > 0) await tests[number - 1][1]();
-  return natives.encode(number > 0 ? "" : tests.map(([name]) => name).join("\n"));
+  return () => natives.encode(number > 0 ? "" : tests.map(([name]) => name).join("\n"));
 };

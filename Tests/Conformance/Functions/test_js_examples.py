@@ -18,7 +18,7 @@ import redis
 from api import FORM, Api, visit
 from cluster import BINARY, ROOT, Cluster, Dialed, address, background, eventually, exchange, split
 from fn import edit
-from scripts import deploy, example, needs_engine, run
+from scripts import deploy, example, needs_engine, project, run
 from test_fn_forward import CRM, Contact, suppress
 from test_fn_survey import feed, history, post
 from test_postfix import ask
@@ -58,6 +58,9 @@ def test_role_accounts(one, tmp_path):
     """Over HTTP, RESP and Postfix's policy protocol. The function cannot log an address."""
     folder = example(tmp_path, "role-accounts")
     edit(folder, "src/index.ts", "    if (ROLES", "    console.log(local);\n    if (ROLES")
+    edit(folder, "src/domains.json", "competitor.example", "müller.de")
+    assert "xn-- form" in run("build", folder, code=78)
+    edit(folder, "src/domains.json", "müller.de", "Competitor.Example")
     deploy(one, folder)
     verdicts = {"xyzzy@example.com": "allow", "Info+x@Example.com": "deny",
                 "zoë@EU.disposable.example": "deny", "ada@notdisposable.example": "allow"}
@@ -92,6 +95,8 @@ def test_quiet_hours(one, tmp_path, is_night):
         morning = local.replace(hour=8, minute=0, second=0, microsecond=0)
         assert datetime.datetime.fromisoformat(api.check(reader)["not_before"]).timestamp() \
             == morning.timestamp()
+        batch = api.check_many([address() for _ in range(1000)])
+        assert {result["not_before"] for result in batch} == {api.check(reader)["not_before"]}
     else:
         eventually(lambda: api.decision(address()) == "allow", "the node counts")
         assert [api.decision(reader) for _ in range(4)] == ["allow"] * 3 + ["deny"]
@@ -141,7 +146,7 @@ class PutContact(Contact):
 
 
 def test_crm(one, tmp_path):
-    """The forwarder runs it with its secret; a change without an external ID is skipped."""
+    """The forwarder runs it with its secret, retries a 404, and skips a change without `ref`."""
     deploy(one, example(tmp_path, "crm"))
     (tmp_path / "secret").write_text("CRM_TOKEN=t0ken\n")
     with CRM() as server, background(
@@ -153,10 +158,10 @@ def test_crm(one, tmp_path):
         eventually((tmp_path / "place").exists, "its cursor", seconds=60)
         for ref in ("a/b", None, "last"):
             suppress(one, ref)
-        eventually(lambda: len(server.requests) == 2, "two requests", seconds=30)
+        eventually(lambda: len(server.requests) == 3, "three requests", seconds=30)
         assert server.requests == [
             (f"/api/contacts/{ref}/opt-outs/marketing%3Anews/unsubscribe", "Bearer t0ken",
-             {"active": True}) for ref in ("a%2Fb", "last")]
+             {"active": True}) for ref in ("a%2Fb", "a%2Fb", "last")]
 
 
 def test_a_forwarder_cannot_skip_by_accident(tmp_path):
@@ -164,3 +169,34 @@ def test_a_forwarder_cannot_skip_by_accident(tmp_path):
     folder = example(tmp_path, "crm")
     edit(folder, "src/index.ts", "return null", "return undefined")
     assert "forward must return null" in run("test", folder, code=1)
+
+
+@pytest.mark.parametrize("result, said", [
+    ('new Request("/a", { body: "b" })', "GET request cannot have a body"),
+    ('{ method: "GET", json: 1 }', "GET request cannot have a body"),
+    ('new Request("/a", { method: "PUT", body: { a: 1 } })', "use JSON.stringify")])
+def test_a_forwarder_cannot_lose_a_body(tmp_path, result, said):
+    """The other side might answer such a request with 200."""
+    folder = example(tmp_path, "crm")
+    edit(folder, "src/index.ts", "return null", f"return {result}")
+    assert said in run("test", folder, code=1)
+
+
+def test_a_form_reaches_the_function_that_rendered_it(one, tmp_path):
+    """At `?preferences`, where both functions have pages. A shadow does not count."""
+    source = """export default { fetch: (request, env, { link }) => new Response(
+        "NAME", { status: link.outcome === "bad-token" ? 404 : 200 }) };"""
+    first, second = (
+        project(tmp_path, name, source.replace("NAME", name), "capabilities: {forms: true}")
+        for name in ("unsubscribe", "preferences"))
+    token = Api(one.node).token(address()) + "?preferences"
+
+    def pages():
+        return {post(one.node, token, confirm="1").text, post(one.node, token, form="a").text}
+    deploy(one, first)
+    deploy(one, second, "--shadow", "100")
+    assert pages() == {"unsubscribe"}
+    run("promote", "preferences", "--cluster", one.file)
+    eventually(lambda: pages() == {"preferences"}, "the new version has both")
+    for name in ("unsubscribe", "preferences"):
+        run("rm", name, "--cluster", one.file)

@@ -121,7 +121,11 @@ def test_requests_secrets_logs_and_suppressions(four, tmp_path):
           const url = new URL(request.url);
           if (request.method !== "POST") return new Response("smoke");
           const { email } = await request.json();
-          ctx.suppress({ address: email, reason: "complaint", stream: "marketing" });
+          // Nothing awaits this.
+          [email].forEach(async (address) => {
+            for (let turn = 0; turn < 9; turn++) await null;
+            ctx.suppress({ address, reason: "complaint", stream: "marketing", at: new Date() });
+          });
           const padding = new Uint8Array(300000);
           for (let line = 0; line < 100; line++) console.warn("line", { line });
           const seen = [url.pathname, url.searchParams.get("q"), env, [...request.headers.keys()]];
@@ -173,7 +177,7 @@ def test_a_page_cannot_lose_an_opt_out(four, tmp_path):
         export default { fetch(request, env, { link }) {
           if (link.outcome === "one-click") throw new Error();
           return new Response(`${link.outcome} ${link.stream} ${link.topic}`);
-        } };""", "limits: {staged_effects: 8}\ncapabilities: {stage: [suppress]}"))
+        } };"""))
     api, first, second = Api(four.node), address(), address()
     assert one_click(four.node, api.token(first)).status == 200
     assert api.decision(first) == "deny"

@@ -142,6 +142,21 @@ def test_an_unclear_verdict_is_an_error(tmp_path, verdict, said):
     assert said in run("test", folder, code=1)
 
 
+@pytest.mark.parametrize("name, statement, said", [
+    ("hook", '[1].forEach(async () => { await null; throw new Error("late"); })', "ts:1: late"),
+    ("hook", 'ctx.suppress({ address: "a@example.com", reason: "manual", at: 1.8e9 })',
+     "Unix milliseconds"),
+    ("unsubscribe", 'ctx.link.attachFeedback("why")', "forms: true")],
+    ids=["rejection", "seconds", "feedback"])
+def test_lost_work_fails_the_call(tmp_path, name, statement, said):
+    """The error names the cause."""
+    folder = project(tmp_path, name, f"export default {{ fetch(request, env, ctx) {{ {statement};"
+                     ' return new Response("ok"); } };')
+    if name == "unsubscribe":
+        (folder / "fixtures" / "smoke.http").write_text("POST /u/TOKEN\n\nconfirm=1")
+    assert said in run("test", folder, code=1)
+
+
 def test_an_exception_names_the_imported_file(tmp_path):
     """Through the line table, past types and comments that the bundle lacks."""
     folder = project(tmp_path, "lines", """
@@ -170,6 +185,16 @@ def test_the_web_api(tmp_path):
         test("html", () => assert.equal(
           String(html`<a b="${`"'<&>`}">${["<", html`<i>`, null, false, 0]}${html.raw("<b>")}`),
           '<a b="&quot;&#39;&lt;&amp;&gt;">&lt;<i>0<b>'));
+        test("error classes", () => {
+          assert.throws(() => null.a, TypeError);
+          assert.throws(() => assert.throws(() => null.a, RangeError), /not a RangeError/);
+        });
+        test("a rejection that is handled later", async () => {
+          const early = Promise.reject(new Error());
+          await null;
+          try { await early; } catch {}
+          await Promise.allSettled([Promise.reject(1), (async () => { throw 2; })()]);
+        });
         test("Intl", () => assert.throws(
           () => new Date().toLocaleString("de", { timeZone: "Asia/Tokyo" }), /TimeZone/));""")
     assert run("test", folder).count("\tpassed\t") > 35

@@ -4,7 +4,11 @@ import type { Message, Verdict } from "quell";
 import domains from "./domains.json";
 
 const ROLES = new Set(["abuse", "admin", "info", "noreply", "no-reply", "postmaster", "support"]);
-const DOMAINS = new Set(domains);
+// Addresses arrive in lower case, with an international domain in its xn-- form.
+const DOMAINS = new Set(domains.map((domain) => domain.trim().toLowerCase()));
+for (const domain of DOMAINS) {
+  if (/[^a-z0-9._-]/.test(domain)) throw new Error(`${domain}: use a plain domain, in xn-- form`);
+}
 
 export default {
   check(message: Message): Verdict {
