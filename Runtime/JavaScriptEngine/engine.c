@@ -17,6 +17,9 @@
 enum { STACK_RESERVE_BYTES = 16384 };
 
 /* Writable, so that loading can wipe them from the image. */
+static char globals_source[] = {
+#embed "globals.js"
+    , 0};
 static char library_source[] = {
 #embed "library.js"
     , 0};
@@ -152,13 +155,24 @@ static JSModuleDef *refuse_import(JSContext *context, const char *name, void *un
     return NULL;
 }
 
+/* Whether the script names a web class, the module "quell", or a way to look up a global. */
+static bool needs_library(void) {
+    static const char *const names[] = {
+        "atob", "btoa", "FormData", "Headers", "Request", "Response", "TextDecoder", "TextEncoder",
+        "URL", "quell", "globalThis", "eval", "Function"};
+    for (size_t at = 0; at < sizeof names / sizeof *names; at++) {
+        if (memmem(source, source_bytes, names[at], strlen(names[at]))) return true;
+    }
+    return false;
+}
+
 static JSValue load(int kind) {
     JSValue global = JS_GetGlobalObject(context);
     /* The library takes this object, deletes the global, and adds its entry points. */
     JSValue natives = make_natives(context);
     JS_SetPropertyStr(context, global, "quellNatives", JS_DupValue(context, natives));
-    JSValue exports =
-        evaluate(compile(library_source, sizeof library_source - 1, "quell", JS_STRIP_DEBUG));
+    const char *library = kind != CHECK || needs_library() ? library_source : globals_source;
+    JSValue exports = evaluate(compile(library, strlen(library), "quell", JS_STRIP_DEBUG));
     if (JS_IsException(exports)) return exports;
     if (kind == TEST) {
         size_t count = sizeof testing_source - 1;
@@ -202,6 +216,7 @@ int EXPORT(quell_load)(int kind, int logs, size_t memory_bytes) {
     /* Collect cycles when half of the free heap is used. */
     size_t reserved = (size_t)&__heap_base + buffers.request_capacity + buffers.response_capacity;
     collection_threshold = (heap_used() + memory_bytes - reserved) / 2;
+    explicit_bzero(globals_source, sizeof globals_source);
     explicit_bzero(library_source, sizeof library_source);
     explicit_bzero(testing_source, sizeof testing_source);
     /* The stack comes first in memory and grows down; wipe what lies below this frame. */

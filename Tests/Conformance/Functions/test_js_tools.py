@@ -3,6 +3,7 @@
 import datetime
 import json
 import os
+import re
 import shutil
 import subprocess
 import zoneinfo
@@ -58,6 +59,23 @@ def test_what_each_language_needs(tmp_path):
     assert "passed" in run("test", "js", cwd=tmp_path)
     assert "does not exist in ts" in run(
         "new", "x", "--like", "cap", "--language", "ts", cwd=tmp_path, code=64)
+
+
+def test_a_check_has_the_web_classes_that_it_names(tmp_path):
+    """Each global of a page is there for a check too; a check that names none is smaller."""
+    def peak(name, condition):
+        (tmp_path / name).mkdir()
+        run("new", "check", "--language", "ts", cwd=tmp_path / name)
+        edit(tmp_path / name / "check", "src/index.ts", "export default",
+             f'if (!({condition})) throw new Error("missing");\nexport default')
+        return float(re.search(r"peak ([\d.]+) of", run("test", "check", cwd=tmp_path / name))[1])
+
+    library = (ROOT / "Runtime/JavaScriptEngine/library/library.ts").read_text()
+    names = re.findall(r"\w+", re.search(r"assign\(globalThis, \{(.*?)\}", library, re.S)[1])
+    assert "URL" in names
+    plain = peak("plain", "console.log")
+    for name in names:
+        assert peak(name, f'typeof {name} === "function"') > plain + 64
 
 
 def test_a_build_without_the_engine_says_so(tmp_path):
