@@ -48,6 +48,8 @@ def flooding(port):
     hello, is_over = client_hello(), threading.Event()
 
     def run():
+        # wrk connects first, or its own handshake would count as the latency of its first check.
+        is_over.wait(0.2)
         with selectors.DefaultSelector() as waiting:
             while not is_over.is_set():
                 while len(waiting.get_map()) < FLOODING:
