@@ -114,14 +114,20 @@ extension AdminService {
         let notices = deploys.machine.notices
         // An older one may have been forgotten since.
         let target = now.before.first { digest in notices.contains { $0.digest == digest } }
-        guard target != nil || deploys.isBuiltIn(name) else {
+        // Only a first version goes back to the built-in function, which has none of its rules. An
+        // automatic rollback empties the list, so an empty list proves nothing after one.
+        let isFirst: Bool = now.before.isEmpty && now.revert == nil
+        guard target != nil || deploys.isBuiltIn(name) && isFirst else {
             let others = notices.filter { $0.name == name && $0.digest != now.digest }
                 .map { hexText($0.digest.bytes).prefix(12) }.joined(separator: ", ")
             throw Refused(
                 .conflict,
-                "No earlier version of \(name) is available."
+                (now.revert == nil ? "" : "The voters have already rolled \(name) back. ")
+                    + "No earlier version of \(name) is available."
                     + (others.isEmpty
                         ? "" : " `quell fn rollback \(name) --to DIGEST` takes any of: \(others).")
+                    + (deploys.isBuiltIn(name)
+                        ? " `quell fn rm \(name)` switches to the built-in function." : "")
             )
         }
         return try propose(name, .goBack(target), by: asker, exchange)

@@ -171,6 +171,37 @@ def test_a_check_sees_names_and_fails_closed(four, tmp_path):
     run("rm", "check", "--cluster", four.file)
 
 
+def test_a_rollback_does_not_drop_all_rules(fresh, tmp_path):
+    """Neither when the stored versions run out, nor after an automatic rollback."""
+    cluster = fresh()
+    api = Api(cluster.node)
+
+    def rule(number, body='return "deny";'):
+        source = f"export default {{ number: {number}, check(message) {{ {body} }} }};"
+        return deploy(cluster, project(tmp_path, "check", source))["digest"]
+
+    def refusal():
+        done = quell("fn", "rollback", "check", "--cluster", cluster.file)
+        assert api.decision(address()) == "deny"
+        return done.stderr if done.returncode else ""
+
+    for number in range(4):
+        rule(number)
+    assert "--to DIGEST" in "".join(refusal() for _ in range(4))
+
+    good = rule(4)
+    rule(5, 'if (message.topic) throw new Error(); return "deny";')
+
+    def is_rolled_back():
+        api.decision(address(), topic="news")
+        return listed(cluster, cluster.node, "check")["digest"] == good
+    eventually(is_rolled_back, "the automatic rollback", seconds=60, every=0.02)
+    assert "already rolled check back" in refusal()
+    done = quell("fn", "rm", "check", "--cluster", cluster.file)
+    assert done.returncode == 0, done
+    eventually(lambda: api.decision(address()) == "allow", "the built-in function")
+
+
 def test_a_page_cannot_lose_an_opt_out(four, tmp_path):
     """Not by throwing, and not by ignoring the request for all mail."""
     deploy(four, project(tmp_path, "unsubscribe", """

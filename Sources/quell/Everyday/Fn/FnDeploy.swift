@@ -105,6 +105,12 @@ struct Deployment {
                     + "in \(millis) ms"
             )
         }
+        if activated.name == "check", activated.digest == nil, activated.trial == nil {
+            note(
+                "quell: no check function is active, so only suppressions deny mail; "
+                    + "`quell fn versions check` lists the stored versions"
+            )
+        }
         if !isEverywhere { finish(.unknown) }
     }
 }
