@@ -111,6 +111,12 @@ extension TenantVerb {
             let now = try options.call { client throws(ClientError) in
                 try client.domains(tenant: name, changes)
             }
+            if let publicURL, publicURL.split(separator: "/").count > 2 {
+                note(
+                    "warning: the URL has a path, so its links return 404 unless a proxy removes "
+                        + "that path; Quell appends /u/TOKEN itself"
+                )
+            }
             guard !options.json else { return print(now.json) }
             print("public_url\t\(now.publicURL ?? "(the node's)")")
             print("mail_domain\t\(now.mailDomain ?? "(the node's)")")

@@ -82,6 +82,10 @@ def test_a_tenant_has_its_own_domains(three):
     for flag, wrong in (("--public-url", "https://a.example/\r\nBcc: x"), ("--public-url", "a.b"),
                         ("--public-url", "https:///u"), ("--mail-domain", "a.example>, <x")):
         verb(node, "tenant", "domains", "acme", flag, wrong, code=64)
+    for path in ("/", "/optout", "/u/"):
+        done = quell("tenant", "domains", "acme", "--public-url", "https://u.acme.example" + path,
+                     "--cluster", three.file)
+        assert done.returncode == 0 and ("has a path" in done.stderr) == (path != "/"), done
     verb(node, "tenant", "domains", "acme", "--public-url", "")
     link = Api(node, key).links(readers)[0]
     assert link["url"].startswith("http://127.") and "@m.acme." in link["return_path"]
