@@ -219,8 +219,11 @@ enum CertificateCheck {
 
 /// What the nodes say of themselves and each other.
 enum ClusterCheck {
-    static func findings(_ doors: Endpoints) throws -> [Finding] {
-        let seen = try Survey(doors)
+    static func findings(_ all: Endpoints) throws -> [Finding] {
+        let seen = try Survey(all)
+        // A refused certificate is reported once, and must not end the other checks.
+        let trusted: [String] = all.addresses.filter { !seen.untrusted.contains($0) }
+        let doors: Endpoints = Endpoints(addresses: trusted, key: all.key, tenant: all.tenant)
         var found = seen.missed.map { Finding.bad("not reached: \($0)") }
         found += seen.lostVoters.map {
             .bad("voter \($0.name) is \($0.state): see `quell members`")

@@ -105,6 +105,8 @@ struct Survey {
 
     private(set) var nodes: [NodeStatus] = []
     private(set) var missed: [String] = []
+    /// Admin addresses whose certificate was refused; they count as missed.
+    private(set) var untrusted: [String] = []
     /// Those that answered and are no members any more; they count in nothing.
     private(set) var gone: [NodeStatus] = []
     /// Voters that did not answer their peers, whether they were asked here or not.
@@ -165,6 +167,8 @@ struct Survey {
     mutating func ask(_ doors: Endpoints) throws {
         nodes = []
         missed = []
+        untrusted = []
+        var refusal: ClientError?
         times += 1
         var members: [MemberRow] = []
         var silent: [(address: String, why: String)] = []
@@ -179,11 +183,18 @@ struct Survey {
                     members = try client.members().rows
                 }
             } catch {
-                guard case .unreachable(let why) = error else { throw Failure(error) }
-                silent.append((address, why))
+                switch error {
+                case .unreachable(let why): silent.append((address, why))
+                case .invalidAddress(let why) where why.contains("its certificate is refused"):
+                    silent.append((address, why))
+                    untrusted.append(address)
+                    refusal = refusal ?? error
+                default: throw Failure(error)
+                }
             }
         }
         if nodes.isEmpty {
+            if let refusal { throw Failure(refusal) }
             throw Failure(.unreachable, "\(silent.first?.why ?? "no node"); is the node running?")
         }
         lostVoters = members.filter { $0.role == "voter" && $0.state != "alive" }

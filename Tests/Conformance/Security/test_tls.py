@@ -420,3 +420,17 @@ def test_commands_on_the_node_need_no_flags(secure, issued, tmp_path):
             f"base_port: {secure.base}\ntls_cert: {issued[cert].cert}\nadmin_listen: '{host}'\n")
         done = run(BINARY, "tenant", "list")
         assert done.returncode == code and ("acme" in done.stdout) == (code == 0), done
+
+
+def test_one_refused_certificate_does_not_hide_the_other_nodes(secure, root, tmp_path):
+    """The node is listed with the cause. If it is the only one, the cause is the error."""
+    wrong = root.issue("wrong-name", "other.example")
+    with Configured(tmp_path, root, tls_cert=wrong.cert, tls_key=wrong.key) as node:
+        cause = f"not reached: 127.0.0.1:{node.base + ADMIN}: its certificate is refused"
+        env = {**secure.env, "QUELL_ADMIN_URL": f"{node.url(ADMIN)},{secure.url(ADMIN)}"}
+        node.until(lambda: cause in quell("status", env=env).stdout, "the cause is listed")
+        done = quell("status", env=env)
+        assert done.returncode == 2 and " marks\t" in done.stdout, done
+        findings = quell("doctor", env=env).stdout
+        assert cause in findings and "one voter" in findings, findings
+        assert quell("status", env=node.env).returncode == 78
