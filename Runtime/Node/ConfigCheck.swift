@@ -69,10 +69,12 @@ extension Node {
 
     /// The part of `check` that concerns certificates.
     ///
-    /// A node runs with an expired certificate, so that need not be an error.
+    /// A node runs with an expired certificate, so that need not be an error. A certificate with
+    /// fewer than `warningDays` left gets a warning.
     public static func checkTLS(
         _ config: Config,
-        requiresValidDates: Bool = true
+        requiresValidDates: Bool = true,
+        warningDays: Int = 0
     ) throws(ConfigError) -> [String] {
         try config.checkACMEFolder()
         guard let tls = config.tls else { return [] }
@@ -82,7 +84,15 @@ extension Node {
         }
         guard let issued = tls.without(missing) else { return warnings }
         for certificate in try CertificateFiles(issued).context().certificates {
-            guard let cause = certificate.validityFault else { continue }
+            guard let cause = certificate.validityFault else {
+                let left: Int64 = certificate.notAfter - Int64(Date().timeIntervalSince1970)
+                let days: Int = Int(max(0, left) / 86_400)
+                if days < warningDays {
+                    let path: String = certificate.file.path
+                    warnings.append("\(path): the certificate ends in \(days) days: renew it")
+                }
+                continue
+            }
             if requiresValidDates { throw ConfigError(cause) }
             warnings.append(cause)
         }

@@ -15,8 +15,19 @@ extension QuellClient {
     /// Seconds since a backup was made and proved; infinite without one, nil where the node does
     /// not say.
     public func backupSeconds() throws(ClientError) -> Double? {
+        try sample(of: "quell_backup_age_seconds")
+    }
+
+    /// Whether an upload has failed since the node started, and backups still wait for theirs.
+    package func hasFailingUploads() throws(ClientError) -> Bool {
+        let failures: Double = try sample(of: "quell_backup_upload_failures_total") ?? 0
+        let pending: Double = try sample(of: "quell_backup_upload_pending_files") ?? 0
+        return failures > 0 && pending > 0
+    }
+
+    private func sample(of metric: String) throws(ClientError) -> Double? {
         let answer = try exchange(Request(.get, "/metrics"))
-        let name = "quell_backup_age_seconds "
+        let name: String = metric + " "
         let line = String(decoding: answer.body, as: UTF8.self).split(separator: "\n")
             .first { $0.hasPrefix(name) }
         return line.flatMap { Double($0.dropFirst(name.count)) }

@@ -93,7 +93,8 @@ enum MachineCheck {
         }
         var found: [Finding]
         do {
-            let warnings: [String] = try Node.checkTLS(config)
+            let days: Int = CertificateCheck.fewDays
+            let warnings: [String] = try Node.checkTLS(config, warningDays: days)
             found = [.good("\(path) can be used")] + warnings.map(Finding.warning)
         } catch { found = [.bad(error.description)] }
         let folder = (config.clusterKeyFile as NSString).deletingLastPathComponent
@@ -198,7 +199,7 @@ enum MachineCheck {
 /// Certificates of the nodes, or of the proxies before them.
 enum CertificateCheck {
     /// Days that are enough to get another one: those of Let's Encrypt are renewed with 30 left.
-    private static let fewDays = 14
+    static let fewDays = 14
 
     /// What there is to say of the certificate at a URL; nothing where it begins with `http://`.
     static func findings(_ url: String) -> [Finding] {
@@ -230,7 +231,7 @@ enum ClusterCheck {
         }
         for node in seen.nodes {
             if !node.isReady {
-                found.append(.bad("\(node.name) is not ready: ask its /readyz why"))
+                found.append(.bad("\(node.name) is not ready: \(node.why ?? "see its /readyz")"))
             }
             if let owed = node.owed, owed > 0 {
                 found.append(
@@ -253,6 +254,14 @@ enum ClusterCheck {
         let seconds = try doors.call { client throws(ClientError) in try client.backupSeconds() }
         // As the alert QuellBackupOld has it.
         guard let seconds, seconds > 129_600 else { return [] }
+        let failing: [String] = doors.addresses.filter {
+            (try? QuellClient(address: $0, key: doors.key).hasFailingUploads()) == true
+        }
+        guard failing.isEmpty else {
+            return failing.map {
+                Finding.warning("the node at \($0) cannot upload its backups: see its log")
+            }
+        }
         guard seconds.isFinite else {
             return [.warning("there is no backup: `quell backup` makes one")]
         }

@@ -11,7 +11,7 @@ import pytest
 
 from api import Api
 from cluster import Cluster, address, eventually, is_running, quell
-from dark import alive
+from dark import admin, alive
 from fn import deploy, greet, greets
 from rekeying import verb
 from test_backup import RECOVERY, restored
@@ -56,6 +56,8 @@ def test_only_uploaded_backups_count(fresh, tmp_path: Path) -> None:
     eventually(lambda: node.metric(FAILURES) >= 1, "a failed upload")
     assert (node.metric(AGE), node.metric(PENDING)) == (NONE, 1)
     eventually(lambda: "exited with 1: cp: cannot create" in node.log.read_text(), "the cause")
+    findings = quell("doctor", env=admin(node, one.admin_key)).stdout
+    assert "cannot upload its backups" in findings and "no backup" not in findings, findings
     assert "QUELL_" not in (tmp_path / "env").read_text()
     remote.mkdir()
     eventually(lambda: node.metric(AGE) < NONE, "the retry")

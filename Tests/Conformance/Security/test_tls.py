@@ -434,3 +434,12 @@ def test_one_refused_certificate_does_not_hide_the_other_nodes(secure, root, tmp
         findings = quell("doctor", env=env).stdout
         assert cause in findings and "one voter" in findings, findings
         assert quell("status", env=node.env).returncode == 78
+
+
+def test_doctor_reads_every_certificate(root, tmp_path):
+    """Also one that only SNI selects."""
+    first, second = root.issue("lasting"), root.issue("ending", "u.c.example", days=(-1, 5))
+    node = Configured(tmp_path, tls_cert=[first.cert, second.cert], tls_key=[first.key, second.key])
+    findings = quell("doctor", "--config", node.file, env=node.env).stdout
+    assert f"{second.cert}: the certificate ends in" in findings, findings
+    assert str(first.cert) not in findings, findings
