@@ -53,6 +53,11 @@ def test_lint_and_schemas(tmp_path: Path) -> None:
     ("quell", {}, "set publicUrl"), ("quell", {**URL, "voters": {"count": 2}}, "count"),
     ("quell", {**URL, "backups": {}}, "backups"), ("a" * 19, URL, "shorter release name"),
     ("quell", URL, "set settings.tenants"),
+    ("quell", {**USUAL, "config": {"base_port": 9000}}, "remove config.base_port"),
+    ("quell", {**USUAL, "config": {"http_port": 9000}}, "remove config.http_port"),
+    ("quell", {**USUAL, "publicUrl": "unsubscribe.example.com"}, "publicUrl"),
+    ("quell", {**USUAL, "caches": {"minReplicas": 21}}, "must not exceed"),
+    ("quell", {**USUAL, "service": {"optOutsType": "Loadbalancer"}}, "optOutsType"),
     ("quell", {**URL, "backup": {"destination": "bucket/quell"}}, "destination")])
 def test_values_that_cannot_work(release: str, values: Manifest, said: str) -> None:
     """Helm refuses them before anything is installed."""

@@ -35,7 +35,8 @@ restore: false
 settings: {}
 
 # Further configuration keys for every node (Docs/reference/configuration.md), such as
-# `trusted_proxies: [10.42.0.0/16]`. They override what the chart sets.
+# `trusted_proxies: [10.42.0.0/16]`. They override what the chart sets. The ports that the chart
+# uses cannot be changed.
 config:
   log_format: json
 

@@ -36,6 +36,11 @@ keys, key files, readiness path, mounts and volumes. */}}
 {{- $values := .root.Values -}}
 {{- $config := dict "listen" "0.0.0.0" "metrics_listen" "0.0.0.0" "cluster_key" "/run/quell/keys/cluster.key" -}}
 {{- $_ := set $config "public_url" (required "set publicUrl to the base URL of your unsubscribe links" $values.publicUrl) -}}
+{{- range $key, $_ := $values.config -}}
+  {{- if regexMatch "^(base|http|admin|resp|peer|metrics)_port$" (lower $key) -}}
+    {{- fail (printf "remove config.%s: the chart's Services and probes use fixed ports" $key) -}}
+  {{- end -}}
+{{- end -}}
 {{- $secrets := list -}}
 {{- if $values.tls.enabled -}}
   {{- $secrets = prepend $values.tls.publicSecrets (include "quell.internalSecret" .root) -}}

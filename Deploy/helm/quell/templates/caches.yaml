@@ -20,6 +20,9 @@ spec:
     spec:
       {{- include "quell.node" (dict "root" . "role" .Values.caches "config" $config "keys" (list "cluster.key") "ready" "/readyz" "mounts" list "volumes" $volumes) | nindent 6 }}
 {{- if .Values.caches.autoscale }}
+{{- if gt (int .Values.caches.minReplicas) (int .Values.caches.maxReplicas) }}
+{{- fail "caches.minReplicas must not exceed caches.maxReplicas" }}
+{{- end }}
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
