@@ -113,7 +113,8 @@ enum Given {
                     + "of the key file"
             )
         }
-        return bytes
+        // Editors on Windows begin a file with a byte order mark.
+        return bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? Array(bytes.dropFirst(3)) : bytes
     }
 
     /// A line for the terminal without the keys that somebody has typed into it.

@@ -443,3 +443,11 @@ def test_doctor_reads_every_certificate(root, tmp_path):
     findings = quell("doctor", "--config", node.file, env=node.env).stdout
     assert f"{second.cert}: the certificate ends in" in findings, findings
     assert str(first.cert) not in findings, findings
+
+
+def test_a_key_file_from_windows(secure, tmp_path):
+    """A byte order mark and CRLF are not part of the key."""
+    (tmp_path / "api.key").write_bytes(b"\xef\xbb\xbf" + secure.key.encode() + b"\r\n")
+    env = {**secure.env, "QUELL_API_KEY": f"@{tmp_path}/api.key"}
+    done = quell("check", address(), "--stream", "marketing", env=env)
+    assert done.returncode == 0, done
