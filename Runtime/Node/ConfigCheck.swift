@@ -61,6 +61,7 @@ extension Node {
                 throw ConfigError(line)
             }
         }
+        if config.hasEmptyFile { warnings.append("the configuration file has no settings") }
         if config.isAdminOpen {
             warnings.append("the admin listener is open to other hosts without TLS")
         }

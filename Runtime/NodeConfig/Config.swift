@@ -143,6 +143,9 @@ public struct Config: Sendable {
     /// What a reload reads again and compares with.
     var source = ConfigSource(file: nil, environment: [:], flags: [:], aliasFlags: [:])
 
+    /// Whether a configuration file was read that sets no key.
+    package var hasEmptyFile: Bool { source.file != nil && source.written.isEmpty }
+
     /// Joins the layers and checks the result.
     ///
     /// - Parameters:

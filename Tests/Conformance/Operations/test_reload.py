@@ -83,6 +83,14 @@ def test_config_check_warns(tmp_path):
     assert done.returncode == 0 and "is open" not in done.stderr and "%f" not in done.stderr, done
 
 
+def test_config_check_of_an_empty_file(tmp_path):
+    """It is valid, but probably not the file that was meant."""
+    for text, is_empty in (("", True), ("# name: n1\n", True), ("name: n1\n", False)):
+        (tmp_path / "quell.yaml").write_text(text)
+        done = quell("config", "check", tmp_path / "quell.yaml")
+        assert done.returncode == 0 and ("has no settings" in done.stderr) == is_empty, done
+
+
 def test_config_check_of_a_cache_node(tmp_path):
     """It has no peer listener."""
     file = tmp_path / "cache.yaml"
