@@ -47,6 +47,9 @@ extension Node {
         if case .file(let path) = config.accessLog {
             let exists: Bool = unsafe access(path, F_OK) == 0
             let target: String = exists ? path : (path as NSString).deletingLastPathComponent + "/."
+            if unsafe access(target, F_OK) != 0, errno == ENOENT {
+                throw ConfigError("\(path): the directory of the access log does not exist")
+            }
             guard unsafe access(target, W_OK) == 0, unsafe access(path + "/.", F_OK) != 0 else {
                 throw ConfigError("\(path): this user cannot write the access log there")
             }

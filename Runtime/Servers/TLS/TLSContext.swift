@@ -78,9 +78,14 @@ package final class TLSContext: Sendable {
         if let cause = unsafe quell_context_add(raw, pem, pem.count, secret, secret.count, &found) {
             let text: String = unsafe String(cString: cause)
             guard found.is_key_fault else { throw TLSError(description: "\(chain.path): \(text)") }
+            if text.contains("does not match") {
+                throw TLSError(
+                    description: "\(key.path) does not match the first certificate in \(chain.path)"
+                )
+            }
             let advice: String =
                 key.path == chain.path
-                ? "; set tls_key if the key has its own file" : "; it is the key for \(chain.path)"
+                ? "; set tls_key if the key has its own file" : " (tls_key of \(chain.path))"
             throw TLSError(description: "\(key.path): \(text)\(advice)")
         }
         return Certificate(file: chain, notBefore: found.not_before, notAfter: found.not_after)

@@ -156,7 +156,10 @@ internal import Glibc
         guard verdict == X509_V_OK else {
             let why = unsafe String(cString: X509_verify_cert_error_string(verdict))
             let isUnknown: Bool = why.contains("issuer") || why.contains("self-signed")
-            let advice: String = isUnknown ? "; a private authority needs its CA file" : ""
+            let causes: String =
+                "; a private authority needs its CA file, or the server's certificate file lacks "
+                + "an intermediate certificate"
+            let advice: String = isUnknown ? causes : ""
             return .untrusted("its certificate is refused: \(why)\(advice)")
         }
         let number = ERR_peek_last_error()

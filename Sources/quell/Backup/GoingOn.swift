@@ -40,7 +40,7 @@ struct GoingOn {
         options.say(
             done,
             "\(name) goes on alone, takes opt-outs and allows nobody yet\n"
-                + "import what still knows more, then: quell recover accept"
+                + "import the missing opt-outs from your provider, then: quell recover accept"
         )
     }
 

@@ -175,15 +175,15 @@ extension RecoveryState {
                     + "witness knows of; nobody is allowed"
             )
             print("opt-outs from \(moment) on may be missing")
-            print("start all voters; to import what still knows more, first: quell recover hold")
+            print("start all voters; to import the missing opt-outs, first: quell recover hold")
             return print("to go on with those that run, and without it: quell recover accept")
         }
         guard isClosed else { return print("nothing waits to be accepted") }
         print("CLOSED: opt-outs from \(moment) on may be missing; nobody is allowed")
         sayKeys(awake: false)
         print(
-            "import what still knows more, revoke what was revoked since, then: "
-                + "quell recover accept"
+            "import the missing opt-outs from your provider, revoke what was revoked since, "
+                + "then: quell recover accept"
         )
     }
 

@@ -21,6 +21,15 @@ struct KeyLimitOptions: ParsableArguments {
     )
     var rateLimit: String?
 
+    func validate() throws {
+        // The node checks the details of a time; this catches what is none of the forms.
+        guard let time, time.count < "2031-01-31T00:00:00Z".count else { return }
+        throw ValidationError(
+            "--expires takes a duration such as 90d, a date such as 2031-12-31, an RFC 3339 time, "
+                + "or never"
+        )
+    }
+
     /// The rate limit to send; nil for none.
     var rate: String? { rateLimit == "none" ? nil : rateLimit }
 

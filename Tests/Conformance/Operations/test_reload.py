@@ -58,7 +58,8 @@ def test_config_check(tmp_path):
             ({"metrics_listen": "0.0.0.0", "metrics_port": node.base}, "share a port"),
             ({"acme_listen": "0.0.0.0"}, "set acme_dir"),
             ({"acme_dir": node.file}, "is not a directory"),
-            ({"access_log": tmp_path / "absent" / "log"}, "cannot write the access log"),
+            ({"access_log": tmp_path / "absent" / "log"}, "access log does not exist"),
+            ({"access_log": tmp_path}, "cannot write the access log"),
             ({"cluster_key": node.file}, "no cluster key"),
             ({"tls_crt": "a"}, "did you mean `tls_cert`")):
         node.settings = dict(valid)

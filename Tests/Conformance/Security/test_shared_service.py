@@ -162,6 +162,7 @@ def test_a_key_expires_everywhere(three):
     for flag, wrong in (("--expires", "soon"), ("--rate-limit", "0/s"), ("--rate-limit", "5")):
         verb(node, "key", "add", "wrong", "--scopes", "check", flag, wrong, *DEMO, code=64)
     assert "wrong" not in rows(node)
+    assert "such as 90d" in verb(node, "key", "set", "brief", "--expires", "90", *DEMO, code=64)
 
 
 def test_last_use_reaches_every_node(three):

@@ -300,7 +300,7 @@ def test_renewal(root, tmp_path):
         assert exchange(kept, "GET", "/livez").status == 200
         old = root.issue("old", days=(-9, -1))
         for (chain, secret), cause in (
-                ((second.cert, first.key), f"{key}: the key does not match"),
+                ((second.cert, first.key), f"{key} does not match the first certificate in {cert}"),
                 ((old.cert, old.key), f"{cert}: the certificate expired")):
             point(cert, chain)
             point(key, secret)
@@ -358,7 +358,7 @@ def test_files_as_people_bring_them(root, tmp_path):
     assert done.returncode == 0, done
     assert f"warning: {early.cert}: the certificate is not valid before" in done.stderr, done
     for cert, key, text in (
-            (good.cert, other.key, f"{other.key}: the key does not match"),
+            (good.cert, other.key, f"{other.key} does not match the first certificate"),
             (good.cert, None, "set tls_key"), (tmp_path, good.key, "is not a regular file"),
             (locked.cert, locked.key, f"{locked.key}: the key is encrypted"),
             (weak.cert, weak.key, f"{weak.cert}: ee key too small"),
