@@ -73,9 +73,15 @@ package final class ForwardFunction {
     ///   version before may have been banned.
     func update() throws(Failure) {
         guard let bytes = try download() else { return }
+        let artifact: Artifact
+        do throws(LoadError) { artifact = try Artifact(bytes: bytes) } catch {
+            throw Failure(.configuration, "\(name): \(error.description)")
+        }
+        // Compiling takes seconds, so a missing secret is reported first.
+        let given: NamedValues = try readSecrets(artifact.manifest.grants.secrets)
         let version: FunctionVersion
         do throws(LoadError) {
-            version = try workshop.version(of: try Artifact(bytes: bytes))
+            version = try workshop.version(of: artifact)
         } catch { throw Failure(.configuration, "\(name): \(error.description)") }
         guard version.spec.kind == .forward else {
             throw Failure(.configuration, "\(name): --function needs a function of kind forward")
@@ -83,7 +89,7 @@ package final class ForwardFunction {
         guard let ready = version.guest() else {
             throw Failure(.configuration, "\(name): its sandbox could not be started")
         }
-        secrets = try readSecrets(version.grants.secrets)
+        secrets = given
         (guest, printed) = (ready, 0)
         note("quell: running \(name) \(version.digest.prefix(12))")
     }
