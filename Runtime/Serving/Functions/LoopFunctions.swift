@@ -127,7 +127,15 @@ final class LoopFunctions {
         let goesToPreferences: Bool = isPreferences && preferencesHasForms(for: person)
         guard let served = goesToPreferences ? preferences : unsubscribe,
             served.hasForms(for: person.recipient.low)
-        else { return nil }
+        else {
+            // A log holds each note once, however many forms are posted.
+            for page in [unsubscribe, isPreferences ? preferences : nil] {
+                page?.state.version?.log.note(
+                    "a form was refused: add `capabilities: {forms: true}` to function.yaml"
+                )
+            }
+            return nil
+        }
         let canary: ServedVersion? = served.canary(for: person.recipient.low)
             .flatMap { $0.guest.version.grants.hasForms ? $0 : nil }
         let ask = { (guest: Guest) throws(CallFailure) -> LinkAnswer? in
