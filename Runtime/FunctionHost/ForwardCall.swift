@@ -43,7 +43,9 @@ extension Guest {
         guard !expected.isEmpty else { return nil }
         let wanted: [OutboundRequest] = try OutboundRequest.decoded(expected)
         guard found.count == wanted.count else {
-            return "\(found.count) requests, expected \(wanted.count)"
+            let made: [String] = found.map { "`\(text($0.method + [0x20] + $0.target))`" }
+            let list: String = made.isEmpty ? "" : ": " + made.joined(separator: ", ")
+            return "\(found.count) requests, expected \(wanted.count)\(list)"
         }
         for (mine, theirs) in zip(found, wanted) {
             let lines: [String] = [mine, theirs].map { text($0.method + [0x20] + $0.target) }

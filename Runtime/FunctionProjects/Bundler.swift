@@ -32,7 +32,20 @@ package enum Bundler {
         guard let lines = SourceMap.lines(map) else {
             throw Failure(.internal, "\(folder)/\(out).map: is not a source map")
         }
-        return try Files.read("\(folder)/\(out)", limitBytes: Toolchain.moduleBytes) + lines.trailer
+        let bundle = try Files.read("\(folder)/\(out)", limitBytes: Toolchain.moduleBytes)
+        return withoutByteOrderMarks(bundle) + lines.trailer
+    }
+
+    /// Removes the byte order mark that esbuild leaves at the start of an imported text file.
+    ///
+    /// The file's string follows a comment with its name, inside a wrapper if it is loaded lazily.
+    private static func withoutByteOrderMarks(_ bundle: [UInt8]) -> [UInt8] {
+        let text: String = String(decoding: bundle, as: UTF8.self)
+        let file: String = #"^// .*\.(?:txt|html|css)\n(?:(?:var |__export|  |\}\);).*\n){0,8}?"#
+        let pattern: String = "(?m)(" + file + #"(?:var | +)[^ \n]+ = ["'`])\\uFEFF"#
+        return Array(
+            text.replacingOccurrences(of: pattern, with: "$1", options: .regularExpression).utf8
+        )
     }
 
     /// The folder in which the engine's files ship; nil if this build has none.

@@ -65,7 +65,7 @@ extension FixtureText {
     }
 
     /// The text without a byte order mark.
-    private static func unmarked(_ bytes: [UInt8]) -> [UInt8] {
+    static func unmarked(_ bytes: [UInt8]) -> [UInt8] {
         bytes.starts(with: [0xef, 0xbb, 0xbf]) ? Array(bytes.dropFirst(3)) : bytes
     }
 }

@@ -113,6 +113,17 @@ extension FixtureText {
         return encoded
     }
 
+    /// What to say about a parameter that a check request does not have; nil if it has none such.
+    static func unknownParameter(inCheck bytes: [UInt8]) -> String? {
+        guard let (_, target) = asked(split(unmarked(bytes)).head), target.count == 2 else {
+            return nil
+        }
+        let unknown: Substring? = target[1].split(separator: "&").first { field in
+            !["stream=", "topic=", "address="].contains { field.hasPrefix($0) }
+        }
+        return unknown.map { "`\($0)` is not known; write `stream=`, `topic=` or `address=`" }
+    }
+
     /// The address of a check, in the form in which a node passes it to the function.
     private static func address(in query: [Substring]) throws(ConfigError) -> [UInt8] {
         let given: [UInt8] = try value(of: "address", in: query) ?? Array("ada@example.com".utf8)

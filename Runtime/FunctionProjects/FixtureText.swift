@@ -30,7 +30,7 @@ enum FixtureText {
         _ bytes: [UInt8],
         of manifest: Manifest
     ) throws(ConfigError) -> [UInt8] {
-        let (head, body) = split(bytes)
+        let (head, body) = split(unmarked(bytes))
         switch manifest.kind {
         case .http: return try direct(head, body, manifest.spec.name, manifest.grants)
         case .unsubscribe, .preferences: return try link(head, body, manifest)
@@ -108,7 +108,7 @@ enum FixtureText {
 
     /// Reads an answer.
     static func answer(_ bytes: [UInt8], of kind: FunctionKind) throws(ConfigError) -> [UInt8] {
-        let (head, body) = split(bytes)
+        let (head, body) = split(unmarked(bytes))
         if kind == .check { return try permission(head.first ?? "") }
         if kind == .forward { return try outbound(bytes) }
         let words = (head.first ?? "").split(separator: " ", maxSplits: 1)

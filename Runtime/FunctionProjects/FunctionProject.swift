@@ -159,6 +159,14 @@ public struct FunctionProject {
             try read(path, proof.line)
         }
         let isText = proof.request.hasSuffix(file.manifest.kind == .forward ? ".json" : ".http")
+        if isText, file.manifest.kind == .check,
+            let fault = FixtureText.unknownParameter(inCheck: request)
+        {
+            let line: String = "\(folder)/\(proof.request): \(fault)"
+            // Release 0.2.0 deployed WebAssembly functions with such fixtures.
+            guard entry == nil else { throw .configuration(line) }
+            note(line)
+        }
         do throws(ConfigError) {
             return SmokeRequest(
                 name: proof.request,
@@ -214,6 +222,14 @@ public struct FunctionProject {
         withTests: Bool = true
     ) throws(NodeFailure) -> [FixtureReport] {
         let artifact = try artifact(wasm)
+        if entry != nil, file.manifest.kind.abi == .link, !file.manifest.grants.hasForms,
+            String(decoding: wasm, as: UTF8.self).contains("quell-form")
+        {
+            note(
+                "\(folder): the script mentions `quell-form`, and nodes will refuse that form; "
+                    + "add `capabilities: {forms: true}` to function.yaml"
+            )
+        }
         do throws(LoadError) {
             let workshop = try Workshop(
                 FunctionSettings(
@@ -243,13 +259,19 @@ public struct FunctionProject {
         } catch { throw .configuration("\(folder): \(error.description)") }
     }
 
-    /// The requests in fixtures/ that `smoke` does not name. NAME.txt is the answer to NAME.http.
+    /// The requests in fixtures/ that `smoke` does not name.
+    ///
+    /// NAME.txt is the answer to NAME.http. A request that `smoke` names without `expect` is among
+    /// them if it has such an answer.
     private func unlistedFixtures() -> (requests: [SmokeRequest], unreadable: [FixtureReport]) {
         let paths = Set(FileManager.default.subpaths(atPath: folder + "/fixtures") ?? [])
         let listed = Set(file.smoke.map { $0.request.trimmingPrefix("./") })
+        let compared: Set<Substring> = Set(
+            file.smoke.filter { $0.expected != nil }.map { $0.request.trimmingPrefix("./") }
+        )
         var requests: [SmokeRequest] = []
         var unreadable: [FixtureReport] = []
-        for path in paths.sorted() where !listed.contains("fixtures/\(path)") {
+        for path in paths.sorted() where !compared.contains("fixtures/\(path)") {
             guard path.hasSuffix(file.manifest.kind == .forward ? ".json" : ".http") else {
                 continue
             }
@@ -259,8 +281,14 @@ public struct FunctionProject {
                 expected: paths.contains(String(answer)) ? "fixtures/\(answer)" : nil,
                 line: 1
             )
+            let isListed: Bool = listed.contains("fixtures/\(path)")
+            if isListed, proof.expected == nil { continue }
             do throws(NodeFailure) {
-                requests.append(try request(proof))
+                let made: SmokeRequest = try request(proof)
+                let name: String = isListed ? "\(made.name) against \(answer)" : made.name
+                requests.append(
+                    SmokeRequest(name: name, request: made.request, expected: made.expected)
+                )
             } catch {
                 unreadable.append(FixtureReport(name: proof.request, problem: error.description))
             }

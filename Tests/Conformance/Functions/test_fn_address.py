@@ -153,4 +153,5 @@ def test_a_rule_without_sees_fails(rules, tmp_path):
     folder = shutil.copytree(rules, tmp_path / "rules")
     edit(folder, "function.yaml", "sees: [address, names]\n", "")
     edit(folder, "function.yaml", "    expect: fixtures/deny.txt\n", "")
+    (folder / "fixtures" / "deny.txt").unlink()
     assert "FAILED" in fn(None, "test", str(folder), code=1)

@@ -11,7 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster import BINARY, ROOT
+from api import FORM, Api, visit
+from cluster import BINARY, ROOT, quell
 from fn import CACHE, edit
 from scripts import example, line_of, needs_engine, project, run
 
@@ -147,6 +148,47 @@ def test_every_fixture_and_test_file_runs(tmp_path):
     assert "defines no test" in failed["src/empty.test.ts"]
     assert failed["src/sums.test.ts: fails later"] == (
         'AssertionError at src/sums.test.ts:7: {"a":[1]}, expected {"a":[2]}')
+
+
+def test_byte_order_marks_are_ignored(tmp_path):
+    """In an imported text file, a request and an expected answer."""
+    folder = project(tmp_path, "check", """import list from "./list.txt";
+        export default { check: () => list.startsWith("a.example") ? "deny" : "allow" };""")
+    for path, text in (("src/list.txt", "a.example\r\nb.example\r\n"), ("fixtures/a.txt", "deny\n"),
+                       ("fixtures/a.http", "GET /v1/check?stream=marketing\n")):
+        (folder / path).write_text(text, encoding="utf-8-sig")
+    assert "fixtures/a.http\tpassed" in run("test", folder)
+
+
+def test_mistakes_in_a_project_are_named(tmp_path):
+    """An answer that `smoke` does not name, a misspelled parameter, and no `build`."""
+    folder = project(tmp_path, "check", 'export default { check: () => "allow" };')
+    (folder / "fixtures" / "smoke.txt").write_text("deny\n")
+    assert "against smoke.txt\tFAILED: allow, expected deny" in run("test", folder, code=1)
+    (folder / "fixtures" / "smoke.http").write_text("GET /v1/check?stream=a&adress=b\n")
+    assert "`adress=b` is not known" in run("test", folder, code=78)
+    edit(folder, "function.yaml", "build: {entry: src/index.ts}\n", "")
+    assert "add `build: {entry: src/index.ts}`" in run("test", folder, code=78)
+
+
+def test_an_unexpected_request_is_shown(tmp_path):
+    """With its method and path."""
+    folder = example(tmp_path, "crm")
+    (folder / "fixtures" / "opt-out.txt").write_text("skip\n")
+    assert re.search(r"1 requests, expected 0: `[A-Z]+ /", run("test", folder, code=1))
+
+
+def test_a_form_without_the_capability_is_reported(tmp_path, fresh):
+    """By the deploy, and once in the function's log."""
+    one = fresh()
+    folder = project(tmp_path, "unsubscribe", """export default {
+        fetch: () => new Response('<input name="quell-form">') };""")
+    done = quell("fn", "deploy", folder, "--cluster", one.file, env=CACHE, timeout=120)
+    assert done.returncode == 0 and "{forms: true}" in done.stderr, done
+    token = Api(one.node).token("ada@example.com")
+    for _ in range(2):
+        assert visit(one.node, "POST", token, "quell-form=s&why=x", FORM).status == 503
+    assert run("logs", "unsubscribe", "--cluster", one.file).count("a form was refused") == 1
 
 
 @pytest.mark.parametrize("verdict, said", [

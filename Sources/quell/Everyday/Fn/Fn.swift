@@ -67,6 +67,16 @@ struct BuiltFunction {
             try Toolchain.make(project.folder + "/.build")
             wasm = try Files.read(module, limitBytes: Toolchain.moduleBytes)
         } else {
+            let script: String? = ["src/index.ts", "src/index.js"].first {
+                FileManager.default.fileExists(atPath: "\(project.folder)/\($0)")
+            }
+            if let script, !FileManager.default.fileExists(atPath: project.sources) {
+                throw Failure(
+                    .configuration,
+                    "\(project.folder)/function.yaml: names no entry file; "
+                        + "add `build: {entry: \(script)}`"
+                )
+            }
             wasm = try Toolchain().build(
                 folder: DevCluster.absolute(project.folder),
                 name: project.name,
