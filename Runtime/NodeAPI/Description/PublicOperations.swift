@@ -188,7 +188,10 @@ extension Operation {
         $0.body = [("application/x-www-form-urlencoded", .optOutForm), ("*/*", Shape([:]))]
         $0.needsBody = false
         $0.answer.append(("text/html", .text))
-        $0.pages = [(404, "text/html", "The link is not valid for this cluster.")]
+        $0.pages = [
+            (404, "text/html", "The link is not valid for this cluster."),
+            (409, "text/html", "The answer in a page's own form was not stored."),
+        ]
     }
 
     fileprivate static let check = Operation(

@@ -120,6 +120,13 @@ final class LoopFunctions {
         preferences?.hasForms(for: person.recipient.low) == true
     }
 
+    /// Whether the page's function has forms, or has not reached this node yet.
+    func mayHaveForms(for person: Person, _ isPreferences: Bool) -> Bool {
+        [unsubscribe, isPreferences ? preferences : nil].contains { page in
+            page?.isLacking == true || page?.hasForms(for: person.recipient.low) == true
+        }
+    }
+
     /// The response to a page's own form; nil if no version that has forms answers.
     ///
     /// The built-in pages have none, and would drop what the recipient has written.

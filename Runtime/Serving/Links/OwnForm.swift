@@ -44,7 +44,8 @@ extension OptOutRoute {
                 isPreferences: isPreferences
             )
         else {
-            UnsavedForm.unavailable.write(into: &answer)
+            let mayHaveForms: Bool = functions.mayHaveForms(for: claims.person, isPreferences)
+            (mayHaveForms ? UnsavedForm.unavailable : .noForms).write(into: &answer)
             return .answered
         }
         let page: Response = dressed(given.response, tenant, call)
@@ -169,7 +170,7 @@ private final class FeedbackWrite: Waiting {
 
 /// Why the answer in a page's own form was not stored.
 private enum UnsavedForm {
-    case unreadable, unavailable, subscribed, erased
+    case unreadable, unavailable, noForms, subscribed, erased
 
     func write(into answer: inout HTTPAnswer) {
         let (status, cause): (HTTPStatus, String) =
@@ -177,6 +178,7 @@ private enum UnsavedForm {
             case .unreadable:
                 (.contentTooLarge, "It is too long or incomplete. Please go back and shorten it.")
             case .unavailable: (.unavailable, "Please go back and send it again in a moment.")
+            case .noForms: (.conflict, "This page does not accept answers.")
             case .subscribed: (.conflict, "We save answers only after you unsubscribe.")
             case .erased: (.conflict, "Your data was erased, and nothing more is kept about you.")
             }

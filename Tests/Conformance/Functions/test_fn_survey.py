@@ -185,7 +185,7 @@ def test_fallback_backup_and_retention(fresh, survey, tmp_path):
     api = Api(one.node)
     token = api.token(reader)
     refused = post(one.node, token, form="survey", why="Because")
-    assert refused.status == 503 and api.decision(reader) == "allow", refused
+    assert refused.status == 409 and api.decision(reader) == "allow", refused
     deploy(one, survey)
     post(one.node, token, confirm="1")
     backups = tmp_path / "backups"

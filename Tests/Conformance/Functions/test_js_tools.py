@@ -187,7 +187,7 @@ def test_a_form_without_the_capability_is_reported(tmp_path, fresh):
     assert done.returncode == 0 and "{forms: true}" in done.stderr, done
     token = Api(one.node).token("ada@example.com")
     for _ in range(2):
-        assert visit(one.node, "POST", token, "quell-form=s&why=x", FORM).status == 503
+        assert visit(one.node, "POST", token, "quell-form=s&why=x", FORM).status == 409
     assert run("logs", "unsubscribe", "--cluster", one.file).count("a form was refused") == 1
 
 
