@@ -30,12 +30,12 @@ HANDSHAKES = 'quell_tls_handshakes_total{{listener="http",outcome="{}"}}'
 
 
 @contextlib.contextmanager
-def stalling(port):
+def stalling(node):
     """Handshakes that stay unfinished for the length of a block."""
     hello = client_hello()
     with contextlib.ExitStack() as stack:
         for number in range(STALLED):
-            link = stack.enter_context(socket.create_connection(("127.0.0.1", port), 10))
+            link = stack.enter_context(socket.create_connection(("127.0.0.1", node.base), 10))
             link.sendall(hello[:100 * (number % 2)] if number % 10 else hello)
             if number % 10 == 0:
                 link.recv(1)
@@ -43,17 +43,19 @@ def stalling(port):
 
 
 @contextlib.contextmanager
-def flooding(port):
+def flooding(node):
     """As many signatures as the node will compute, for the length of a block."""
     hello, is_over = client_hello(), threading.Event()
+    before = node.metric(HANDSHAKES.format("completed"))
 
     def run():
         # wrk connects first, or its own handshake would count as the latency of its first check.
-        is_over.wait(0.2)
+        while not is_over.wait(0.02) and node.metric(HANDSHAKES.format("completed")) == before:
+            pass
         with selectors.DefaultSelector() as waiting:
             while not is_over.is_set():
                 while len(waiting.get_map()) < FLOODING:
-                    link = socket.create_connection(("127.0.0.1", port), 10)
+                    link = socket.create_connection(("127.0.0.1", node.base), 10)
                     link.sendall(hello)
                     waiting.register(link, selectors.EVENT_READ)
                 for ready, _ in waiting.select(0.1):
@@ -75,7 +77,7 @@ def latency_rows(session, node, requests):
     seconds, runs = min(session.seconds, 2), {None: [], stalling: [], flooding: []}
     for _ in range(min(session.rounds, 3)):
         for disturbance, found in runs.items():
-            with disturbance(node.base) if disturbance else contextlib.nullcontext():
+            with disturbance(node) if disturbance else contextlib.nullcontext():
                 found.append(wrk(node.base, requests, 1, seconds, "https"))
     if node.metric(HANDSHAKES.format("timed_out")) or node.metric(HANDSHAKES.format("evicted")):
         raise Failed("the node closed stalled handshakes before the end of a round")
