@@ -316,7 +316,7 @@ let package = Package(
             name: "NodeCatalog",
             dependencies: [
                 "Address", "Cluster", "FunctionHost", "NodeAPI", "NodeConfig", "Servers", "Storage",
-                "Suppression", "Token", "UnsubscribeFunction", "Wire",
+                "Suppression", "Token", "Wire",
             ],
             path: "Runtime/NodeCatalog",
             swiftSettings: strict

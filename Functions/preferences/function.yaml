@@ -8,7 +8,7 @@ kind: preferences
 isolation: strict          # a fresh instance for each request
 limits:
   artifact_bytes: 81920
-  memory_pages: 2          # ten languages and a page of 32 topics
+  memory_pages: 2          # a page of 32 topics
   stack_bytes: 8192
   deadline_ms: 5
   request_bytes: 17408

@@ -12,7 +12,7 @@ import NodeCatalog
 package import NodeConfig
 package import Servers
 import Storage
-import Suppression
+package import Suppression
 package import Token
 package import Wire
 
@@ -22,10 +22,12 @@ package enum AdminAnswer: Sendable {
     case json([UInt8])
     /// The same, with the text of a key that only this answer has; `name` is its register's.
     case key([UInt8], name: [UInt8])
+    /// No response yet: these registers are written next, and then 200 with this JSON.
+    case after([Register], [UInt8])
 
     func write(into answer: inout HTTPAnswer) {
         switch self {
-        case .json(let bytes), .key(let bytes, _):
+        case .json(let bytes), .key(let bytes, _), .after(_, let bytes):
             answer.start(.ok)
             answer.send("application/json", bytes.span)
         }
@@ -211,6 +213,11 @@ package final class AdminService: HTTPService {
         case .endStream: return try endStream(call, by: admin, exchange)
         case .addTopic: return try addTopic(call, by: admin, exchange)
         case .endTopic: return try endTopic(call, by: admin, exchange)
+        case .labels: try labels(call, into: &answer)
+        case .setLabels: return try setLabels(call, by: admin, exchange)
+        case .domainRules: try domainRules(call, into: &answer)
+        case .enableDomainRules:
+            return try enableDomainRules(call, by: admin, exchange, into: &answer)
         case .keys: try keys(call, into: &answer)
         case .addKey: return try addKey(call, by: admin, exchange)
         case .endKey: return try endKey(call, by: admin, exchange)
@@ -412,6 +419,9 @@ package final class AdminService: HTTPService {
 
     /// Responds to a request whose settings are now durable.
     package func acknowledged(_ exchange: Exchange, _ answer: AdminAnswer) {
+        if case .after(let registers, let bytes) = answer {
+            return store.write(registers, answering: (exchange, .json(bytes)))
+        }
         if case .key(_, let name) = answer { unsaidKeys.forget(name) }
         listener.complete(exchange) { answer.write(into: &$0) }
     }

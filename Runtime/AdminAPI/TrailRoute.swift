@@ -97,7 +97,7 @@ extension AdminService {
         let parts: [Substring] = register.printableName.split(separator: "/")
         let kinds: [Substring] = [
             "tenant", "stream", "topic", "key", "token-key", "secret", "pages", "retention",
-            "erased",
+            "erased", "labels", "domain-rules",
         ]
         guard parts.count > 1, kinds.contains(parts[0]), let id = UInt64(parts[1], radix: 16)
         else { return nil }
@@ -110,7 +110,7 @@ extension AdminService {
             let names = catalog.tenant(act.tenant)?.words(of: act.scope)
             let place: String =
                 names.map { String(decoding: $0 + [0x3A] + $1, as: UTF8.self) } ?? "?"
-            let reason: String = act.reason.name ?? "newer"
+            let reason: String = act.reason.word
             return "a recipient of \(tenant) in \(place) (\(reason)), write \(dot.historyID)"
         }
         let who: String = act.count == 1 ? "a recipient" : "\(act.count) recipients"

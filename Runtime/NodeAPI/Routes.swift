@@ -51,6 +51,7 @@ package struct Methods: OptionSet, Sendable {
     package static let get = Methods(.get)
     package static let head = Methods(.head)
     package static let post = Methods(.post)
+    static let put = Methods(.put)
     static let delete = Methods(.delete)
     package static let options = Methods(.options)
     /// The route answers every further method as well, or refuses it by itself.
@@ -66,7 +67,7 @@ package struct Methods: OptionSet, Sendable {
     package var words: String {
         let known: [(Methods, String)] = [
             (.get, "GET"), (.head, "HEAD"), (.options, "OPTIONS"), (.post, "POST"),
-            (.delete, "DELETE"),
+            (.put, "PUT"), (.delete, "DELETE"),
         ]
         return known.filter { contains($0.0) }.map(\.1).joined(separator: ", ")
     }
@@ -74,8 +75,11 @@ package struct Methods: OptionSet, Sendable {
 
 /// The routes of the public listener, the busiest first.
 package enum PublicRoute: RouteTable {
+    /// Its path lies below that of `optOut`, so it comes first.
+    case manage
     case optOut, check, suppressions, suppress, consent, links, imports, export, changes, people
     case history, undo, importOrder, report, proof
+    case preferences, setPreferences, manageLink
     case functionMethods, function, live, ready, openAPI
 
     package static let all = allCases
@@ -83,6 +87,10 @@ package enum PublicRoute: RouteTable {
     package var row: Route {
         switch self {
         case .optOut: Route("/u/{token}", [.get, .head, .options, .post, .others], .link)
+        case .manage: Route("/u/m/{token}", [.get, .head, .post], .link)
+        case .preferences: Route("/v1/preferences", .get, .key(.consent))
+        case .setPreferences: Route("/v1/preferences", .put, .key(.consent))
+        case .manageLink: Route("/v1/preferences/links", .post, .key(.consent))
         case .check: Route("/v1/check", [.get, .head, .post], .key(.check))
         case .suppressions: Route("/v1/suppressions", [.get, .head], .key(.suppress))
         case .suppress: Route("/v1/suppressions", .post, .key(.suppress))
@@ -134,6 +142,7 @@ package enum AdminRoute: RouteTable {
     case tenants, addTenant, endTenant
     case streams, addStream, endStream
     case topics, addTopic, endTopic
+    case labels, setLabels, domainRules, enableDomainRules
     case keys, addKey, endKey
     case secrets, setSecret, endSecret
     case linkKeys, addLinkKey, endLinkKey
@@ -207,6 +216,10 @@ package enum AdminRoute: RouteTable {
         case .topics: Route("/v1/topics", .get, .viewing)
         case .addTopic: Route("/v1/topics", .post, .admin)
         case .endTopic: Route("/v1/topics", .delete, .admin)
+        case .labels: Route("/v1/labels", .get, .admin)
+        case .setLabels: Route("/v1/labels", .post, .admin)
+        case .domainRules: Route("/v1/domain-rules", .get, .admin)
+        case .enableDomainRules: Route("/v1/domain-rules", .post, .admin)
         case .keys: Route("/v1/keys", .get, .admin)
         case .addKey: Route("/v1/keys", .post, .admin)
         case .endKey: Route("/v1/keys", .delete, .admin)
@@ -289,6 +302,15 @@ package struct Refused: Error {
     package init(_ status: HTTPStatus, _ detail: String) {
         self.status = status
         self.detail = detail
+    }
+
+    /// 409 for a feature that nodes of the previous release would ignore.
+    package static func needsFinalize(_ feature: String) -> Refused {
+        Refused(
+            .conflict,
+            "\(feature) can be used only after `quell upgrade finalize`, because nodes of the "
+                + "previous release may still be running."
+        )
     }
 
     /// 405 with the methods that would work.

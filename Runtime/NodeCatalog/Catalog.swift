@@ -101,6 +101,8 @@ struct TenantParts: Sendable {
     var secrets: [String: [UInt8]] = [:]
     var linkSecretIDs: Set<UInt64> = []
     var look: PageLook?
+    var labels: [Scope: Labels] = [:]
+    var domainRules: DomainRules = .off
     var retention: [Reason: Retention] = [:]
     var isErased: Bool = false
 }
@@ -121,6 +123,9 @@ package final class KnownTenant: Sendable {
     package let linkSecretIDs: Set<UInt64>
     /// How its pages look; nil for as they come.
     package let look: PageLook?
+    /// What recipients read about its streams and topics.
+    package let labels: [Scope: Labels]
+    package let domainRules: DomainRules
     package let retention: [Reason: Retention]
     /// An admin has ordered its recipients' data to be erased.
     package let isErased: Bool
@@ -135,8 +140,15 @@ package final class KnownTenant: Sendable {
         secrets = parts.secrets
         linkSecretIDs = parts.linkSecretIDs
         look = parts.look
+        labels = parts.labels
+        domainRules = parts.domainRules
         retention = parts.retention
         isErased = parts.isErased
+    }
+
+    /// The hash of an address's domain if checks must read it; every listener asks here.
+    package func domainHash(of address: borrowing CanonicalAddress) -> Recipient? {
+        domainRules == .off ? nil : digester.domain(of: address)
     }
 
     /// The words for a scope, `*` for a wildcard; nil for an id that no register names.
@@ -344,10 +356,20 @@ package final class Catalog: Sendable {
     package func horizons(nowMillis millis: UInt64) -> [TenantID: [Reason: UInt64]] {
         var all: [TenantID: [Reason: UInt64]] = [:]
         for tenant in allTenants where !tenant.retention.isEmpty {
-            all[tenant.id] = tenant.retention.mapValues { $0.horizon(nowMillis: millis) }
+            var horizons = tenant.retention.mapValues { $0.horizon(nowMillis: millis) }
+            // Exceptions and first consents follow the rule of the reason that they answer.
+            for (reason, horizon) in horizons {
+                horizons[reason.exception(toAllMail: false)] = horizon
+                horizons[reason.exception(toAllMail: true)] = horizon
+            }
+            horizons[.consent] = horizons[Reason.consent.answered]
+            all[tenant.id] = horizons
         }
         return all
     }
+
+    /// Whether every node obeys exceptions and domain rules, and reads labels.
+    package var hasSubscriptions: Bool { format ?? 0 >= DomainRules.firstFormat }
 
     /// Whether a sender could use this node at all: tenant, API key and token key are there.
     package var isUsable: Bool {
@@ -436,6 +458,7 @@ package struct CatalogBuilder {
         case .ledger(let number, let head, let millis):
             ledgerHead = LedgerHead(number: number, hash: head, sealedMillis: millis)
         case .pages, .retention, .erased: byRank[1].append((register, setting))
+        case .labels, .domainRules: byRank[1].append((register, setting))
         case .tenant: byRank[0].append((register, setting))
         case .stream: byRank[1].append((register, setting))
         case .topic: byRank[2].append((register, setting))
@@ -511,6 +534,11 @@ package struct CatalogBuilder {
                 tenants[tenant]?.secrets[name] = opened
             }
         case .pages(let tenant, let json): tenants[tenant]?.look = PageLook.kept(json)
+        case .labels(let tenant, let scope, let json):
+            tenants[tenant]?.labels[scope] = Labels.stored(json)
+        case .domainRules(let tenant, let stage):
+            let reached: DomainRules = max(stage, tenants[tenant]?.domainRules ?? .off)
+            tenants[tenant]?.domainRules = reached
         case .retention(let tenant, let rule): tenants[tenant]?.retention[rule.reason] = rule
         case .erased(let tenant): tenants[tenant]?.isErased = true
         case .ledger, .action: break

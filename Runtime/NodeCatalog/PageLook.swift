@@ -1,6 +1,6 @@
 // How a tenant's pages look: what an admin may set, and what is refused.
 //
-//     {"name","logo","color","contact","words":{"LANGUAGE":{"English words":"theirs"}}}
+//     {"name","logo","color","contact","signup_url","words":{"LANGUAGE":{"English words":"theirs"}}}
 //
 // Nothing of it is ever markup. Texts are escaped where they are put; a colour, a logo and a
 // contact stand in attributes, and have forms that leave no room for anything else.
@@ -8,13 +8,7 @@
 import Foundation
 package import NodeAPI
 import Suppression
-import UnsubscribeFunction
 package import Wire
-
-/// The words of the unsubscribe pages, as a tenant's `words` name them.
-public var pageSentences: [String] {
-    Unsubscribe.sentences.map { "\($0)".trimmingCharacters(in: .whitespaces) } + ["Need help?"]
-}
 
 /// The settings of one tenant's pages.
 package final class PageLook: Sendable {
@@ -25,23 +19,27 @@ package final class PageLook: Sendable {
     package let name: [UInt8]?
     /// A `data:` URL of a PNG or a JPEG.
     package let logo: [UInt8]?
-    /// `#rrggbb`.
-    package let color: [UInt8]?
+    /// The brand's colour, and what is readable as a link on a light and on a dark page.
+    package let color: (own: BrandColor, light: BrandColor, dark: BrandColor)?
     /// An address, or a URL.
     package let contact: [UInt8]?
-    /// By language, the longest first.
+    /// Where a recipient can sign up again.
+    package let signUpURL: [UInt8]?
+    /// By `LanguageTag.key`, the longest first.
     package let words: [String: [Phrase]]
+    /// Whether nodes of release 0.2.0 would reject these settings, and show none of them.
+    package let needsFormat4: Bool
 
     /// Reads settings, and says what is wrong with them.
     package init(_ json: JSONValue) throws(Refused) {
         guard let members = json.members else {
             throw Refused(.badRequest, "`pages` must be an object.")
         }
-        let known: [String] = ["name", "logo", "color", "contact", "words"]
+        let known: [String] = ["name", "logo", "color", "contact", "signup_url", "words"]
         guard members.allSatisfy({ known.contains($0.name) }) else {
             throw Refused(
                 .unprocessable,
-                "`pages` accepts only name, logo, color, contact and words."
+                "`pages` accepts only name, logo, color, contact, signup_url and words."
             )
         }
         name = try PageLook.text(json, "name", "have 1 to 64 bytes and no control characters") {
@@ -50,17 +48,21 @@ package final class PageLook: Sendable {
         logo = try PageLook.text(json, "logo", "be a whole PNG or JPEG, as a data: URL") {
             PageLook.isLogo($0)
         }
-        color = try PageLook.text(
-            json,
-            "color",
-            "be #rrggbb, dark enough for a contrast of 4.5 to 1"
-        ) {
-            PageLook.isReadable($0)
+        let brand: BrandColor? = try PageLook.text(json, "color", "be #rrggbb") {
+            BrandColor($0) != nil
+        }.flatMap(BrandColor.init)
+        color = brand.map { ($0, $0.readable(on: .lightGround), $0.readable(on: .darkGround)) }
+        signUpURL = try PageLook.text(json, "signup_url", "be an https:// URL of up to 254 bytes") {
+            $0.starts(with: "https://".utf8) && PageLook.isContact($0)
         }
         contact = try PageLook.text(json, "contact", "be an e-mail address or an https:// URL") {
             PageLook.isContact($0)
         }
         words = try PageLook.phrases(json["words"] ?? .object([JSONMember]()))
+        let languages: [String] = json["words"]?.members?.map(\.name) ?? []
+        needsFormat4 =
+            json["signup_url"] != nil || color?.own != color?.light
+            || languages.contains { $0.contains { !$0.isLowercase } }
     }
 
     /// What a register has; nil for what this release would not have written.
@@ -84,14 +86,13 @@ package final class PageLook: Sendable {
     private static func phrases(_ json: JSONValue) throws(Refused) -> [String: [Phrase]] {
         let wrong = Refused(
             .unprocessable,
-            "`words` must be like {\"de\":{\"Unsubscribe\":\"Abmelden\"}}: languages of 2 or 3 "
-                + "small letters, and texts that are not empty."
+            "`words` must be like {\"de\":{\"Unsubscribe\":\"Abmelden\"}}: language tags such as "
+                + "de or pt-BR, each given once, and texts that are not empty."
         )
         guard let languages = json.members else { throw wrong }
         var words: [String: [Phrase]] = [:]
         for language in languages {
-            let tag = Array(language.name.utf8)
-            guard (2...3).contains(tag.count), tag.allSatisfy({ (0x61...0x7A).contains($0) }),
+            guard let tag = LanguageTag.key(language.name), words[tag] == nil,
                 let pairs = language.value.members
             else { throw wrong }
             var all: [Phrase] = []
@@ -99,9 +100,16 @@ package final class PageLook: Sendable {
                 guard let own = pair.value.string, !own.isEmpty, !pair.name.isEmpty else {
                     throw wrong
                 }
+                for place in ["{sender}", "{list}", "{date}"]
+                where own.contains(place) && !pair.name.contains(place) {
+                    throw Refused(
+                        .unprocessable,
+                        "A translation in `words` has \(place), and its English sentence has not."
+                    )
+                }
                 all.append((Array(pair.name.utf8), Array(own.utf8)))
             }
-            words[language.name] = all.sorted { $0.english.count > $1.english.count }
+            words[tag] = all.sorted { $0.english.count > $1.english.count }
         }
         return words
     }
@@ -133,20 +141,5 @@ package final class PageLook: Sendable {
         let parts = text.split(separator: UInt8(ascii: "@"), omittingEmptySubsequences: false)
         return parts.count == 2
             && parts.allSatisfy { !$0.isEmpty && $0.allSatisfy { isPlain($0, or: "-._+") } }
-    }
-
-    /// Contrast as WCAG 2.2 has it in 1.4.3, against the page's ground: white on it has more.
-    private static func isReadable(_ text: [UInt8]) -> Bool {
-        let digits: [UInt8] = text.dropFirst().compactMap(\.hexValue)
-        guard text.count == 7, text[0] == UInt8(ascii: "#"), digits.count == 6 else { return false }
-        var luminance: Double = 0
-        for (place, weight) in [0.2126, 0.7152, 0.0722].enumerated() {
-            let level = Double(digits[2 * place] << 4 | digits[2 * place + 1]) / 255
-            let linear: Double =
-                level <= 0.04045 ? level / 12.92 : pow((level + 0.055) / 1.055, 2.4)
-            luminance += weight * linear
-        }
-        let ground: Double = 0.912
-        return (ground + 0.05) / (luminance + 0.05) >= 4.5
     }
 }

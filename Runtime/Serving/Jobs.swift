@@ -176,9 +176,12 @@ extension CheckJob {
             into: &verdicts
         )
         guard case .all(let staleness, let queries) = judged else { return true }
-        stalenessNanos = first == 0 ? staleness : stalenessNanos.flatMap { older in
-            staleness.map { max(older, $0) }
-        }
+        stalenessNanos =
+            first == 0
+            ? staleness
+            : stalenessNanos.flatMap { older in
+                staleness.map { max(older, $0) }
+            }
         guard !worker.functions.counted.isEmpty else {
             checks.tally(verdicts[first...])
             return false
@@ -264,9 +267,18 @@ final class ExportJob: StateJob {
     var freshness: ExportFreshness = .stale
     /// The export has every write that was durable at this time; nil if that is unknown.
     var completeUntilMillis: UInt64?
+    /// The reader has said that it matches the hashes of domains too.
+    var matchesAll: Bool = false
+    var includesExceptions: Bool = false
     private var last: MarkKey?
 
     override func read(_ tenant: KnownTenant, on worker: WorkerContext) throws -> Bool {
+        // Asked for each piece: rules may be enabled while an export waits or runs.
+        guard matchesAll || tenant.domainRules == .off else {
+            if hasBegun { throw Refused.needsMatchAll }
+            worker.completeHTTP(exchange) { $0.refuse(.needsMatchAll) }
+            return true
+        }
         if !hasBegun {
             hasBegun = true
             worker.beginHTTP(exchange) {
@@ -294,8 +306,17 @@ final class ExportJob: StateJob {
             marks.append((key, mark))
         }
         for (key, mark) in marks {
+            if key.reason.holdsOnlyConsents, mark?.suppressions.isEmpty == true,
+                !(includesExceptions && key.reason.isException)
+            {
+                continue
+            }
             let ref = tenant.text(of: try worker.view.ref(of: key), key)
-            let row = ExportRow(key, mark, tenant, pepper: pepper, ref: ref, atSeconds: seconds)
+            var row = ExportRow(key, mark, tenant, pepper: pepper, ref: ref, atSeconds: seconds)
+            if let wide = key.overridden {
+                let isActive = try worker.view.isActiveException(key, mark, atSeconds: seconds)
+                row.overrides = (tenant.words(of: wide.scope)?.stream, wide.reason, isActive)
+            }
             lines.appendExportRow(row)
         }
         last = newest

@@ -87,6 +87,14 @@ enum Limits {
     /// Bytes of a body at /u/: providers send 26 to 300; a valid token is never answered 413, so
     /// there is room for whatever a proxy adds.
     static let optOutBodyBytes = 65_536
+    /// Suppressions that the version of a recipient's preferences names: 45 KB of a PUT's 64 KiB.
+    static let versionSuppressionsCount: Int = 1_024
+    /// Suppressions that a manage link names: 44 characters each keep a URL below 2,600.
+    static let manageLinkSuppressionsCount: Int = 48
+    /// Milliseconds for which a manage link works: 24 hours.
+    static let manageLinkMillis: UInt64 = 86_400_000
+    /// Drafts in one write of a change of preferences: with their evidence, at most 512 KiB.
+    static let preferenceDraftsCount: Int = 128
     /// Bytes of a function's window that path, query and body do not get: the header, the fields
     /// around them and two header values of 256 bytes.
     static let directOverheadBytes = 1_024

@@ -127,6 +127,14 @@ final class WorkerContext {
         return tenant.digester.recipient(of: scratch)
     }
 
+    /// The check about an address and, with domain rules, its domain; nil if it is malformed.
+    func query(_ address: Span<UInt8>, _ tenant: KnownTenant, at place: KnownTenant.Place) -> Query?
+    {
+        guard let recipient = recipient(address, tenant) else { return nil }
+        let person = Person(tenant: tenant.id, recipient: recipient)
+        return Query(person, place, domain: tenant.domainHash(of: scratch))
+    }
+
     /// The opaque id that a consent may name later; empty when the tenant's keys are gone.
     func consentID(tenant: TenantID, _ key: MarkKey, _ dot: Dot) -> [UInt8] {
         guard let ring = catalog.tenant(tenant)?.ring else { return [] }

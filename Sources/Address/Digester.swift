@@ -55,6 +55,18 @@ public final class Digester: Sendable {
         return recipient(outerBlock: outerBlock(state))
     }
 
+    /// The hash under which the rules for the domain of an address are stored.
+    ///
+    /// The first 16 bytes of HMAC(pepper, "d1" | canonical domain). No address has this hash, not
+    /// even `*@domain`. Allocates nothing.
+    /// - Precondition: the last `read` of `address` did not throw.
+    public func domain(of address: borrowing CanonicalAddress) -> Recipient {
+        precondition(address.count > 0)
+        var message = CanonicalAddress()
+        message.holdDomain(of: address)
+        return recipient(of: message)
+    }
+
     /// Replaces the one block of each address by the block of its outer hash.
     func compressInner(_ blocks: inout MutableSpan<SIMD16<UInt32>>) {
         var state = SHA256_CTX()

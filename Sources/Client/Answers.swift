@@ -127,6 +127,8 @@ public struct ShownMark: Sendable {
     public let ref: String?
     /// The consents that lifted it: when, RFC 3339 or nil, and the evidence as one line of JSON.
     public let consents: [(at: String?, evidence: String)]
+    /// The domain of a domain rule; nil for a recipient's own record.
+    public let domain: String?
 
     init?(_ json: JSONValue) {
         guard let reason = json["reason"]?.string, let isSuppressed = json["suppressed"]?.bool,
@@ -141,6 +143,7 @@ public struct ShownMark: Sendable {
         until = json["until"]?.string
         source = json["source"]?.string
         ref = json["ref"]?.string
+        domain = json["domain"]?.string
         consents = (json["consents"]?.array ?? []).map {
             (at: $0["at"]?.string, evidence: ($0["evidence"] ?? .null).text)
         }

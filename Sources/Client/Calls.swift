@@ -76,6 +76,7 @@ extension QuellClient {
     /// Stops mail to somebody; returns once that is durable.
     ///
     /// - Parameters:
+    ///   - isDomain: `address` is a domain, and the suppression is a domain rule.
     ///   - until: when a `soft_bounce` or a `pause` ends, RFC 3339 or a day alone; nil leaves it to
     ///     the node. No other reason ends by itself.
     ///   - ref: what the sender calls the person, told with each change of the mark.
@@ -83,6 +84,7 @@ extension QuellClient {
     ///   - idempotencyKey: makes repeats of this very request harmless; random when nil.
     public func suppress(
         address: String,
+        isDomain: Bool = false,
         stream: String,
         topic: String = "*",
         reason: String? = nil,
@@ -92,7 +94,7 @@ extension QuellClient {
         idempotencyKey: String? = nil
     ) throws(ClientError) -> Suppressed {
         var request = Request(post: "/v1/suppressions" + (receipt ? "?receipt" : "")) { json in
-            json.field("address", address)
+            json.field(isDomain ? "domain" : "address", address)
             json.field("stream", stream)
             json.field("topic", topic)
             if let reason { json.field("reason", reason) }
@@ -117,10 +119,12 @@ extension QuellClient {
     /// Lifts suppressions that somebody agreed to end; the only call that does.
     ///
     /// - Parameters:
+    ///   - isDomain: `address` is a domain, whose rule is removed.
     ///   - observed: ids from `show`, or from `.idsNeeded`; nil asks for them and lifts nothing.
     ///   - evidence: how they agreed; `method` is required by the node.
     public func consent(
         address: String,
+        isDomain: Bool = false,
         stream: String,
         topic: String,
         reason: String,
@@ -128,7 +132,7 @@ extension QuellClient {
         evidence: [(name: String, value: String)]
     ) throws(ClientError) -> ConsentOutcome {
         let request = Request(post: "/v1/consents") { json in
-            json.field("address", address)
+            json.field(isDomain ? "domain" : "address", address)
             json.field("stream", stream)
             json.field("topic", topic)
             json.field("reason", reason)
@@ -153,10 +157,17 @@ extension QuellClient {
         return .covered(count: Int(covered - already), left: left, json: json.text)
     }
 
-    /// All marks of one person, lifted ones too.
-    public func show(address: String) throws(ClientError) -> Listing<ShownMark> {
-        let json = try ask(Request(.get, "/v1/suppressions", query: [("address", address)]))
-        return try listing(json, "marks", ShownMark.init)
+    /// All marks of one person or domain, lifted ones too, then the rules of a person's domain.
+    public func show(
+        address: String,
+        isDomain: Bool = false
+    ) throws(ClientError) -> Listing<ShownMark> {
+        let query: [(StaticString, String)] = [(isDomain ? "domain" : "address", address)]
+        let json = try ask(Request(.get, "/v1/suppressions", query: query))
+        let own: [ShownMark] = try listing(json, "marks", ShownMark.init).rows
+        guard json["domain_marks"] != nil else { return Listing(rows: own, json: json.text) }
+        let rules: [ShownMark] = try listing(json, "domain_marks", ShownMark.init).rows
+        return Listing(rows: own + rules, json: json.text)
     }
 
     /// Unsubscribe links for messages of one scope, in the order of the addresses.

@@ -123,6 +123,40 @@ public struct SeededBugs: Equatable, Sendable {
         case stopLeavesOwed
         /// Checks of a restored cluster get a lease before an operator has accepted the restore.
         case leaseBeforeAcceptance
+        /// Taking one topic back removes the wide opt-out, so a later topic is allowed.
+        case wideRecordExpanded
+        /// An exception is stored in the topic's own record.
+        case exceptionInTopicRecord
+        /// One exception overrides the stream's record and the all-mail record.
+        case exceptionSharedByScopes
+        /// One exception overrides the records of all reasons.
+        case exceptionSharedByReasons
+        /// A topic's exception counts for a check without a topic.
+        case exceptionAnswersWideCheck
+        /// An undo is offered behind an opt-out that has an exception.
+        case undoHonoursExceptions
+        /// An exception leaves the filter entry of its record as it is.
+        case exceptionSkipsFilter
+        /// A change of preferences removes what is stored now, not what its caller saw.
+        case putRereadsRecords
+        /// A topic that is already stopped by a wider record gets no opt-out of its own.
+        case offSkippedWhenStopped
+        /// A change of preferences writes its consents before its opt-outs are durable.
+        case liftsBeforeOptOutsDurable
+        /// A first consent is stored in the topic's own record.
+        case firstConsentInTopicRecord
+        /// A change of preferences removes suppressions of every reason.
+        case putLiftsAnyReason
+        /// A link in a message can resubscribe.
+        case mailLinkLifts
+        /// A domain rule is stored as the address `*@domain`.
+        case domainIsLiteralAddress
+        /// Domain rules are permitted before the setting that makes checks read them is durable.
+        case enabledInOneStep
+        /// Domain rules are enabled while nodes of the previous release are running.
+        case enabledBeforeFinalize
+        /// A cache node allows although its entry for the domain is not fresh.
+        case cacheIgnoresDomainAge
         /// A repeated opt-out is acknowledged without a new write, although a consent removed it.
         case coveredRepeatSkipped
     }

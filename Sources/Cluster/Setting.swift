@@ -18,6 +18,8 @@
 //     function/NAME                        digest 0 or 32 B | previous digest 0 or 32 B | more
 //     ledger                               number u64 | head 32 B | when, milliseconds u64
 //     pages/T                              JSON: how its pages look
+//     labels/T/S/P                         JSON: titles and descriptions of a stream or a topic
+//     domain-rules/T/N                     stage N u8: 1 checks read them, 2 they may be written
 //     erased/T                             nothing but T: the deleted tenant's data is erased
 //     ban/DIGEST                           digest 32 B | name of the function
 //     secret/T/NAME                        name | sealed value, empty for one that is no more
@@ -132,6 +134,10 @@ public enum Setting: Equatable, Sendable {
     case ledger(number: UInt64, head: [UInt8], sealedMillis: UInt64)
     /// How the pages of a tenant look.
     case pages(TenantID, json: [UInt8])
+    /// What recipients read about a stream or a topic. Since format 4.
+    case labels(TenantID, Scope, json: [UInt8])
+    /// A stage of enabling a tenant's domain rules. Since format 4.
+    case domainRules(TenantID, DomainRules)
     /// How long a tenant keeps what has ended under one reason.
     case retention(TenantID, Retention)
     /// Nodes keep no evidence, external IDs or history of this deleted tenant. Since format 4.
@@ -177,6 +183,11 @@ public enum Setting: Equatable, Sendable {
             case .ban(let digest, _): "ban/" + hexText(digest.bytes)
             case .ledger: "ledger"
             case .pages(let tenant, _): "pages/" + hexText(tenant.raw)
+            case .labels(let tenant, let scope, _):
+                "labels/\(hexText(tenant.raw))/\(hexText(scope.stream.raw))/"
+                    + hexText(scope.topic.raw)
+            case .domainRules(let tenant, let stage):
+                "domain-rules/\(hexText(tenant.raw))/\(stage.rawValue)"
             case .retention(let tenant, let rule):
                 "retention/" + hexText(tenant.raw) + "/" + hexText(rule.reason.raw)
             case .erased(let tenant): "erased/" + hexText(tenant.raw)
@@ -264,6 +275,14 @@ public enum Setting: Equatable, Sendable {
         case .pages(let tenant, let json):
             out.append(bigEndian: tenant.raw)
             out.append(field: json)
+        case .labels(let tenant, let scope, let json):
+            out.append(bigEndian: tenant.raw)
+            out.append(bigEndian: scope.stream.raw)
+            out.append(bigEndian: scope.topic.raw)
+            out.append(field: json)
+        case .domainRules(let tenant, let stage):
+            out.append(bigEndian: tenant.raw)
+            out.append(stage.rawValue)
         case .retention(let tenant, let retention):
             out.append(bigEndian: tenant.raw)
             retention.encode(into: &out)
@@ -382,6 +401,16 @@ public enum Setting: Equatable, Sendable {
         case "pages":
             let tenant = TenantID(raw: try cursor.u64(bytes))
             self = .pages(tenant, json: try cursor.field(bytes, limit: Limits.pagesSettingBytes))
+        case "labels":
+            let tenant = TenantID(raw: try cursor.u64(bytes))
+            let stream = StreamID(raw: try cursor.u32(bytes))
+            let scope = Scope(stream: stream, topic: TopicID(raw: try cursor.u32(bytes)))
+            let json: [UInt8] = try cursor.field(bytes, limit: Limits.pagesSettingBytes)
+            self = .labels(tenant, scope, json: json)
+        case "domain-rules":
+            let tenant = TenantID(raw: try cursor.u64(bytes))
+            // A stage of a newer version at least makes checks read the rules.
+            self = .domainRules(tenant, DomainRules(rawValue: try cursor.u8(bytes)) ?? .reading)
         case "retention":
             let tenant = TenantID(raw: try cursor.u64(bytes))
             self = .retention(tenant, try Retention(bytes, at: &cursor))

@@ -11,6 +11,8 @@ package struct AddressBook {
     private let column: String?
     let doors: Endpoints
     private var addresses: [String: [String]] = [:]
+    /// The addresses of each domain, by its hash; empty unless the tenant has domain rules.
+    private var members: [String: Set<String>] = [:]
     private var readVersion: [Int]?
 
     package init(path: String, column: String?, doors: Endpoints) {
@@ -20,7 +22,14 @@ package struct AddressBook {
     }
 
     /// Each spelling of a person: to Amazon `Ada@` is not `ada@`.
-    subscript(person: String) -> [String] { addresses[person] ?? [] }
+    subscript(person: String) -> [String] { addresses[person] ?? members[person]?.sorted() ?? [] }
+
+    func isDomain(_ hash: String) -> Bool { members[hash] != nil }
+
+    /// Makes the next delivery hash the file again, as domain rules may be newly enabled.
+    mutating func expectDomains() {
+        if members.isEmpty { readVersion = nil }
+    }
 
     var isOutdated: Bool { version != readVersion }
 
@@ -62,10 +71,11 @@ package struct AddressBook {
     }
 
     private mutating func add(_ some: [String]) throws(Failure) {
-        let people = try doors.call { client throws(ClientError) in try client.people(some) }
-        for case (let person?, let address) in zip(people, some)
-        where !self[person].contains(address) {
-            addresses[person, default: []].append(address)
+        let people = try doors.call { client throws(ClientError) in try client.hashes(some) }
+        for (hashes, address) in zip(people, some) {
+            guard let own = hashes.first else { continue }
+            if !self[own].contains(address) { addresses[own, default: []].append(address) }
+            for domain in hashes.dropFirst() { members[domain, default: []].insert(address) }
         }
     }
 }

@@ -11,6 +11,8 @@ struct FeedLine: Decodable {
     let reason: String
     let suppressed: Bool
     let source: String?
+    /// The domain of a domain rule.
+    let domain: String?
 
     init(_ bytes: [UInt8]) throws {
         self = try JSONDecoder().decode(FeedLine.self, from: Data(bytes))

@@ -61,12 +61,14 @@ package final class ServiceList: Destination {
     package func settled() { isNoted = false }
 
     package func deliver(_ marks: [[UInt8]], place: String) throws -> Delivery {
+        let lines: [FeedLine] = isNoted ? [] : try marks.map(FeedLine.init)
+        if lines.contains(where: { $0.domain != nil }) { book.expectDomains() }
         if book.isOutdated {
             // Those who are known do not wait for a file that is being replaced.
             do { try book.read() } catch { note("quell: \(error)") }
             due.merge(owed.marks) { known, _ in known }
         }
-        if !isNoted { try owe(marks.map(FeedLine.init)) }
+        if !isNoted { try owe(lines) }
         isNoted = true
         var all: [OwedMark] = []
         for (mark, time) in due where time <= current {
@@ -75,7 +77,7 @@ package final class ServiceList: Destination {
         for first in stride(from: 0, to: all.count, by: service.addressesCount) {
             if let later = try list(all[first...].prefix(service.addressesCount)) { return later }
         }
-        let unknownCount = owedCount - due.count
+        let unknownCount = owed.marks.keys.count { due[$0] == nil && !book.isDomain($0.person) }
         if unknownCount > saidCount {
             note(
                 "quell: \(unknownCount) records wait for their addresses to appear in \(book.path)"
@@ -98,7 +100,10 @@ package final class ServiceList: Destination {
                 owed.insert(mark, from: Date() + (isReported ? ServiceList.bounceSeconds : 0))
                 due[mark] = isReported ? owed.marks[mark] : .distantPast
             } else {
-                if !lifted.isErased(line.person) { addresses += book[line.person] }
+                // The end of a domain rule says nothing about the opt-outs of its addresses.
+                if line.domain == nil, !lifted.isErased(line.person) {
+                    addresses += book[line.person]
+                }
                 owed.remove(mark)
                 due[mark] = nil
             }
@@ -135,7 +140,8 @@ package final class ServiceList: Destination {
         }
         for mark in marks {
             due[mark] = again
-            if again == nil { owed.remove(mark) }
+            // A domain rule stays owed, for the addresses that the file gains later.
+            if again == nil, !book.isDomain(mark.person) { owed.remove(mark) }
         }
         try owed.keep()
         return nil

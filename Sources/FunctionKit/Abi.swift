@@ -8,6 +8,7 @@
 //                   6 outcome u8
 //                   7 claims: tenant u64, recipient 2 x u64, stream u32, topic u32
 //                   8 tenant name   9 stream name   10 topic name
+//                   16 the recipient's present state (PageState.swift)
 //               kind 3 (http)    the fields of a link without claims, its outcome 8, and
 //                   11 query string; `path` is what follows /f/NAME/
 //                   12 topics of the stream, each: topic u32 | length u16 | name
@@ -144,6 +145,10 @@ extension Abi {
         }
         if !request.topics.isEmpty {
             out.append(field: 12, encoded(request.topics))
+            count += 1
+        }
+        if !request.encodedState.isEmpty {
+            out.append(field: 16, request.encodedState)
             count += 1
         }
         if !request.headers.bytes.isEmpty {

@@ -247,7 +247,9 @@ struct AbiHead {
             throw .malformed
         }
         let claims = fields.has(7) ? try fields.claims(bytes) : nil
-        return request(bytes, claims, try fields.topics(bytes))
+        var link = request(bytes, claims, try fields.topics(bytes))
+        link.encodedState = fields.copy(16, bytes)
+        return link
     }
 
     private func request(
@@ -280,7 +282,7 @@ struct AbiHead {
 ///
 /// Ranges first and one copy of each afterwards: half the code of taking each field as it comes.
 private struct AbiFields {
-    private var ranges = InlineArray<16, Range<Int>>(repeating: 0..<0)
+    private var ranges = InlineArray<17, Range<Int>>(repeating: 0..<0)
     private var found: UInt32 = 0
 
     init(_ bytes: Span<UInt8>, count: Int) throws(AbiError) {
@@ -288,7 +290,7 @@ private struct AbiFields {
         cursor.offset = Abi.requestHeaderBytes
         for _ in 0..<count {
             let (tag, range) = try cursor.field(bytes)
-            guard tag < 16 else { continue }
+            guard tag < 17 else { continue }
             ranges[Int(tag)] = range
             found |= 1 << UInt32(tag)
         }

@@ -1,6 +1,8 @@
 // What the preferences page offers beyond its link: single topics, a pause, everything.
 //
-//     choice=topics & topic=HHHHHHHH & ...   the boxes that are ticked, by the topic's id
+//     choice=topics & had=H... & send=H...   a tick means "send": stops the topics of `had` whose
+//                                            box is no longer ticked
+//     choice=topics & topic=HHHHHHHH & ...   a tick means "stop": the form of earlier releases
 //     choice=pause                           nothing of this stream for 30 days
 //     choice=all                             nothing of this sender
 //
@@ -42,6 +44,9 @@ public enum Choice: Equatable, Sendable {
             self = .pause
         } else if word.equals("all") {
             self = .all
+        } else if word.equals("topics"), form.value(of: "had") != nil {
+            guard let ticks = TopicTicks(form) else { return nil }
+            self = .topics(ticks.cleared)
         } else if word.equals("topics") {
             var topics: [TopicID] = []
             for value in form.values(of: "topic") {
@@ -74,7 +79,7 @@ public enum Choice: Equatable, Sendable {
     }
 
     /// Eight hexadecimal digits, as the page writes them.
-    private static func number(_ text: [UInt8]) -> UInt32? {
+    fileprivate static func number(_ text: [UInt8]) -> UInt32? {
         guard text.count == 8 else { return nil }
         var value: UInt32 = 0
         for byte in text {
@@ -82,6 +87,36 @@ public enum Choice: Equatable, Sendable {
             value = value << 4 | UInt32(digit)
         }
         return value
+    }
+}
+
+/// The boxes of a form in which a tick means "send me this".
+///
+/// A browser sends nothing for an empty box, so `had` lists the boxes that the page had ticked. A
+/// node of an earlier release finds no `topic` in this form, and changes nothing.
+public struct TopicTicks: Equatable, Sendable {
+    /// The topics whose tick the recipient has removed.
+    public private(set) var cleared: [TopicID] = []
+    /// The topics that the recipient has newly ticked; only a manage link obeys them.
+    public private(set) var added: [TopicID] = []
+
+    /// Reads the fields `had` and `send`; nil if one of them is malformed.
+    public init?(_ form: Form) {
+        guard let text = form.value(of: "had"), text.count % 8 == 0,
+            text.count <= 8 * Limits.topicsCount
+        else { return nil }
+        var (had, sent): ([UInt32], [UInt32]) = ([], [])
+        for start in stride(from: 0, to: text.count, by: 8) {
+            let digits: [UInt8] = AbiCursor.copy(text.span, start..<start + 8)
+            guard let id = Choice.number(digits) else { return nil }
+            if !had.contains(id) { had.append(id) }
+        }
+        for value in form.values(of: "send") {
+            guard let id = Choice.number(value) else { return nil }
+            if !sent.contains(id) { sent.append(id) }
+        }
+        for id in had where !sent.contains(id) { cleared.append(TopicID(raw: id)) }
+        for id in sent where !had.contains(id) { added.append(TopicID(raw: id)) }
     }
 }
 

@@ -26,7 +26,7 @@ public enum Document {
         _ content: [UInt8]
     ) -> Response {
         var out: [UInt8] = []
-        out.reserveCapacity(1_400 + 2 * title.count + content.count)
+        out.reserveCapacity(2_400 + 2 * title.count + content.count)
         out.append("<!doctype html>\n<html lang=\"")
         out.append(contentsOf: language)
         if isRightToLeft { out.append("\" dir=\"rtl") }
@@ -39,6 +39,8 @@ public enum Document {
         out.append(contentsOf: title)
         out.append("</title><style>")
         out.append(style)
+        // A page with colours of its own was made for a light background.
+        if own.utf8CodeUnitCount == 0, banner.utf8CodeUnitCount == 0 { out.append(darkStyle) }
         out.append(own)
         out.append("</style></head><body><main>")
         out.append(banner)
@@ -54,19 +56,32 @@ public enum Document {
 
     private static var style: StaticString {
         """
-        :root{color-scheme:light}body{margin:0;background:#f4f5f7;color:#1b1f24;\
-        font:1.125rem/1.5 system-ui,sans-serif}main{max-width:34rem;margin:0 auto;\
-        padding:2rem 1.25rem}\
-        h1{font-size:1.75rem;line-height:1.25}h2{font-size:1.25rem;margin:2rem 0 .5rem}\
-        b,label{overflow-wrap:anywhere}form{margin:1rem 0}\
-        fieldset{border:1px solid #4a5361;border-radius:.4rem;margin:0 0 1rem}\
-        label{display:block;padding:.6rem 0}\
-        input{width:1.5rem;height:1.5rem;margin-inline-end:.6rem;vertical-align:middle}\
+        :root{color-scheme:light}body{margin:0;padding:1rem;background:#f4f5f7;color:#1b1f24;\
+        font:1.0625rem/1.5 system-ui,sans-serif}main{max-width:32rem;margin:4vh auto;\
+        padding:1.75rem min(2rem,5vw);background:#fff;border-radius:.75rem;\
+        box-shadow:0 1px 4px #0002}h1{font-size:1.625rem;line-height:1.25;margin:.5rem 0 1rem}\
+        h2{font-size:1.125rem;margin:2rem 0 .5rem}b,bdi,label{overflow-wrap:anywhere}\
+        form{margin:1rem 0}fieldset{border:0;margin:0 0 1rem;padding:0;min-width:0}\
+        legend{font-weight:700;padding:0 0 .5rem}label{display:block;padding:.6rem 0}\
+        input{width:1.5rem;height:1.5rem;margin:0;margin-inline-end:.75rem;vertical-align:middle;\
+        accent-color:#0b4fb3}.topic{display:flex;padding:.75rem 0;border-top:1px solid #8884}\
+        .topic input{flex:none}small{display:block;font-size:.9375rem}\
         button{min-height:2.75rem;width:100%;padding:.6rem 1rem;font:inherit;font-weight:600;\
-        color:#1b1f24;background:#fff;border:2px solid #4a5361;border-radius:.4rem;cursor:pointer;\
+        color:#1b1f24;background:#fff;border:2px solid #4a5361;border-radius:.5rem;cursor:pointer;\
         overflow-wrap:anywhere}button.first{color:#fff;background:#0b4fb3;border-color:#0b4fb3}\
         a{color:#0b4fb3}:focus-visible{outline:3px solid #1b1f24;outline-offset:3px}\
-        .note{color:#4a5361}
+        .note{color:#4a5361;font-size:.9375rem}\
+        .state{padding:.75rem 1rem;background:#f4f5f7;border-radius:.5rem}
+        """
+    }
+
+    private static var darkStyle: StaticString {
+        """
+        @media(prefers-color-scheme:dark){:root{color-scheme:dark}\
+        body{background:#111418;color:#e8eaed}main{background:#1c2128}.state{background:#111418}\
+        button{color:#e8eaed;background:#1c2128;border-color:#9aa4b2}a{color:#8ab8ff}\
+        button.first{color:#111418;background:#8ab8ff;border-color:#8ab8ff}\
+        input{accent-color:#8ab8ff}:focus-visible{outline-color:#e8eaed}.note{color:#b4bcc8}}
         """
     }
 }

@@ -100,6 +100,8 @@ public struct Request: Sendable {
     public let outcome: Outcome
     /// Topics of the link's stream, by name; only for the preferences page, at most 32.
     public let topics: [TopicChoice]
+    /// `state` as it travels; a function that ignores the state carries no code to read it.
+    public var encodedState: [UInt8] = []
     /// Headers that the manifest names, as `request.headers["User-Agent"]`; only at /f/NAME/.
     public var headers: NamedValues
     /// Variables of the manifest and, at /f/NAME/, the secrets that it names.

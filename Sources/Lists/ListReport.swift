@@ -194,7 +194,10 @@ extension PeopleReader {
             "the date is not used, because in a list of contacts it may be the sign-up date. If it "
                 + "is the date of the opt-out, name the column `unsubscribed_at`"
         )
-        warn(wildcards, ListAddress.wildcardWarning)
+        let asRules: String =
+            "`*@example.com` blocks its whole domain, unless the row's reason is other than "
+            + "import, unsubscribe, manual or legal; any other pattern is one literal mailbox"
+        warn(wildcards, states.options.takesDomainRules ? asRules : ListAddress.wildcardWarning)
         return report
     }
 }

@@ -19,9 +19,11 @@ public enum Limits {
     public static let evidenceBytes = 4_096
     /// Bytes of a sender's reference: any customer number, also a UUID with a prefix.
     public static let refBytes = 64
-    /// Bytes of a sealed one: version, key id, nonce and tag add 33.
-    public static let sealedRefBytes = refBytes + 33
-    /// References in one write: with their keys 59 KB, below `changeBytes`.
+    /// Bytes of a sealed one, whose length is one byte: version, key id, nonce and tag add 33.
+    public static let sealedRefBytes = 255
+    /// Bytes of the domain of a domain rule, which is stored as a reference behind an `@`.
+    public static let ruleDomainBytes: Int = sealedRefBytes - 34
+    /// References of `refBytes` in one write: with their keys 59 KB, below `changeBytes`.
     public static let refsCount = 448
     /// Dots that one consent may name: as many as one mark can hold.
     public static let consentDotsCount = markOriginsCount

@@ -35,19 +35,42 @@ public enum Decision: UInt8, Sendable {
 public struct Query: Hashable, Sendable {
     /// The legal sender and the person.
     public let person: Person
+    /// Meaningful with `hasDomain`. An optional would make every query eight bytes longer.
+    private let domain: Recipient
     /// The stream of the message, or `.any` for any mail of the tenant; the topic is `.any` then.
     public let stream: StreamID
     /// The topic of the message, or `.any` for any mail of the stream.
     public let topic: TopicID
     /// What the stream carries.
     public let streamClass: StreamClass
+    /// Whether the rules for the recipient's domain count as well.
+    public let hasDomain: Bool
 
-    /// Asks about one message.
-    public init(person: Person, stream: StreamID, topic: TopicID, streamClass: StreamClass) {
+    /// Asks about one message; `domain` is the hash of its domain if the tenant has domain rules.
+    public init(
+        person: Person,
+        stream: StreamID,
+        topic: TopicID,
+        streamClass: StreamClass,
+        domain: Recipient? = nil
+    ) {
         self.person = person
+        self.domain = domain ?? Recipient(high: 0, low: 0)
         self.stream = stream
         self.topic = topic
         self.streamClass = streamClass
+        hasDomain = domain != nil
+    }
+
+    /// The same question about the recipient's own records alone.
+    public var ofRecipient: Query { about(person.recipient) }
+
+    /// The same question about the domain's records alone; nil without domain rules.
+    public var ofDomain: Query? { hasDomain ? about(domain) : nil }
+
+    private func about(_ hash: Recipient) -> Query {
+        let subject = Person(tenant: person.tenant, recipient: hash)
+        return Query(person: subject, stream: stream, topic: topic, streamClass: streamClass)
     }
 
     /// Whether it asks about any mail of a stream or of the tenant, not about one topic's.

@@ -8,6 +8,8 @@ enum Limits {
     static let undoItemsCount = 40
     /// Milliseconds during which a result page may undo what it reports: 15 minutes (DESIGN 4).
     static let undoMillis: UInt64 = 900_000
+    /// Characters of a version or a manage link that are looked at: 1,024 suppressions take 45,100.
+    static let versionCharacters: Int = 49_152
     /// Characters of the longest token that is looked at: an undo token of 40 items has 1,815.
     static let tokenCharacters = 2_048
     /// Characters of a mangled link that are looked at: a token with a reference and each character

@@ -42,6 +42,7 @@ public struct TokenKey: Sendable {
     let link: SealingKey
     let consent: SealingKey
     let undo: SealingKey
+    let preferences: SealingKey
     let evidence: SealingKey
     let ref: SealingKey
     let mailbox: MailboxKey
@@ -65,6 +66,7 @@ public struct TokenKey: Sendable {
         link = SealingKey(master: bytes, context: context, purpose: "quell-link-1")
         consent = SealingKey(master: bytes, context: context, purpose: "quell-consent-1")
         undo = SealingKey(master: bytes, context: context, purpose: "quell-undo-1")
+        preferences = SealingKey(master: bytes, context: context, purpose: "quell-preferences-1")
         evidence = SealingKey(master: bytes, context: context, purpose: "quell-evidence-1")
         ref = SealingKey(master: bytes, context: context, purpose: "quell-ref-1")
         mailbox = MailboxKey(master: bytes, context: context)

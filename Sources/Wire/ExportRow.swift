@@ -5,7 +5,8 @@
 //      "ids":["..."],"source":"one-click","pepper":"8f0c2a5e7b9d1346"}
 //
 // `until` follows `since` where the mark ends by itself: a pause, a soft bounce. `ref` stands at
-// the end where the sender has said what it calls the person.
+// the end where the sender has said what it calls the person, and `domain` in a domain rule. An
+// exception has `overrides_stream`, `overrides_reason` and `active`.
 //
 // Addresses are not stored, so a person is the digest under the tenant's pepper, in hex: whoever
 // has the list of addresses and the pepper can join the two, nobody else can. Under another pepper
@@ -37,7 +38,11 @@ public struct ExportRow: Sendable {
     /// Names the pepper of the digest, `Digester.fingerprint`; nil leaves the field out.
     public let pepper: UInt64?
     /// What the sender calls the person; nil leaves the field out.
+    ///
+    /// Of a domain rule, `@` and the domain.
     public let ref: [UInt8]?
+    /// Of an exception: the record that it overrides, and whether it does so now.
+    public var overrides: (stream: [UInt8]?, reason: Reason, isActive: Bool)?
 
     /// Puts a row together.
     public init(
@@ -75,7 +80,7 @@ extension [UInt8] {
             json.field("recipient", hexText(row.recipient.high) + hexText(row.recipient.low))
             json.name("stream", row.stream)
             json.name("topic", row.topic)
-            json.field("reason", row.reason.name ?? "newer")
+            json.field("reason", row.reason.word)
             json.field("suppressed", row.isSuppressed)
             json.key("since")
             if let since = row.sinceMillis { json.time(millis: since) } else { json.null() }
@@ -91,7 +96,11 @@ extension [UInt8] {
             }
             json.field("source", row.source?.name)
             if let pepper = row.pepper { json.field("pepper", hexText(pepper)) }
-            if let ref = row.ref { json.name("ref", ref) }
+            if let ref = row.ref { json.reference(ref) }
+            if let (stream, reason, isActive) = row.overrides {
+                json.overrides(stream: stream, reason)
+                json.field("active", isActive)
+            }
             json.endObject()
         }
         append(0x0A)
@@ -99,6 +108,18 @@ extension [UInt8] {
 }
 
 extension JSONWriter {
+    /// A record's stored reference: `domain` for a domain rule, `ref` for any other.
+    public mutating func reference(_ text: [UInt8]) {
+        let isDomain: Bool = text.first == UInt8(ascii: "@")
+        name(isDomain ? "domain" : "ref", Array(text.dropFirst(isDomain ? 1 : 0)))
+    }
+
+    /// The members of an exception that name the record it overrides, whose topic is always `*`.
+    public mutating func overrides(stream: [UInt8]?, _ reason: Reason) {
+        name("overrides_stream", stream)
+        field("overrides_reason", reason.word)
+    }
+
     fileprivate mutating func name(_ name: StaticString, _ bytes: [UInt8]?) {
         key(name)
         if let bytes { string(bytes.span) } else { null() }

@@ -1,4 +1,4 @@
-// The preferences page in ten languages: whole, accessible, and silent about whom it belongs to.
+// The preferences page: accessible, and silent about whom it belongs to.
 
 import Foundation
 import FunctionKit
@@ -8,9 +8,6 @@ import Testing
 @testable import PreferencesFunction
 
 @Suite struct PreferencesTests {
-    private static let languages = [
-        "en", "de", "fr", "es", "it", "pt", "nl", "pl", "ar", "ja",
-    ]
     private static let form = "application/x-www-form-urlencoded"
 
     private func topics(_ count: UInt32) -> [TopicChoice] {
@@ -31,7 +28,6 @@ import Testing
     private func text(
         _ outcome: Outcome,
         _ body: String = "",
-        language: String = "en",
         claims: TokenClaims? = nil,
         topics: UInt32 = 3
     ) -> String {
@@ -40,7 +36,7 @@ import Testing
             method: body.isEmpty ? .get : .post,
             body: Array(body.utf8),
             contentType: Array(PreferencesTests.form.utf8),
-            acceptLanguage: Array(language.utf8),
+            acceptLanguage: [],
             nowMillis: 0,
             claims: outcome == .badToken ? nil : claims ?? self.claims(),
             outcome: outcome,
@@ -50,74 +46,34 @@ import Testing
         #expect(context.effects.isEmpty, "the host stages what was chosen")
         #expect(response.status == (outcome == .badToken ? 404 : 200))
         #expect(response.contentType == Array("text/html; charset=utf-8".utf8))
-        #expect(response.body.count < 15 * 1_024, "\(outcome) \(language)")
+        #expect(response.body.count < 15 * 1_024, "\(outcome)")
         return String(decoding: response.body, as: UTF8.self)
     }
 
-    private func pages(_ language: String, _ claims: TokenClaims? = nil) -> [String] {
+    private func pages(_ claims: TokenClaims? = nil) -> [String] {
         [
             (Outcome.page, ""), (.page, "choice=topics"), (.chosen, "choice=topics&topic=00000003"),
             (.chosen, "choice=pause"), (.chosen, "choice=all"), (.undone, "undo=A"),
             (.undoRefused, "undo=A"), (.badToken, ""),
-        ].map { text($0, $1, language: language, claims: claims) }
+        ].map { text($0, $1, claims: claims) }
     }
 
-    @Test("every language has every sentence, with the places that English has", arguments: 0..<10)
-    func complete(place: Int) throws {
-        let mine = "\(Words.text(of: place))".split(
-            separator: "\n",
-            omittingEmptySubsequences: false
-        )
-        let english = "\(Words.text(of: 0))".split(
-            separator: "\n",
-            omittingEmptySubsequences: false
-        )
-        #expect(mine.count == english.count && mine.count == Sentence.back.rawValue + 1)
-        #expect(mine[0] == PreferencesTests.languages[place])
-        #expect("\(Words.tags[place])" == mine[0])
-        #expect(mine[1] == (mine[0] == "ar" ? "rtl" : "ltr"))
-        for (line, its) in zip(mine, english) {
-            #expect(!line.isEmpty && !line.contains("<") && !line.contains("&"))
-            for place in ["{1}", "{2}"] {
-                #expect(line.contains(place) == its.contains(place), "\(line)")
-            }
-            let rest = line.replacingOccurrences(of: "{1}", with: "")
-                .replacingOccurrences(of: "{2}", with: "")
-            #expect(!rest.contains("{") && !rest.contains("}"))
-        }
-        if place > 0 { #expect(!zip(mine, english).dropFirst(2).contains { $0 == $1 }) }
+    @Test("the text has a line for every sentence")
+    func complete() {
+        #expect("\(Words.english)".split(separator: "\n").count == Sentence.back.rawValue + 1)
     }
 
-    @Test("each language's file says whether a speaker wrote it")
-    func marked() throws {
-        let folder = URL(filePath: #filePath).deletingLastPathComponent()
-            .deletingLastPathComponent().deletingLastPathComponent()
-            .appending(path: "Functions/preferences/Sources")
-        let files = try FileManager.default.contentsOfDirectory(atPath: folder.path())
-            .filter { $0.hasPrefix("Words") && $0 != "Words.swift" }
-        #expect(files.count == PreferencesTests.languages.count)
-        for file in files {
-            let head = try String(contentsOf: folder.appending(path: file), encoding: .utf8)
-                .prefix { $0 != "\n" }
-            #expect(head.contains("Machine-made") || head.contains("Written by a speaker"))
-        }
-    }
-
-    @Test(
-        "every page: a language, one h1, labelled boxes, named buttons, nothing loaded",
-        arguments: languages
-    )
-    func accessible(language: String) {
-        for page in pages(language) {
-            let direction = language == "ar" ? " dir=\"rtl\"" : ""
-            let head = "<html lang=\"\(language)\"\(direction)><head>"
+    @Test("every page: a language, one h1, labelled boxes, named buttons, nothing loaded")
+    func accessible() {
+        for page in pages() {
+            let head = "<html lang=\"en\"><head>"
             #expect(page.hasPrefix("<!doctype html>\n" + head))
             #expect(page.count(of: "<h1>") == 1 && page.count(of: "<main>") == 1)
             #expect(page.count(of: "<title>") == 1)
             #expect(page.count(of: "<form") == page.count(of: "<button"))
             #expect(page.count(of: "<form method=\"post\">") == page.count(of: "<form"))
             #expect(page.firstMatch(of: #/<(button|h2|legend|title)[^>]*></\1>/#) == nil)
-            #expect(page.count(of: "type=\"checkbox\"") == page.count(of: "<label>"))
+            #expect(page.count(of: "type=\"checkbox\"") == page.count(of: "<label "))
             #expect(page.count(of: "<fieldset><legend>") == page.count(of: "<fieldset"))
             #expect(page.count(of: "href=") == page.count(of: "href=\"?preferences\""))
             #expect(!page[page.ranges(of: "</style>")[0].upperBound...].contains("{"))
@@ -127,22 +83,20 @@ import Testing
         }
     }
 
-    @Test(
-        "the choices: a box a topic with the link's own ticked, a pause, all mail; in reading order"
-    )
+    @Test("the choices: a ticked box a topic, a pause, all mail; in reading order")
     func choices() throws {
         let page = text(.page)
         #expect(page.count(of: "type=\"checkbox\"") == 3)
-        #expect(page.count(of: " checked>") == 1)
-        #expect(page.contains("value=\"00000002\" checked><bdi>topic &lt;0&gt;</bdi></label>"))
+        #expect(page.count(of: " checked>") == 3)
+        #expect(page.contains("value=\"00000002\" checked><span><bdi>topic &lt;0&gt;</bdi>"))
         let order = ["value=\"topics\"", "value=\"pause\"", "value=\"all\""].map {
             page.range(of: $0)?.lowerBound
         }
         #expect(try #require(order[0]) < #require(order[1]))
         #expect(try #require(order[1]) < #require(order[2]))
-        #expect(page.count(of: "<h2>") == 3)
+        #expect(page.count(of: "<h2>") == 2)
         #expect(!page.contains("role=\"alert\""))
-        #expect(text(.page, "choice=topics").contains("<p role=\"alert\">No topic was ticked"))
+        #expect(text(.page, "choice=topics").contains("role=\"alert\">Nothing has changed"))
     }
 
     @Test("a link for all mail offers no topics; a stream of 32 says that there may be more")
@@ -157,7 +111,7 @@ import Testing
     @Test("results name what was chosen, in a status, and can be undone")
     func results() {
         let some = text(.chosen, "choice=topics&topic=00000003&topic=00000009")
-        #expect(some.contains("<ul><li dir=\"auto\">topic &lt;1&gt;</li></ul>"))
+        #expect(some.contains("<ul><li><bdi>topic &lt;1&gt;</bdi></li></ul>"))
         let pause = text(.chosen, "choice=pause")
         #expect(pause.contains("will send you no mail about <b dir=\"auto\">marketing</b> for 30"))
         let all = text(.chosen, "choice=all")
@@ -171,10 +125,10 @@ import Testing
         }
     }
 
-    @Test("names are text, whatever they contain", arguments: languages)
-    func escaping(language: String) {
+    @Test("names are text, whatever they contain")
+    func escaping() {
         let nasty = "<script>\"'&</b>{1}{2}"
-        for page in pages(language, claims(stream: nasty, name: nasty)) {
+        for page in pages(claims(stream: nasty, name: nasty)) {
             #expect(!page.contains("<script") && !page.contains("\"'&<"))
         }
     }

@@ -35,7 +35,7 @@ import Wire
             if case .key = route.row.access { return false }
             return true
         }
-        #expect(open == [.optOut, .proof, .functionMethods, .function, .live, .ready, .openAPI])
+        #expect(open == [.manage, .optOut, .proof, .functionMethods, .function, .live, .ready, .openAPI])
     }
 
     @Test("each request finds its own route, whatever stands for a part in braces")

@@ -48,7 +48,7 @@ enum ImportTable {
         ],
         "Runtime/NodeCatalog": [
             "Address", "Cluster", "Foundation", "FunctionHost", "Glibc", "NodeAPI", "NodeConfig",
-            "Servers", "Storage", "Suppression", "Token", "UnsubscribeFunction", "Wire",
+            "Servers", "Storage", "Suppression", "Token", "Wire",
         ],
         "Runtime/FunctionProjects": [
             "Foundation", "FunctionHost", "FunctionKit", "NodeConfig", "Suppression", "Token",

@@ -10,6 +10,7 @@ struct Page {
     let words: Words
     let claims: TokenClaims
     let topics: [TopicChoice]
+    let state: PageState
 
     private var names: Names { Names(sender: claims.tenantName, list: claims.streamName) }
     /// Whether the link is for all mail of the sender.
@@ -17,27 +18,105 @@ struct Page {
 
     /// What there is to choose.
     ///
-    /// - Parameter isRepeat: the person pressed the button for topics and had ticked none.
+    /// - Parameter isRepeat: the person pressed the button for topics, and nothing was to change.
     func choices(isRepeat: Bool) -> Response {
-        var out: [UInt8] = []
-        if isRepeat {
-            out.append("<p role=\"alert\">")
-            out.append(contentsOf: words.html(.noneTicked))
-            out.append("</p>")
+        choices(after: isRepeat ? notice("alert", .unchanged) : [])
+    }
+
+    /// The page of a manage link, which shows the resulting state below each result.
+    func managed(_ outcome: Outcome, isPost: Bool) -> Response {
+        switch outcome {
+        case .chosen: choices(after: notice("status", .done) + undoForm())
+        case .undone: choices(after: notice("status", .undone))
+        case .undoRefused: choices(after: notice("alert", .tooLate))
+        default: choices(isRepeat: isPost)
         }
+    }
+
+    private func choices(after result: [UInt8]) -> Response {
+        var out: [UInt8] = result
         out.append(contentsOf: words.paragraph(.intro, names))
+        if claims.topicName.isEmpty { out.append(descriptionOf: state.link, in: "p") }
+        appendState(into: &out)
         if !isWhole && !topics.isEmpty { appendTopics(into: &out) }
-        appendHeading(.pauseTitle, into: &out)
-        out.append(
-            contentsOf: words.paragraph(isWhole ? .pauseSender : .pauseList, names)
-        )
-        appendForm("pause", .pauseButton, into: &out)
+        appendSignUp(into: &out)
+        if !state.hasNoPause, !isAllStopped {
+            appendHeading(.pauseTitle, into: &out)
+            out.append(contentsOf: words.paragraph(isWhole ? .pauseSender : .pauseList, names))
+            appendForm("pause", .pauseButton, into: &out)
+        }
         appendHeading(.allTitle, into: &out)
         appendForm("all", .allButton, into: &out)
-        out.append("<p class=\"note\">")
-        out.append(contentsOf: words.html(.forwarded))
-        out.append("</p>")
+        if !state.isManaged { out.append(contentsOf: note(.forwarded)) }
         return words.page(200, .title, out)
+    }
+
+    private var isAllStopped: Bool { state.isAllStopped && !state.hasNoPause }
+
+    /// What holds for the recipient besides single topics.
+    private func appendState(into out: inout [UInt8]) {
+        func append(_ sentence: Sentence, _ names: Names) {
+            out.append("<p class=\"state\">")
+            out.append(contentsOf: words.html(sentence, names, isBold: true))
+            out.append("</p>")
+        }
+        if state.link.subscription == .unknown { append(.stateUnknown, names) }
+        if isAllStopped { append(.alreadyAll, names) }
+        if state.isBlocked { append(.blocked, names) }
+        guard !state.pausedUntil.isEmpty else { return }
+        append(.paused, Names(sender: claims.tenantName, list: state.pausedUntil))
+        if state.mayEndPause { appendForm("resume", .endPause, into: &out) }
+    }
+
+    /// Where something is stopped that this link cannot change, the way to the sender's own form.
+    private func appendSignUp(into out: inout [UInt8]) {
+        let hasStoppedTopic: Bool = state.topics.contains { $0.subscription == .stopped }
+        if hasStoppedTopic { out.append(contentsOf: note(.cannotResume)) }
+        guard hasStoppedTopic || topics.isEmpty && state.link.subscription == .stopped else {
+            return
+        }
+        out.append(contentsOf: signUpLink())
+    }
+
+    private func signUpLink() -> [UInt8] {
+        guard !state.signUpURL.isEmpty else { return [] }
+        var out: [UInt8] = []
+        out.append("<p><a href=\"")
+        out.append(escaped: state.signUpURL)
+        out.append("\">")
+        out.append(contentsOf: words.html(.signUp))
+        out.append("</a></p>")
+        return out
+    }
+
+    private func notice(_ role: StaticString, _ sentence: Sentence) -> [UInt8] {
+        var out: [UInt8] = []
+        out.append("<p class=\"state\" role=\"")
+        out.append(role)
+        out.append("\">")
+        out.append(contentsOf: words.html(sentence))
+        out.append("</p>")
+        return out
+    }
+
+    private func note(_ sentence: Sentence) -> [UInt8] {
+        var out: [UInt8] = []
+        out.append("<p class=\"note\">")
+        out.append(contentsOf: words.html(sentence))
+        out.append("</p>")
+        return out
+    }
+
+    private func undoForm() -> [UInt8] {
+        var out: [UInt8] = []
+        out.append("<form method=\"post\">")
+        out.append(contentsOf: note(.undoWhy))
+        out.append("<input type=\"hidden\" name=\"undo\" value=\"")
+        out.append(Response.undoPlace)
+        out.append("\"><button>")
+        out.append(contentsOf: words.html(.undo))
+        out.append("</button></form>")
+        return out
     }
 
     /// What has stopped, and how to take it back.
@@ -53,21 +132,15 @@ struct Page {
             out.append(contentsOf: words.paragraph(.doneTopics, names))
             out.append("<ul>")
             for topic in topics where chosen.contains(where: { $0.raw == topic.id.raw }) {
-                out.append("<li dir=\"auto\">")
+                out.append("<li><bdi>")
                 out.append(escaped: topic.name)
-                out.append("</li>")
+                out.append("</bdi></li>")
             }
             out.append("</ul>")
         }
         out.append("</div>")
         out.append(contentsOf: words.paragraph(.doneRest, nil))
-        out.append("<form method=\"post\"><p class=\"note\">")
-        out.append(contentsOf: words.html(.undoWhy))
-        out.append("</p><input type=\"hidden\" name=\"undo\" value=\"")
-        out.append(Response.undoPlace)
-        out.append("\"><button>")
-        out.append(contentsOf: words.html(.undo))
-        out.append("</button></form>")
+        out.append(contentsOf: undoForm())
         appendBack(into: &out)
         return words.page(200, .done, out)
     }
@@ -89,33 +162,53 @@ struct Page {
         out.append("<div role=\"alert\">")
         out.append(contentsOf: words.paragraph(.tooLateWhy, nil))
         out.append("</div>")
+        out.append(contentsOf: signUpLink())
         appendBack(into: &out)
         return words.page(200, .tooLate, out)
     }
 
-    /// A box for each topic; the link's own is ticked.
+    /// A box for each topic, ticked unless it is stopped; `had` lists the ticked ones.
     private func appendTopics(into out: inout [UInt8]) {
-        appendHeading(.topicsTitle, into: &out)
+        var had: [UInt8] = []
+        var hasChoice: Bool = false
         out.append("<form method=\"post\">")
         appendHidden("topics", into: &out)
         out.append("<fieldset><legend>")
-        out.append(contentsOf: words.html(.topicsLegend, names))
+        out.append(contentsOf: words.html(.topicsLegend))
         out.append("</legend>")
-        for topic in topics {
-            out.append("<label><input type=\"checkbox\" name=\"topic\" value=\"")
+        for (at, topic) in topics.enumerated() {
+            let list: ListState = at < state.topics.count ? state.topics[at] : ListState()
+            out.append("<label class=\"topic\"><input type=\"checkbox\" name=\"send\" value=\"")
             out.append(contentsOf: topic.digits)
-            out.append(topic.id.raw == claims.scope.topic.raw ? "\" checked>" : "\">")
-            out.append("<bdi>")
+            switch list.subscription {
+            case .stopped: out.append("\" disabled>")
+            case .resumable: out.append("\">")
+            case .subscribed, .unknown:
+                out.append("\" checked>")
+                had.append(contentsOf: topic.digits)
+            }
+            if list.subscription != .stopped { hasChoice = true }
+            out.append("<span><bdi>")
             out.append(escaped: topic.name)
-            out.append("</bdi></label>")
+            out.append("</bdi>")
+            out.append(descriptionOf: list, in: "small")
+            if list.subscription == .stopped {
+                out.append("<small>")
+                out.append(contentsOf: words.html(.stopped))
+                out.append("</small>")
+            }
+            out.append("</span></label>")
         }
-        out.append("</fieldset>")
-        if topics.count == Limits.topicsCount {
-            out.append(contentsOf: words.paragraph(.moreTopics, nil))
+        out.append("</fieldset><input type=\"hidden\" name=\"had\" value=\"")
+        out.append(contentsOf: had)
+        out.append("\">")
+        if topics.count == Limits.topicsCount { out.append(contentsOf: note(.moreTopics)) }
+        if hasChoice {
+            out.append("<button class=\"first\">")
+            out.append(contentsOf: words.html(.topicsButton))
+            out.append("</button>")
         }
-        out.append("<button class=\"first\">")
-        out.append(contentsOf: words.html(.topicsButton))
-        out.append("</button></form>")
+        out.append("</form>")
     }
 
     private func appendForm(

@@ -1,11 +1,11 @@
-// The preferences function: what the link offers beyond one click, in the reader's language.
+// The preferences function: what the link offers beyond one click.
 //
 //     GET  /u/TOKEN?preferences   the choices; nothing changes
 //     POST                        choice=topics | pause | all, or the undo of the page before
 //
 // The host has already staged what was chosen (FunctionKit's Choice) when this runs, so all that is
-// left is the page. It shows the stream's topics, never which of them somebody has: a link may be
-// forwarded, and what it may do is to stop mail. Pure: same request, same bytes.
+// left is the page. A tick means "send me this". A link in a message may be forwarded, so it can
+// only remove ticks; a manage link can add them too. Pure: same request, same bytes.
 
 public import FunctionKit
 
@@ -18,11 +18,14 @@ public enum Preferences {
     ///   - context: left alone; the host stages what the form says.
     /// - Returns: 200, or 404 for a link that does not open.
     public static func handle(_ request: Request, _ context: inout Context) -> Response {
-        let words = Words(request.acceptLanguage)
+        let words = Words()
         guard let claims = request.claims else {
             return words.page(404, .broken, words.paragraph(.askSender, nil))
         }
-        let page = Page(words: words, claims: claims, topics: request.topics)
+        let page = Page(words: words, claims: claims, topics: request.topics, state: request.state)
+        if page.state.isManaged {
+            return page.managed(request.outcome, isPost: request.method == .post)
+        }
         switch request.outcome {
         case .chosen, .confirmedAll: return page.result(choice(request))
         case .confirmed, .oneClick: return page.result(.topics([claims.scope.topic]))
@@ -37,7 +40,7 @@ public enum Preferences {
         return .all
     }
 
-    /// Whether the button for topics was pressed with no box ticked.
+    /// Whether the button for topics was pressed with nothing to stop.
     private static func isEmptyChoice(_ request: Request) -> Bool {
         if case .choose(.topics) = intent(request) { return true }
         return false

@@ -1,16 +1,16 @@
-// One language is one text: a line a sentence, in the order of `Sentence`, the reader's name for
-// the sender at {1} and for the list at {2}. Whole sentences with places, since the order of words
-// is a language's own; {1} and {2} may stand anywhere or nowhere.
+// Fills the sentences of WordsEnglish.swift: a line a sentence, in the order of `Sentence`, with
+// the sender's name at {1} and a list or a date at {2}. The node translates the sentences that it
+// knows, and `quell pages --words` adds translations for others.
 //
 // Computed, not stored: a stored string would be made on the guest's arena at its first use and be
 // gone after the call. `StaticString` lies in the data segment.
 
 import FunctionKit
 
-/// A line of a language's text.
+/// A line of the text.
 enum Sentence: Int {
-    case tag, direction
-    case title, intro, topicsTitle, topicsLegend, topicsButton, noneTicked, moreTopics
+    case title, intro, topicsLegend, topicsButton, unchanged, moreTopics
+    case stopped, cannotResume, signUp, stateUnknown, alreadyAll, blocked, paused, endPause
     case pauseTitle, pauseList, pauseSender, pauseButton
     case allTitle, allButton, forwarded
     case done, doneTopics, donePauseList, donePauseSender, doneAll, doneRest
@@ -24,35 +24,8 @@ struct Names {
     let list: [UInt8]
 }
 
-/// The sentences of one language.
+/// The sentences of the pages.
 struct Words {
-    private let text: StaticString
-
-    /// The languages, by their first subtag. The first is for those who want none of them.
-    static var tags: [StaticString] {
-        ["en", "de", "fr", "es", "it", "pt", "nl", "pl", "ar", "ja"]
-    }
-
-    static func text(of place: Int) -> StaticString {
-        switch place {
-        case 1: german
-        case 2: french
-        case 3: spanish
-        case 4: italian
-        case 5: portuguese
-        case 6: dutch
-        case 7: polish
-        case 8: arabic
-        case 9: japanese
-        default: english
-        }
-    }
-
-    /// The language that suits the value of Accept-Language best.
-    init(_ acceptLanguage: [UInt8]) {
-        text = Words.text(of: Language.choose(acceptLanguage, among: Words.tags))
-    }
-
     /// The sentence as HTML.
     ///
     /// - Parameters:
@@ -60,7 +33,7 @@ struct Words {
     ///   - isBold: whether names stand out; not inside of buttons and titles.
     func html(_ sentence: Sentence, _ names: Names? = nil, isBold: Bool = false) -> [UInt8] {
         var out: [UInt8] = []
-        text.withUTF8Buffer { bytes in
+        Words.english.withUTF8Buffer { bytes in
             var at = 0
             for _ in 0..<sentence.rawValue {
                 while at < bytes.count, unsafe bytes[at] != 0x0a { at += 1 }
@@ -92,14 +65,10 @@ struct Words {
         return out
     }
 
-    /// A whole page in this language.
+    /// A whole page.
     func page(_ status: UInt16, _ title: Sentence, _ content: [UInt8]) -> Response {
-        Document.answer(
-            status,
-            language: html(.tag),
-            isRightToLeft: html(.direction).equals("rtl"),
-            title: html(title),
-            content
-        )
+        var language: [UInt8] = []
+        language.append("en")
+        return Document.answer(status, language: language, title: html(title), content)
     }
 }

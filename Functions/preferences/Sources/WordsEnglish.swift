@@ -1,19 +1,22 @@
-// English. Machine-made: no speaker of the language has read it yet.
-//
-// A line a sentence, in the order of `Sentence` in Words.swift.
+// The sentences of the pages: a line each, in the order of `Sentence` in Words.swift.
 
 extension Words {
     static var english: StaticString {
         """
-        en
-        ltr
         Choose which mail you get
-        This link belongs to mail from {1}. Nothing has changed yet.
-        Stop single topics
-        Topics of {2}
-        Stop the ticked topics
-        No topic was ticked, so nothing has changed.
+        This link belongs to mail from {1}.
+        Send me these topics
+        Save my choices
+        Nothing has changed.
         This page shows at most 32 topics.
+        Stopped
+        This link cannot turn stopped topics back on.
+        Sign up again
+        This page cannot show your choices right now. What you have stopped stays stopped.
+        You are already unsubscribed from all mail by {1}.
+        {1} cannot deliver this mail to you at the moment.
+        Mail is paused until {2}.
+        End the pause now
         Take a break
         No mail from {1} about {2} for 30 days. After that it may come again.
         No mail from {1} for 30 days. After that it may come again.

@@ -1,7 +1,7 @@
 // The pages, inside of FunctionKit's document: HTML that needs nothing, no style even.
 //
 // Results stand in a `role=status`, and there is no time limit on the act itself. Forms post to the
-// page's own address, so the token stands nowhere in the page; the one link, to the preferences,
+// page's own address, so the token stands nowhere in the page; the link to the preferences
 // changes the query alone.
 
 import FunctionKit
@@ -15,7 +15,7 @@ enum Page {
     }
 
     /// What will stop, and the two buttons that stop it.
-    static func question(_ claims: TokenClaims) -> [UInt8] {
+    static func question(_ claims: TokenClaims, _ state: PageState) -> [UInt8] {
         var out = text("<p>")
         out.append(Words.about)
         out.append(name: claims.tenantName)
@@ -23,16 +23,49 @@ enum Page {
             out.append(Words.aboutTopic)
             out.append(name: list(claims))
         }
-        out.append(". ")
-        out.append(Words.nothingYet)
-        out.append("</p>")
-        if !isWhole(claims) { out.append(contentsOf: buttonOne(claims)) }
-        out.append(contentsOf: buttonAll(claims, isFirst: isWhole(claims)))
+        out.append(".</p>")
+        out.append(descriptionOf: state.link, in: "p")
+        let isStopped = state.link.subscription == .stopped
+        out.append(contentsOf: isStopped ? stopped(claims, state) : notStopped(state))
+        // The buttons stay: what stops the mail now may be an import that is undone tomorrow.
+        if !isWhole(claims) { out.append(contentsOf: buttonOne(claims, isFirst: !isStopped)) }
+        out.append(contentsOf: buttonAll(claims, isFirst: isWhole(claims) && !isStopped))
         out.append("<p><a href=\"?preferences\">")
         out.append(Words.preferences)
         out.append("</a></p><p class=\"note\">")
         out.append(Words.forwarded)
         out.append("</p>")
+        return out
+    }
+
+    private static func stopped(_ claims: TokenClaims, _ state: PageState) -> [UInt8] {
+        let isAll = state.isAllStopped || isWhole(claims)
+        var out = text("<p class=\"state\">")
+        out.append(isAll ? Words.alreadyAll : Words.alreadyOne)
+        out.append(name: isAll ? claims.tenantName : list(claims))
+        out.append(".</p>")
+        return out + signUp(state)
+    }
+
+    private static func notStopped(_ state: PageState) -> [UInt8] {
+        var out: [UInt8] = []
+        if !state.pausedUntil.isEmpty {
+            out.append("<p class=\"state\">")
+            out.append(Words.paused)
+            out.append(name: state.pausedUntil)
+            out.append(".</p>")
+        }
+        return out + paragraphs([Words.nothingYet])
+    }
+
+    /// A link in a message cannot resubscribe; it leads to the sender's own form.
+    private static func signUp(_ state: PageState) -> [UInt8] {
+        guard !state.signUpURL.isEmpty else { return [] }
+        var out = text("<p><a href=\"")
+        out.append(escaped: state.signUpURL)
+        out.append("\">")
+        out.append(Words.signUp)
+        out.append("</a></p>")
         return out
     }
 
@@ -77,11 +110,11 @@ enum Page {
     }
 
     /// After an undo that came too late, or from another page.
-    static func tooLate(_ claims: TokenClaims) -> [UInt8] {
+    static func tooLate(_ state: PageState) -> [UInt8] {
         var out = text("<p role=\"status\">")
         out.append(Words.tooLateWhy)
         out.append("</p>")
-        return out
+        return out + signUp(state)
     }
 
     static func paragraphs(_ sentences: [StaticString]) -> [UInt8] {
@@ -94,9 +127,9 @@ enum Page {
         return out
     }
 
-    private static func buttonOne(_ claims: TokenClaims) -> [UInt8] {
+    private static func buttonOne(_ claims: TokenClaims, isFirst: Bool = true) -> [UInt8] {
         var out = text("<form method=\"post\"><input type=\"hidden\" name=\"confirm\" value=\"1\">")
-        out.append("<button class=\"first\">")
+        out.append(isFirst ? "<button class=\"first\">" : "<button>")
         out.append(Words.buttonOne)
         out.append(escaped: list(claims))
         out.append("</button></form>")

@@ -37,9 +37,9 @@ public enum Unsubscribe {
             let content = Page.undone(claims, isStillStopped: request.isStillStopped)
             return Page.answer(200, Words.undone, content)
         case .undoRefused:
-            return Page.answer(200, Words.tooLate, Page.tooLate(claims))
+            return Page.answer(200, Words.tooLate, Page.tooLate(request.state))
         case .page, .badToken, .direct:
-            return Page.answer(200, Words.question, Page.question(claims))
+            return Page.answer(200, Words.question, Page.question(claims, request.state))
         }
     }
 }

@@ -1,4 +1,5 @@
-// Every sentence of the pages, in one table. English; other languages are added beside this one.
+// Every sentence of the pages, in English. The node translates the sentences that it knows, and
+// `quell pages --words` adds translations for others.
 //
 // Computed, not stored: a stored string would be made on the guest's arena at its first use and be
 // gone after the call. `StaticString` lies in the data segment.
@@ -9,6 +10,10 @@ enum Words {
     static var about: StaticString { "This link belongs to mail from " }
     static var aboutTopic: StaticString { " about " }
     static var nothingYet: StaticString { "Nothing has changed yet. Choose what should stop:" }
+    static var alreadyOne: StaticString { "You are already unsubscribed from " }
+    static var alreadyAll: StaticString { "You are already unsubscribed from all mail by " }
+    static var paused: StaticString { "Mail is paused until " }
+    static var signUp: StaticString { "Sign up again" }
     static var buttonOne: StaticString { "Unsubscribe from " }
     static var buttonAll: StaticString { "Unsubscribe from all mail by " }
     static var preferences: StaticString { "Other choices: single topics, or a pause of 30 days" }
@@ -54,18 +59,3 @@ enum Words {
     static var oneClick: StaticString { "You are unsubscribed.\n" }
     static var fullStop: StaticString { "." }
 }
-
-#if !hasFeature(Embedded)
-    extension Unsubscribe {
-        /// All that its pages say, for whoever translates them.
-        public static var sentences: [StaticString] {
-            [
-                Words.question, Words.about, Words.aboutTopic, Words.nothingYet, Words.buttonOne,
-                Words.buttonAll, Words.preferences, Words.forwarded, Words.done, Words.doneOne,
-                Words.doneBy, Words.doneAll, Words.doneRest, Words.undoWhy, Words.undo,
-                Words.undone, Words.undoneWhat, Words.tooLate, Words.tooLateWhy, Words.broken,
-                Words.brokenWhy, Words.askSender, Words.undoneStopped,
-            ]
-        }
-    }
-#endif

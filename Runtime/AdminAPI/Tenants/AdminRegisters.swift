@@ -312,7 +312,7 @@ extension AdminService {
         return found
     }
 
-    private func stream(
+    func stream(
         named name: String,
         of tenant: KnownTenant,
         orDeleted: Bool = false

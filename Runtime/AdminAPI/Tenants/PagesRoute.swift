@@ -24,7 +24,9 @@ extension AdminService {
         let body = try call.json()
         let tenant = try tenant(named: body.required("tenant"))
         let pages = body["pages"] ?? .null
-        _ = try PageLook(pages)
+        if try PageLook(pages).needsFormat4, !catalog.hasSubscriptions {
+            throw Refused.needsFinalize("A sign-up URL, a light color or a regional language tag")
+        }
         let text = Array(pages.text.utf8)
         guard text.count <= Cluster.Limits.pagesSettingBytes else {
             throw Refused(

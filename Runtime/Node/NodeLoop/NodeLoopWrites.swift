@@ -88,7 +88,7 @@ extension NodeLoop {
                         firstWrittenAs: dots,
                         isCommitted: fresh == nil,
                         isResent: isResent
-                    ) { try view.mark($0) ?? Mark() }
+                    ) { try view.markWithExceptions($0) }
                 }
             } catch {
                 log.error("the state cannot be read", error)

@@ -24,6 +24,10 @@ extension AdminRoute: DescribedRoutes {
         case .traffic: .traffic
         case .look: .look
         case .setLook: .setLook
+        case .labels: .labels
+        case .setLabels: .setLabels
+        case .domainRules: .domainRules
+        case .enableDomainRules: .enableDomainRules
         case .retention: .retention
         case .setRetention: .setRetention
         case .status: Operation("Get the status of this node.", answer: .status)

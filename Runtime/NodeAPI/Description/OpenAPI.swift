@@ -158,7 +158,7 @@ extension Methods {
     var described: [(method: HTTPMethod, word: String)] {
         let known: [(HTTPMethod, String)] = [
             (.get, "get"), (.head, "head"), (.options, "options"), (.post, "post"),
-            (.delete, "delete"),
+            (.put, "put"), (.delete, "delete"),
         ]
         return known.filter { contains($0.0) }
     }

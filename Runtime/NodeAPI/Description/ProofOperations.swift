@@ -89,6 +89,7 @@ extension Operation {
         json: .object(["tenant": .name, "pages": .anyObject]),
         answer: .object(["pages": .anyObject]),
         .notFound,
+        .conflict,
         .unprocessable
     )
 }

@@ -17,26 +17,32 @@ extension PublicRoute: DescribedRoutes {
         case .suppressions:
             Operation(
                 "List the suppression records of an address.",
-                query: [Parameter("address", .address, "The recipient.", isRequired: true)],
-                answer: .object(["marks": .list(.mark)])
+                query: Parameter.subject,
+                answer: .object(["marks": .list(.mark)], optional: ["domain_marks": .list(.mark)]),
+                .conflict
             )
         case .history:
             Operation(
                 "Get the suppressions and consents that this node has seen for an address.",
-                query: [Parameter("address", .address, "The recipient.", isRequired: true)],
+                query: Parameter.subject,
                 answer: .object([
                     "history": .list(.happening), "node": .text, "whole_since": Shape.time.orNull,
                     "expired_before": Shape.time.orNull,
-                ])
+                ]),
+                .conflict
             )
+        case .manage: method == .post ? .manage : .managePage
+        case .preferences: .preferences
+        case .setPreferences: .setPreferences
+        case .manageLink: .manageLink
         case .report: .report
         case .proof: .proof
         case .suppress:
             Operation(
-                "Suppress an address.",
+                "Suppress an address, or a whole domain.",
                 query: [.receipt],
-                json: .object(
-                    ["address": .address, "stream": .nameOrAll],
+                json: .aboutAddressOrDomain(
+                    ["stream": .nameOrAll],
                     optional: [
                         "topic": Shape.text.orNull, "reason": .reason.orNull,
                         "until": Shape.text.orNull, "ref": Shape.ref.orNull,
@@ -53,15 +59,15 @@ extension PublicRoute: DescribedRoutes {
         case .consent:
             Operation(
                 "Remove the suppressions in `observed`. If it is missing, a 409 lists the IDs.",
-                json: .object(
+                json: .aboutAddressOrDomain(
                     [
-                        "address": .address, "stream": .nameOrAll, "reason": .reason,
+                        "stream": .nameOrAll, "reason": .reason,
                         "evidence": .object(["method": .filledText]),
                     ],
                     optional: ["topic": Shape.text.orNull, "observed": .observed.orNull]
                 ),
                 answer: .object(
-                    ["covered": .count, "left": .list(.text)],
+                    ["covered": .count, "left": .list(.text), "stopped_by": .list(.stop)],
                     optional: ["already": .count]
                 ),
                 .notFound,
@@ -111,16 +117,22 @@ extension PublicRoute: DescribedRoutes {
             Operation(
                 "Export all suppression records.",
                 query: [
-                    Parameter("allow_stale", .flag, "Export even if recent writes may be missing.")
+                    Parameter("allow_stale", .flag, "Export even if recent writes may be missing."),
+                    Parameter("match", .words(["all"]), "Required if the tenant has domain rules."),
+                    .include,
                 ],
-                as: "application/x-ndjson"
+                as: "application/x-ndjson",
+                .conflict
             )
         case .changes: .changes
         case .people:
             Operation(
                 "Get the recipient hash of each address, or null for an invalid address.",
                 json: .object(["addresses": .list(.text, 1, Limits.batchAddressesCount)]),
-                answer: .object(["people": .list(Shape.text.orNull)])
+                answer: .object(
+                    ["people": .list(Shape.text.orNull)],
+                    optional: ["also": .list(.list(.text))]
+                )
             )
         case .functionMethods: .methods
         case .function:
@@ -206,6 +218,7 @@ extension Operation {
             Parameter("after", .text, "The last `cursor` received. Omit it to start over."),
             Parameter("stream", .text, "Limit the feed to this stream. The default is all."),
             Parameter("wait", .text, "How long to wait for new changes, such as `30s`."),
+            .include,
         ],
         as: "application/x-ndjson",
         .notFound
@@ -223,6 +236,7 @@ extension Operation {
             Parameter("where", .text, "`COLUMN=VALUE`: a value that means opt-out. Repeatable."),
             Parameter("allow_erasure", .flag, "Let a row's reason erase the recipient's data."),
             Parameter("skip_resubscribed", .flag, "Skip rows that are older than a consent."),
+            Parameter("domain_rules", .flag, "Import rows such as `*@example.com` as rules."),
             Parameter("identify", .text, "Add `cluster`, `tenant` and `pepper` to the response."),
             Parameter("id", .text, "Continue the import with this ID."),
             Parameter("undo", .text, "Undo the import with this ID, or with this start time."),
@@ -248,8 +262,8 @@ extension Parameter {
 
 extension Shape {
     /// What a sender calls somebody.
-    fileprivate static let ref = pattern("^[^@\\x00-\\x1f\\x7f]{1,64}$")
-    fileprivate static let filledText = Shape(["type": .string("string"), "minLength": .integer(1)])
+    static let ref = pattern("^[^@\\x00-\\x1f\\x7f]{1,64}$")
+    static let filledText = Shape(["type": .string("string"), "minLength": .integer(1)])
     fileprivate static let observed = list(text, 1, Suppression.Limits.consentDotsCount)
     fileprivate static let optOutForm = object(
         [:],
@@ -264,7 +278,8 @@ extension Shape {
             "since": time.orNull, "ids": list(text), "source": text.orNull,
         ],
         optional: [
-            "until": time, "ref": text,
+            "until": time, "ref": text, "domain": text, "overrides_stream": text.orNull,
+            "overrides_reason": text, "active": flag,
             "consents": list(object(["at": time.orNull, "evidence": anyObject.orNull])),
         ]
     )
@@ -276,6 +291,10 @@ extension Shape {
         optional: [
             "source": text, "key": text, "stands": flag, "until": time, "lifted": time,
             "lifted_unseen": flag, "evidence": anyObject.orNull, "admin": text, "import": id,
+            "domain": text, "overrides_stream": text.orNull, "overrides_reason": text,
+            "exceptions": list(
+                object(["stream": text.orNull, "topic": text.orNull, "at": time.orNull])
+            ),
         ]
     )
     fileprivate static let link = object(
@@ -308,7 +327,8 @@ extension Shape {
         optional: [
             "skipped": tally, "dates_left_out": tally, "reasons_left_out": tally,
             "refs_left_out": tally,
-            "before_consent": tally, "resubscribed": tally, "warnings": list(text),
+            "domain_rules": count, "before_consent": tally, "resubscribed": tally,
+            "warnings": list(text),
             "decisions": list(
                 object([
                     "action": words(["suppress", "skip"]), "column": text.orNull,

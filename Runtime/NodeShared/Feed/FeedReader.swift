@@ -69,6 +69,8 @@ package struct FeedReader {
     private let tenant: TenantID
     /// Nil for all streams.
     private let stream: StreamID?
+    /// Exceptions are told too; a reader that does not ask keeps suppressing their mail.
+    package var includesExceptions: Bool = false
     private var stage: Stage
     private var cut: FeedCut?
     /// Where it was last looked for.
@@ -399,6 +401,9 @@ package struct FeedReader {
     /// The newest changes are those of every tenant.
     private func isWanted(_ key: MarkKey) -> Bool {
         guard key.person.tenant == tenant else { return false }
+        if key.reason.holdsOnlyConsents, !(includesExceptions && key.reason.isException) {
+            return false
+        }
         return stream == nil || key.scope.stream == stream || key.scope.stream == .any
     }
 }

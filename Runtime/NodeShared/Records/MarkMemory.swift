@@ -80,7 +80,7 @@ package final class MarkMemory: Sendable {
     /// Whether an import that the state may not show yet stands against the message.
     ///
     /// A table that overflowed cannot tell, and denies.
-    func deniesRecently(_ query: Query) -> Bool {
+    package func deniesRecently(_ query: Query) -> Bool {
         if let older, older.probeForAll(query) != .absent { return true }
         if let newer, newer.probeForAll(query) != .absent { return true }
         return false

@@ -126,6 +126,38 @@ package struct View: ~Copyable {
         try reader.forEachMark(of: person, under: overlay, body)
     }
 
+    /// Every record under one hash, state and overlay merged.
+    package mutating func records(
+        of person: Person,
+        now: Instant
+    ) throws(StorageError) -> RecipientRecords {
+        var all: [KeyedMark] = []
+        try forEachMark(of: person) { all.append(KeyedMark(key: $0, mark: $1)) }
+        return RecipientRecords(all, of: person, nowSeconds: now.wallMillis / 1_000)
+    }
+
+    /// A record in which the write IDs that its exceptions cover count as removed.
+    package mutating func markWithExceptions(_ key: MarkKey) throws(StorageError) -> Mark {
+        var merged: Mark = try mark(key) ?? Mark()
+        guard key.scope.topic == .any else { return merged }
+        try forEachMark(of: key.person) { other, exception in
+            if other.overridden == key, let exception { merged.merge(exception) }
+        }
+        return merged
+    }
+
+    /// Whether a record is an exception that overrides its wider record now.
+    package mutating func isActiveException(
+        _ key: MarkKey,
+        _ exception: Mark?,
+        atSeconds now: UInt64
+    ) throws(StorageError) -> Bool {
+        guard let wide = key.overridden, let exception, !memory().hasSeenRecently(wide),
+            let overridden = try mark(wide)
+        else { return false }
+        return exception.overrides(overridden, atSeconds: now)
+    }
+
     /// Walks some marks of a tenant behind a key, as the state has them.
     package mutating func forEachMark(
         of tenant: TenantID,
@@ -149,6 +181,10 @@ package struct View: ~Copyable {
         while let dot = assembly.next {
             switch try reader.target(of: dot) {
             case .mark(let key):
+                if key.reason.holdsOnlyConsents, !isDamaged, let whole = try consent(dot, of: key) {
+                    assembly.take(whole)
+                    continue
+                }
                 if assembly.joins(key) { continue }
                 let stored = try reader.mark(key)
                 if case .present(let mark) = stored {
@@ -172,6 +208,18 @@ package struct View: ~Copyable {
             }
         }
         return assembly.page
+    }
+
+    /// A first consent or an exception with its evidence, which the record alone would not carry.
+    ///
+    /// It covers all that the record does; that includes what the original write covered.
+    private func consent(_ dot: Dot, of key: MarkKey) throws(StorageError) -> Change? {
+        guard case .present(let mark) = try reader.mark(key), mark.suppressions.isEmpty,
+            let proof = try reader.proofs(of: key.person).first(where: { $0.dot == dot }),
+            proof.key == key, proof.millis > 0
+        else { return nil }
+        let body = Change.Body.consent(key, covers: mark.covered, evidence: proof.evidence)
+        return Change(dot: dot, time: HybridTime(raw: proof.millis << 16), body: body)
     }
 
     /// Whether a mark that a lookup did not find is missing from an intact partition.
@@ -265,6 +313,12 @@ package struct View: ~Copyable {
             if answer == .ask || query.streamClass != .marketing && answer == .denied {
                 decision = asked(query, memory, answer, now: now).decision
             }
+            if query.hasDomain, decision != .deny, let domain = query.ofDomain {
+                let other: Verdict = verdict(ofOneHash: domain, now: now)
+                decision =
+                    DomainRules.verdict(own: Verdict(decision: decision), domain: other)
+                    .decision
+            }
             decisions.append(decision)
         }
     }
@@ -275,6 +329,13 @@ package struct View: ~Copyable {
     /// A denial from memory stands even if the marks do not say why, unless they are known to be
     /// complete: then it was a stranger's fingerprint.
     package mutating func verdict(_ query: Query, now: Instant) -> Verdict {
+        let own: Verdict = verdict(ofOneHash: query, now: now)
+        guard let domain = query.ofDomain else { return own }
+        return DomainRules.verdict(own: own, domain: verdict(ofOneHash: domain, now: now))
+    }
+
+    @inline(__always)
+    private mutating func verdict(ofOneHash query: Query, now: Instant) -> Verdict {
         let memory = memory()
         let answer = memory.filter.probe(query)
         guard answer == .absent else { return asked(query, memory, answer, now: now) }
@@ -327,7 +388,12 @@ package struct View: ~Copyable {
             door?.metrics.damaged.add(damaged)
             reader.reportCorruption()
         }
-        if let denial = judgement.denial { return denial }
+        if let denial = judgement.denial {
+            guard keys.contains(where: { $0.reason.isException }) else { return denial }
+            do {
+                if let left = try records(of: query.person, now: now).denial(query) { return left }
+            } catch { return denial }
+        }
         if memory.deniesRecently(query) { return Verdict(decision: .deny) }
         guard mayAllow(now) else { return inDoubt }
         switch state(of: query, keys: keys, hasCorruptRecord: damaged > 0, now: now) {

@@ -76,24 +76,23 @@ final class CheckService {
         var queries: [Query?] = []
         queries.reserveCapacity(addresses.count)
         let first = verdicts.count
-        func query(about recipient: Recipient) -> Query {
-            Query(Person(tenant: tenant.id, recipient: recipient), (scope, streamClass))
+        func query(about address: [UInt8]) -> Query? {
+            worker.query(address.span, tenant, at: (scope, streamClass))
         }
         func verdict(_ query: Query) -> Verdict {
             cache?.verdict(query, now: asked) ?? worker.view.verdict(query, now: asked)
         }
         cache?.begin(caller)
         for address in addresses {
-            guard let recipient = worker.recipient(address.span, tenant) else {
+            guard let own = query(about: address) else {
                 verdicts.append((Verdict(decision: .deny), false))
                 queries.append(nil)
                 continue
             }
-            let own = query(about: recipient)
             var found = verdict(own)
             for reading in readings where reading.address == address && found.decision == .allow {
-                guard let other = worker.recipient(reading.other.span, tenant) else { continue }
-                found = verdict(query(about: other))
+                guard let other = query(about: reading.other) else { continue }
+                found = verdict(other)
             }
             verdicts.append((found, true))
             queries.append(own)

@@ -78,6 +78,14 @@ final class LoopCache {
     func verdict(_ query: Query, now: Instant) -> Verdict { verdict(query, machine, now) }
 
     private func verdict(_ query: Query, _ machine: Cache, _ now: Instant) -> Verdict {
+        guard let domain = query.ofDomain else { return verdict(ofOneHash: query, machine, now) }
+        return DomainRules.verdict(
+            own: verdict(ofOneHash: query.ofRecipient, machine, now),
+            domain: verdict(ofOneHash: domain, machine, now)
+        )
+    }
+
+    private func verdict(ofOneHash query: Query, _ machine: Cache, _ now: Instant) -> Verdict {
         if let known = machine.answer(query, now: now.bootNanos) {
             note(known.stalenessNanos)
             knownCount += 1
@@ -234,6 +242,10 @@ final class WaitingRun: Waiting {
             else {
                 for _ in 0..<self.run.commandsCount { replies.error(RESPDenied.revoked.text) }
                 return
+            }
+            // Domain rules were enabled meanwhile, and the run has not asked about them.
+            if tenant.domainRules != .off, !self.run.hasDomains {
+                self.run.decisions = self.run.decisions.map { $0 == .allow ? .unknown : $0 }
             }
             checks.tighten(&self.run, by: key, now: asked)
             checks.answer(&self.run, asked, into: &replies)

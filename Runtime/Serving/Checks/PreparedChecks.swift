@@ -10,6 +10,7 @@
 // it is not called here (DESIGN 9).
 
 import Address
+import Cluster
 import Glibc
 import NodeCatalog
 import NodeShared
@@ -45,6 +46,10 @@ struct PreparedChecks: ~Copyable {
     private var recipients: [Recipient] = []
     /// Of each check: what it asks about, and which digest is its own; nil for a malformed address.
     private var asked: [(place: Place, digest: Int)?] = []
+    /// The hash of each digest's domain; empty for a tenant without domain rules.
+    private var domains: [Recipient] = []
+    /// Whether the tenant had domain rules when the run was prepared.
+    private(set) var hasDomains: Bool = false
     private var placeName: [UInt8] = []
     private var lastPlace: Place?
 
@@ -59,6 +64,8 @@ struct PreparedChecks: ~Copyable {
     ) {
         asked.removeAll(keepingCapacity: true)
         commands.removeAll(keepingCapacity: true)
+        domains.removeAll(keepingCapacity: true)
+        hasDomains = tenant.domainRules != .off
         lastPlace = nil  // the catalog may have changed since the run before
         for command in batch.commands {
             let first = asked.count
@@ -93,7 +100,8 @@ struct PreparedChecks: ~Copyable {
                 continue
             }
             filter.prefetch(recipients[digest])
-            checks.append(Query(Person(tenant: tenant.id, recipient: recipients[digest]), place))
+            let person = Person(tenant: tenant.id, recipient: recipients[digest])
+            checks.append(Query(person, place, domain: hasDomains ? domains[digest] : nil))
         }
     }
 
@@ -137,6 +145,7 @@ struct PreparedChecks: ~Copyable {
         do { try address.read(text) } catch { return asked.append(nil) }
         asked.append((place, digests.count))
         digests.append(address, for: tenant.digester)
+        if hasDomains, let domain = tenant.domainHash(of: address) { domains.append(domain) }
     }
 
     /// Stream and topic by name; a run mostly names one set, so the last is remembered.
@@ -171,12 +180,12 @@ struct PreparedChecks: ~Copyable {
 
     /// Tells of each key whose reply a client may keep, and whom it is about; nil where the reply
     /// depends on more, as that about a set does. Errors are not kept.
-    func eachKey(_ batch: borrowing RESPBatch, _ body: (RESPWord, Person?) -> Void) {
+    func eachKey(_ batch: borrowing RESPBatch, _ body: (RESPWord, Query?) -> Void) {
         for (asked, command) in zip(batch.commands, commands) where command.refusal == nil {
             switch command.name {
             case .get, .mget, .exists:
                 for (word, at) in zip(asked.words, command.checks) {
-                    body(batch.words[word], checks[at]?.person)
+                    body(batch.words[word], checks[at])
                 }
             default: body(batch.words[asked.words.lowerBound], nil)
             }
@@ -239,12 +248,13 @@ struct PreparedChecks: ~Copyable {
 
 extension Query {
     /// Asks about a person at a place.
-    init(_ person: Person, _ place: KnownTenant.Place) {
+    init(_ person: Person, _ place: KnownTenant.Place, domain: Recipient? = nil) {
         self.init(
             person: person,
             stream: place.scope.stream,
             topic: place.scope.topic,
-            streamClass: place.streamClass
+            streamClass: place.streamClass,
+            domain: domain
         )
     }
 }

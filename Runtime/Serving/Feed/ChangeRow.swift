@@ -22,7 +22,7 @@ struct ChangeRow {
     let cursor: String
     let fields: [(name: StaticString, value: Value)]
 
-    init(_ told: ToldMark, _ tenant: KnownTenant, atSeconds now: UInt64) {
+    init(_ told: ToldMark, _ tenant: KnownTenant, atSeconds now: UInt64, isActive: Bool = false) {
         let words = tenant.words(of: told.key.scope)
         let live = told.mark?.suppressions.filter { $0.isLive(atSeconds: now) } ?? []
         let since = live.map(\.since.wallMillis).filter { $0 > 0 }.min()
@@ -33,16 +33,25 @@ struct ChangeRow {
         let person = told.key.person.recipient
         let source = live.max { $0.time < $1.time }?.source.name
         cursor = told.cursor.text
-        fields = [
+        let ref: [UInt8]? = tenant.text(of: told.ref, told.key)
+        let domain: [UInt8]? = ref.flatMap(RuleDomain.name(inReference:))
+        var fields: [(name: StaticString, value: Value)] = [
             ("person", .text(Array((hexText(person.high) + hexText(person.low)).utf8))),
-            ("ref", Value(tenant.text(of: told.ref, told.key))),
+            ("ref", Value(domain == nil ? ref : nil)),
             ("stream", Value(words?.stream)),
             ("topic", Value(words?.topic)),
-            ("reason", .text(Array((told.key.reason.name ?? "newer").utf8))),
+            ("reason", .text(Array(told.key.reason.word.utf8))),
             ("suppressed", .flag(told.mark == nil || !live.isEmpty)),
             ("since", Value(since.map { Array(Timestamp.text(millis: $0).utf8) })),
             ("until", Value(end.map { Array(Timestamp.text(millis: $0).utf8) })),
             ("source", Value(source.map { Array($0.utf8) })),
         ]
+        if let domain { fields.append(("domain", .text(domain))) }
+        if let wide = told.key.overridden {
+            fields.append(("overrides_stream", Value(tenant.words(of: wide.scope)?.stream)))
+            fields.append(("overrides_reason", .text(Array(wide.reason.word.utf8))))
+            fields.append(("active", .flag(isActive)))
+        }
+        self.fields = fields
     }
 }

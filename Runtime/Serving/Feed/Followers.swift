@@ -164,7 +164,7 @@ final class FeedService {
             _ = worker.node.post(.sealedCursor(Array(seal.prefix(Limits.cursorSealBytes))))
         }
         let now = Clock.bootNanoseconds()
-        let follower = Follower(
+        var follower = Follower(
             tenant: asker.tenant.id,
             principal: asker.key.principal,
             form: isEvents ? .events : .lines,
@@ -177,6 +177,7 @@ final class FeedService {
             askedNanos: now,
             endNanos: now + wait * 1_000_000_000
         )
+        follower.reader.includesExceptions = try call.includesExceptions()
         begin(follower, for: Caller(door: .http, exchange: exchange))
         return .later
     }
@@ -311,7 +312,13 @@ final class FeedService {
         let seconds = now.wallMillis / 1_000
         for mark in told {
             if one.isEvents { bytes.append(event: nil, id: mark.cursor.text) }
-            bytes.append(ChangeRow(mark, tenant, atSeconds: seconds))
+            // An exception that cannot be judged is told as inactive, which suppresses.
+            let isActive = try? worker.view.isActiveException(
+                mark.key,
+                mark.mark,
+                atSeconds: seconds
+            )
+            bytes.append(ChangeRow(mark, tenant, atSeconds: seconds, isActive: isActive == true))
             if one.isEvents { bytes.append(0x0A) }
         }
         one.linesLeft -= told.count

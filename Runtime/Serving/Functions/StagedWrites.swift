@@ -176,7 +176,7 @@ extension FunctionService {
         guard worker.cache == nil else { return false }
         var isKnown = false
         try worker.view.forEachMark(of: person) { key, _ in
-            if !key.reason.mayExpire { isKnown = true }
+            if !key.reason.mayExpire, !key.reason.holdsOnlyConsents { isKnown = true }
         }
         return isKnown
     }

@@ -182,11 +182,10 @@ extension PublicService {
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) -> Disposition? {
-        guard let recipient = worker.recipient(address, asker.tenant) else { return nil }
-        worker.view.memory().filter.prefetch(recipient)
+        guard let query = worker.query(address, asker.tenant, at: place) else { return nil }
+        worker.view.memory().filter.prefetch(query.person.recipient)
         // Read after the request's last byte: this is the `now` that the lease is held against.
         let asked: Instant = worker.now()
-        let query: Query = Query(Person(tenant: asker.tenant.id, recipient: recipient), place)
         let verdict: Verdict = checks.verdict(query, by: asker.sender, now: asked)
         worker.metrics.checkAnswer.record(nanoseconds: Clock.bootNanoseconds() - asked.bootNanos)
         guard worker.functions.counted.isEmpty else {

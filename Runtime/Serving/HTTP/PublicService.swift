@@ -42,6 +42,7 @@ final class PublicService: HTTPService {
     let functions: FunctionService
     let feed: FeedService
     private let optOuts: OptOutRoute
+    private let preferences: PreferenceRoutes
     private let addresses: AddressRoutes
     private(set) var recognised: [RecognisedKey] = []
     var plain: PlainChecks
@@ -61,6 +62,7 @@ final class PublicService: HTTPService {
         functions = FunctionService(worker: worker, writes: writes)
         feed = FeedService(worker: worker)
         optOuts = OptOutRoute(worker: worker, writes: writes)
+        preferences = PreferenceRoutes(worker: worker, writes: writes, records: records)
         addresses = AddressRoutes(worker: worker, jobs: jobs)
         plain = PlainChecks(node: worker.config.name)
     }
@@ -235,6 +237,9 @@ final class PublicService: HTTPService {
                 exchange,
                 into: &answer
             )
+        case .manage:
+            return try ManageRoute(worker: worker, writes: writes)
+                .serve(call, exchange, into: &answer)
         case .functionMethods:
             answer.start(.noContent)
             answer.field("Allow", "GET, HEAD, OPTIONS, POST")
@@ -276,6 +281,10 @@ final class PublicService: HTTPService {
         case .consent:
             try worker.needMarks()
             return try records.consent(call, by: asker, exchange, into: &answer)
+        case .preferences: try preferences.read(call, by: asker, into: &answer)
+        case .setPreferences: return try preferences.change(call, by: asker, exchange)
+        case .manageLink: try preferences.manageLink(call, by: asker, into: &answer)
+        case .manage: throw Refused.noPath
         case .links: return try addresses.links(call, of: asker.tenant, exchange, into: &answer)
         case .importOrder:
             return try addresses.importOrder(call, of: asker.tenant, exchange, into: &answer)

@@ -107,7 +107,10 @@ extension JSONWriter {
         let words = tenant.words(of: key.scope)
         field("stream", words.map { String(decoding: $0.stream, as: UTF8.self) })
         field("topic", words.map { String(decoding: $0.topic, as: UTF8.self) })
-        field("reason", key.reason.name ?? "newer")
+        field("reason", key.reason.word)
+        if let wide = key.overridden {
+            overrides(stream: tenant.words(of: wide.scope)?.stream, wide.reason)
+        }
         if let since = mark?.since(atSeconds: seconds) {
             self.key("since")
             time(millis: since.wallMillis)

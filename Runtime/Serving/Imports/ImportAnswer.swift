@@ -41,6 +41,8 @@ enum RowRefusal: Error, CustomStringConvertible {
     case exported
     /// The disk does not say what stands against the person.
     case unreadable
+    /// The row is an exported domain rule, and the request did not ask for those.
+    case domainRule
 
     var description: String {
         switch self {
@@ -55,6 +57,9 @@ enum RowRefusal: Error, CustomStringConvertible {
         case .otherPepper:
             "the recipient hash was made with another tenant's hashing key (`pepper`); import the "
                 + "addresses themselves"
+        case .domainRule:
+            "a domain rule is imported only with --domain-rules (`domain_rules=true`), and its "
+                + "`domain` must match its hash"
         case .exported: "an exported row cannot be undone by time; pass the import's ID"
         case .unreadable: "this node cannot read the suppression records; try another node"
         }
@@ -123,6 +128,7 @@ extension ImportSession {
         json.field("before_consent", beforeConsent)
         // Also with a count of 0: it tells the caller that this node knows the parameter.
         json.field("resubscribed", resubscribed, evenIfNone: plan.skipsResubscribed)
+        if plan.takesDomainRules { json.field("domain_rules", domainRulesCount) }
         if plan.undo == nil { json.fields(of: parser.report) }
         if let origin = plan.origin { json.field("id", hexText(origin.id.raw)) }
         if let identity {

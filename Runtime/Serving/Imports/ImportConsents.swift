@@ -48,13 +48,7 @@ extension Proof {
             return false
         }
         let optOuts: [Reason] = [.unsubscribe, .imported]
-        return key.reason == reason || optOuts.contains(key.reason) && optOuts.contains(reason)
-    }
-}
-
-extension Scope {
-    /// Whether all mail of another scope belongs to this one.
-    func includes(_ other: Scope) -> Bool {
-        stream == .any || stream == other.stream && (topic == .any || topic == other.topic)
+        let answered: Reason = key.reason.answered
+        return answered == reason || optOuts.contains(answered) && optOuts.contains(reason)
     }
 }

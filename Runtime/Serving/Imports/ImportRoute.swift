@@ -136,6 +136,12 @@ final class ImportService {
         if reason == .erasure { options.allowsErasure = true }
         let skipsResubscribed = try call.isSwitchedOn("skip_resubscribed")
         if skipsResubscribed { try worker.needMarks() }
+        let takesDomainRules = try call.isSwitchedOn("domain_rules")
+        if takesDomainRules { try worker.needDomainRules(tenant) }
+        guard !takesDomainRules || undo == nil else {
+            throw Refused(.badRequest, "Undo an import of domain rules by its ID, not by time.")
+        }
+        options.takesDomainRules = takesDomainRules
         return ImportPlan(
             tenant: tenant.id,
             scope: scope,
@@ -143,6 +149,7 @@ final class ImportService {
             isOfTransactional: isOfTransactional,
             options: options,
             skipsResubscribed: skipsResubscribed,
+            takesDomainRules: takesDomainRules,
             pepper: hexText(tenant.digester.fingerprint),
             identifies: call.parameter("identify") != nil,
             undo: undo,
@@ -258,7 +265,15 @@ final class ImportService {
         } else if session.plan.isOfTransactional, let scope {
             reason = tenant.heard(reason, in: scope)
         }
-        guard let recipient else { return .refused(.noAddress) }
+        guard var recipient else { return .refused(.noAddress) }
+        let rule: RuleDomain?
+        do { rule = try domainRule(in: row, reason, session, tenant) } catch {
+            return .refused(error)
+        }
+        if let rule {
+            recipient = rule.person.recipient
+            if reason == .imported { reason = .unsubscribe }
+        }
         guard let scope else { return .refused(row.person == nil ? .noScope : .unknownScope) }
         let key = MarkKey(
             person: Person(tenant: session.plan.tenant, recipient: recipient),
@@ -282,8 +297,8 @@ final class ImportService {
             // Written for all marketing, which leaves the mail that was complained of.
             _ = session.stage(recipient, scope, .manual, millis: millis, end: 0)
         }
-        var ref: [UInt8] = []
-        if let place = row.ref {
+        var ref: [UInt8] = rule?.reference ?? []
+        if let place = row.ref, rule == nil {
             do throws(RefFault) {
                 ref = try checkedRef(session.batch.text.span.extracting(place))
             } catch { ref = [] }
@@ -306,6 +321,33 @@ final class ImportService {
         session.noteNew(key)
         if consent != .absent, !row.isAlternative { session.beforeConsent.add(line: row.line) }
         return .accepted
+    }
+
+    /// The domain that a row blocks; nil for a row about one mailbox.
+    ///
+    /// A bounce or a complaint of `*@gmail.com` is about that literal mailbox, never its domain.
+    private func domainRule(
+        in row: ListRow,
+        _ reason: Reason,
+        _ session: ImportSession,
+        _ tenant: KnownTenant
+    ) throws(RowRefusal) -> RuleDomain? {
+        if let person = row.person {
+            guard let place = row.ref,
+                let name = RuleDomain.name(inReference: Array(session.batch.text[place]))
+            else { return nil }
+            guard session.plan.takesDomainRules, DomainRules.reasons.contains(reason),
+                let rule = worker.ruleDomain(name, tenant),
+                rule.person.recipient == person.recipient
+            else { throw .domainRule }
+            return rule
+        }
+        guard session.plan.takesDomainRules,
+            reason == .imported || DomainRules.reasons.contains(reason),
+            let name = ListAddress.domain(ofPattern: Array(session.batch.text[row.address]))
+        else { return nil }
+        guard let rule = worker.ruleDomain(name, tenant) else { throw .noAddress }
+        return rule
     }
 
     /// When a new mark ends, 0 for never: what stands already must not end sooner for it.

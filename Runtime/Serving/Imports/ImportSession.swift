@@ -69,6 +69,8 @@ struct ImportPlan {
     let options: ListOptions
     /// Rows that are older than a consent to the same mail are skipped.
     var skipsResubscribed: Bool = false
+    /// Rows such as `*@corp.example`, and exported domain rules, become domain rules.
+    var takesDomainRules: Bool = false
     /// Fingerprint of what the tenant's digests are made with, in hex.
     let pepper: String
     /// The caller wants to know where its rows go.
@@ -99,6 +101,8 @@ struct FormBody {
 
 /// One import on its way.
 final class ImportSession {
+    /// Rows that became domain rules.
+    private(set) var domainRulesCount: Int = 0
     let exchange: Exchange
     let plan: ImportPlan
     var parser: ListParser
@@ -210,6 +214,7 @@ final class ImportSession {
 
     /// Notes what the list calls somebody of the part.
     func name(_ key: MarkKey, _ ref: [UInt8]) {
+        if RuleDomain.name(inReference: ref) != nil { domainRulesCount += 1 }
         if !ref.isEmpty { named[key] = ref }
     }
 

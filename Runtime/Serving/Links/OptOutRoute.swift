@@ -84,7 +84,7 @@ struct OptOutRoute {
         var isPreferences = false
         switch intent {
         case .page, .choose(.topics([])):
-            // With no topic ticked: that is a choice, too, and the page says what it did.
+            // With no topic to stop: that is a choice, too, and the page says what it did.
             page(call, described, .page, of: tenant, exchange, into: &answer)
             return .answered
         case .oneClick: (outcome, source) = (.oneClick, .oneClick)
@@ -116,7 +116,7 @@ struct OptOutRoute {
             policy: worker.config.policy,
             isOptOut: true,
             caller: writes.caller(of: call, exchange, about: .link(link)),
-            pending: .optOut(dressed(response, tenant, call), tenant: tenant.id, keys: keys)
+            pending: .optOut(dressed(response, described, call), tenant: tenant.id, keys: keys)
         )
         return .later
     }
@@ -188,7 +188,7 @@ struct OptOutRoute {
             from: worker.peer(of: exchange),
             isPreferences: call.asksForPreferences
         )
-        let shown = dressed(response, tenant, call)
+        let shown = dressed(response, described, call)
         writes.send(
             drafts,
             policy: .strict,
@@ -206,7 +206,8 @@ struct OptOutRoute {
         _ tenant: KnownTenant
     ) -> Bool {
         let now: Instant = worker.now()
-        guard worker.cache == nil, worker.view.mayAllow(now),
+        // A link does not say which domain its recipient has.
+        guard worker.cache == nil, worker.view.mayAllow(now), tenant.domainRules == .off,
             !worker.view.memory().hasSeenRecently(claims.person)
         else {
             return true
@@ -243,13 +244,27 @@ struct OptOutRoute {
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) {
+        var request = request(call, described, outcome)
+        if var content = described?.page {
+            content.show(try? worker.completeRecords(of: content.claims.person))
+            request.encodedState = content.state.encoded
+        }
         let (response, _) = worker.functions.shaped(
-            request(call, described, outcome),
+            request,
             from: worker.peer(of: exchange),
             isPreferences: described != nil && call.asksForPreferences
         )
-        let shown = dressed(response, tenant, call)
+        let shown = response.dressed(for: tenant, call, names: described?.page.names ?? [])
         shown.write(body: shown.body, durability: nil, into: &answer)
+    }
+
+    private func dressed(_ response: Response, _ described: Described, _ call: Call) -> Response {
+        response.dressed(for: described.tenant, call, names: described.page.names)
+    }
+
+    /// Whose link it may have been: a token names its tenant in the clear, at its very beginning.
+    private func tenant(ofBroken token: [UInt8]) -> KnownTenant? {
+        LinkToken.tenant(ofBeginning: token.span).flatMap(worker.catalog.tenant)
     }
 
     private func request(
@@ -289,34 +304,24 @@ struct OptOutRoute {
 
 /// A token's content with the words that a page shows.
 private struct Described {
-    let claims: TokenClaims
-    /// Every topic of the link's stream, for the preferences page alone.
-    let known: [TopicChoice]
-    /// What that page offers.
-    var topics: [TopicChoice] { Array(known.prefix(FunctionKit.Limits.topicsCount)) }
+    let page: LinkPage
+    let tenant: KnownTenant
 
     init(_ claims: LinkClaims, _ tenant: KnownTenant, _ call: Call) {
-        let words = tenant.words(of: claims.scope)
-        let isWide = claims.scope.topic == .any
-        let isWhole = claims.scope.stream == .any
-        self.claims = TokenClaims(
-            scope: claims.scope,
-            person: claims.person,
-            tenantName: tenant.look?.name ?? tenant.name,
-            streamName: isWhole ? [] : words?.stream ?? [],
-            topicName: isWide ? [] : words?.topic ?? []
-        )
-        known = call.asksForPreferences ? Described.topics(claims.scope, tenant) : []
+        self.tenant = tenant
+        let listsTopics = call.asksForPreferences
+        page = LinkPage(claims.person, claims.scope, tenant, call, listsTopics: listsTopics)
     }
 
-    /// The stream's topics by name, the link's own first.
-    private static func topics(_ scope: Scope, _ tenant: KnownTenant) -> [TopicChoice] {
-        guard let stream = tenant.streams.first(where: { $0.id == scope.stream }) else { return [] }
-        let own = stream.topics.all.filter { $0.id == scope.topic }
-        let others = stream.topics.all.filter { !$0.isDeleted && $0.id != scope.topic }.sorted {
-            $0.name.lexicographicallyPrecedes($1.name)
-        }
-        return (own + others).map { TopicChoice(id: $0.id, name: $0.name) }
+    var claims: TokenClaims { page.claims }
+    /// What the preferences page offers.
+    var topics: [TopicChoice] { page.topics }
+
+    /// Every topic that a form can stop: it may have been hidden since the page was shown.
+    var known: [TopicChoice] {
+        let all = tenant.streams.first { $0.id == claims.scope.stream }?.topics.all ?? []
+        return all.filter { !$0.isDeleted || $0.id == claims.scope.topic }
+            .map { TopicChoice(id: $0.id, name: $0.name) }
     }
 }
 

@@ -2,7 +2,7 @@
 //
 // Addresses are not kept, so a sender that follows changes finds its people by what this says,
 // once, when it adds them. What is no address is null, in its place: one of a million must not stop
-// the others.
+// the others. For a tenant with domain rules, `also` lists each address's other hashes.
 
 import Cluster
 import EventLoop
@@ -31,14 +31,19 @@ extension AddressRoutes {
     }
 }
 
+/// The hash of an address, and that of its domain if the tenant has domain rules.
+private typealias Hashes = (own: Recipient, domain: Recipient?)
+
 extension WorkerContext {
     fileprivate func digests(
         of addresses: ArraySlice<String>,
         _ tenant: KnownTenant
-    ) -> [Recipient?] {
+    ) -> [Hashes?] {
         addresses.map { address in
             let bytes = Array(address.utf8)
-            return recipient(bytes.span, tenant)
+            return query(bytes.span, tenant, at: (.tenant, .marketing)).map {
+                ($0.person.recipient, $0.ofDomain?.person.recipient)
+            }
         }
     }
 }
@@ -50,7 +55,7 @@ private final class PeopleJob: Job {
     var isWaiting = false
     var lastTurn: UInt64 = 0
     private let addresses: [String]
-    private var people: [Recipient?] = []
+    private var people: [Hashes?] = []
 
     init(_ exchange: Exchange, _ addresses: [String], of tenant: TenantID) {
         self.exchange = exchange
@@ -75,19 +80,31 @@ private final class PeopleJob: Job {
 }
 
 extension HTTPAnswer {
-    fileprivate mutating func people(_ people: [Recipient?]) {
+    fileprivate mutating func people(_ people: [Hashes?]) {
         json { json in
             json.beginObject()
             json.key("people")
             json.beginArray()
             for person in people {
-                if let person {
+                if let person = person?.own {
                     json.string(hexText(person.high) + hexText(person.low))
                 } else {
                     json.null()
                 }
             }
             json.endArray()
+            if people.contains(where: { $0?.domain != nil }) {
+                json.key("also")
+                json.beginArray()
+                for person in people {
+                    json.beginArray()
+                    if let hash = person?.domain {
+                        json.string(hexText(hash.high) + hexText(hash.low))
+                    }
+                    json.endArray()
+                }
+                json.endArray()
+            }
             json.endObject()
         }
     }

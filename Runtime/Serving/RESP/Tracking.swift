@@ -66,6 +66,11 @@ struct Tracked {
         return true
     }
 
+    /// The same for a check, which also depends on the rules for its domain.
+    mutating func note(_ query: Query, _ text: [UInt8], _ seat: RESPSeat) -> Bool {
+        note(query.person, text, seat) && query.ofDomain.map { note($0.person, text, seat) } ?? true
+    }
+
     /// A mark of somebody has changed; says who keeps which answers about them.
     mutating func take(_ change: Change) -> [RESPSeat: [[UInt8]]] {
         var found: [RESPSeat: [[UInt8]]] = [:]
@@ -142,14 +147,14 @@ extension RESPCommands {
         let isOfMarksAlone = worker.functions.isOfMarksAlone
         /// What a client must not keep at all.
         var passing: [[UInt8]] = []
-        run.eachKey(batch) { word, person in
+        run.eachKey(batch) { word, query in
             let text = word.range.map { bytes[$0] }
-            guard isOfMarksAlone, let person, text.count <= Limits.trackedKeyBytes else {
+            guard isOfMarksAlone, let query, text.count <= Limits.trackedKeyBytes else {
                 return passing.append(text)
             }
-            if !tracked.note(person, text, seat) {
+            if !tracked.note(query, text, seat) {
                 invalidateAll()
-                _ = tracked.note(person, text, seat)
+                _ = tracked.note(query, text, seat)
             }
         }
         if !passing.isEmpty { worker.resp?.invalidate(passing, of: seat) }

@@ -21,6 +21,11 @@ extension RecordRoutes {
         of mark: MarkKey,
         _ tenant: KnownTenant
     ) throws -> [UInt8] {
+        try tenant.sealed(evidence: try evidenceText(body), of: mark)
+    }
+
+    /// The member `evidence` of a request, checked and in its canonical form.
+    func evidenceText(_ body: JSONValue) throws -> [UInt8] {
         guard let evidence = body["evidence"], evidence.members != nil,
             evidence["method"]?.string?.isEmpty == false
         else {
@@ -34,7 +39,8 @@ extension RecordRoutes {
         guard text.utf8.count <= Suppression.Limits.evidenceBytes else {
             throw Refused(.contentTooLarge, "`evidence` is longer than 4 KiB.")
         }
-        let search = AddressSearch(for: try body.required("address"))
+        guard let address = try body.optional("address") else { return Array(text.utf8) }
+        let search = AddressSearch(for: address)
         guard !search.isFound(in: evidence.strings.joined(separator: "\0")) else {
             throw Refused(
                 .badRequest,
@@ -42,8 +48,15 @@ extension RecordRoutes {
                     + "refer to a record in your own system instead."
             )
         }
+        return Array(text.utf8)
+    }
+}
+
+extension KnownTenant {
+    /// Evidence as it is stored under one record.
+    func sealed(evidence text: [UInt8], of mark: MarkKey) throws -> [UInt8] {
         do throws(TokenError) {
-            return try tenant.ring.sealEvidence(Array(text.utf8), of: mark)
+            return try ring.sealEvidence(text, of: mark)
         } catch .tooLong {
             throw Refused(.contentTooLarge, "`evidence` is longer than 4 KiB.")
         } catch {

@@ -6,6 +6,7 @@
 import Cluster
 import EventLoop
 import NodeAPI
+import NodeCatalog
 import NodeShared
 import Servers
 import Storage
@@ -27,6 +28,8 @@ private final class ExportWait: StateJob {
     private var wait = LeaseWait(askedNanos: Clock.bootNanoseconds())
     private let jobs: JobQueue
     var allowsStale: Bool = false
+    var matchesAll: Bool = false
+    var includesExceptions: Bool = false
 
     init(_ exchange: Exchange, _ tenant: TenantID, in jobs: JobQueue) {
         self.jobs = jobs
@@ -42,6 +45,7 @@ private final class ExportWait: StateJob {
         let lease: Lease = worker.view.lease
         let cause: Unready? = worker.readiness.unready(now: now.bootNanos)
         let job = ExportJob(exchange, tenant)
+        (job.matchesAll, job.includesExceptions) = (matchesAll, includesExceptions)
         job.completeUntilMillis = lease.stalenessNanos(now: now.bootNanos).map {
             now.wallMillis - min(now.wallMillis, $0 / 1_000_000 + 1)
         }
@@ -90,8 +94,35 @@ extension RecordRoutes {
         case "true": wait.allowsStale = true
         default: throw Refused(.badRequest, "`allow_stale` must be true or false.")
         }
+        wait.includesExceptions = try call.includesExceptions()
+        if let match = call.parameter("match") {
+            guard match == Array("all".utf8) else {
+                throw Refused(.badRequest, "`match` must be `all`.")
+            }
+            wait.matchesAll = true
+        }
         guard jobs.hasRoom(for: tenant, into: &answer) else { return .answered }
         jobs[exchange] = wait
         return .later
     }
+}
+
+extension Call {
+    /// Whether an export or the feed is asked for exceptions too.
+    func includesExceptions() throws(Refused) -> Bool {
+        guard let value = parameter("include") else { return false }
+        guard value == Array("exceptions".utf8) else {
+            throw Refused(.badRequest, "`include` must be `exceptions`.")
+        }
+        return true
+    }
+}
+
+extension Refused {
+    /// An export whose reader may join rows on the recipient's own hash alone.
+    static let needsMatchAll = Refused(
+        .conflict,
+        "This tenant has domain rules, which a join on each address's own hash would miss. Match "
+            + "the hashes in `also` of POST /v1/people too, and pass --match all (`match=all`)."
+    )
 }

@@ -5,7 +5,9 @@
 //                 {"at","event":"lifted","stream","topic","reason","id","evidence"}],
 //      "node","whole_since","expired_before"}
 //
-// An event also has `key` or `admin`, the name of the key whose request caused it.
+// A suppression that a topic was taken back from has `exceptions`; an event of a domain rule has
+// `domain`, also in the history of an address. An event also has `key` or `admin`, the name of
+// the key whose request caused it.
 //
 // Three places tell it: the marks, with their newest suppressions; what the marks name no more
 // (History.swift); the proofs of consents. Each node tells what it saw. Rows of two nodes
@@ -35,6 +37,9 @@ private struct Happening {
     var proof: Proof?
     /// The key behind it, as `KnownKey.principal`; 0 for none.
     var actor: UInt64 = 0
+    /// The exceptions that cover a suppression, and since when; 0 if that is not known.
+    var exceptions: [(scope: Scope, millis: UInt64)] = []
+    var domain: RuleDomain?
 }
 
 /// Reads a recipient's history, for this route and for signed reports.
@@ -46,16 +51,12 @@ struct HistoryRoute {
         by asker: RecognisedKey,
         into answer: inout HTTPAnswer
     ) throws {
-        try call.refuseRepeated("address")
-        guard let address = call.parameter("address") else {
-            throw Refused(.badRequest, "Pass ?address=ADDRESS.")
-        }
         let tenant = asker.tenant
-        guard let recipient = worker.recipient(address.span, tenant) else {
-            throw Refused(.badRequest, "`address` is not an e-mail address.")
-        }
-        let person = Person(tenant: tenant.id, recipient: recipient)
-        let members = try history(of: person, tenant, proves: asker.key.scopes.contains(.consent))
+        let members = try history(
+            of: try worker.subject(in: call, tenant),
+            tenant,
+            proves: asker.key.scopes.contains(.consent)
+        )
         answer.json { json in
             json.beginObject()
             members(&json)
@@ -66,23 +67,33 @@ struct HistoryRoute {
 
     /// Writes `history`, `whole_since` and `expired_before` into an open object.
     func history(
-        of person: Person,
+        of subject: RecordSubject,
         _ tenant: KnownTenant,
         proves: Bool
     ) throws -> (inout JSONWriter) -> Void {
-        let (all, fromMillis) = try happenings(of: person)
+        var (all, fromMillis) = try happenings(of: subject.person, subject.rule)
+        var hashes: [Person] = [subject.person]
+        if let domain = subject.addressDomain {
+            all += try happenings(of: domain.person, domain).0
+            hashes.append(domain.person)
+        }
+        all.sort { ($0.millis, $0.dot, $0.key) < ($1.millis, $1.dot, $1.key) }
         var expiredMillis: UInt64 = 0
         let nowMillis = worker.now().wallMillis
-        try worker.view.forEachMark(of: person) { key, _ in
-            let horizon = tenant.retention[key.reason]?.horizon(nowMillis: nowMillis) ?? 0
-            expiredMillis = max(expiredMillis, horizon)
+        for person in hashes {
+            try worker.view.forEachMark(of: person) { key, _ in
+                let rule: Retention? = tenant.retention[key.reason.answered]
+                expiredMillis = max(expiredMillis, rule?.horizon(nowMillis: nowMillis) ?? 0)
+            }
         }
         let names: [UInt64: ActorName] = worker.catalog.actorNames(of: tenant.id)
-        return { [expiredMillis] json in
+        return { [all, fromMillis, expiredMillis] json in
             json.key("history")
             json.beginArray()
             for one in all {
-                json.happening(one, tenant, by: names[one.actor], proves: proves)
+                // The evidence about a domain is not part of one recipient's history.
+                let isOwn: Bool = one.key.person == subject.person
+                json.happening(one, tenant, by: names[one.actor], proves: proves && isOwn)
             }
             json.endArray()
             json.key("whole_since")
@@ -102,7 +113,10 @@ struct HistoryRoute {
         return one.suppression?.evidence ?? 0
     }
 
-    private func happenings(of person: Person) throws -> ([Happening], fromMillis: UInt64?) {
+    private func happenings(
+        of person: Person,
+        _ domain: RuleDomain?
+    ) throws -> ([Happening], fromMillis: UInt64?) {
         let seconds = worker.now().wallMillis / 1_000
         var (past, fromMillis) = try worker.view.past(of: person)
         var marks: [MarkKey: Mark] = [:]
@@ -149,13 +163,37 @@ struct HistoryRoute {
             line.proof = proof
             all.append(line)
         }
-        for at in all.indices { all[at].actor = try actor(of: all[at]) }
-        all.sort { ($0.millis, $0.dot, $0.key) < ($1.millis, $1.dot, $1.key) }
+        let exceptions = marks.filter { $0.key.reason.isException }.sorted { $0.key < $1.key }
+        for (at, one) in all.enumerated() {
+            all[at].actor = try actor(of: one)
+            all[at].domain = domain
+            for (key, mark) in exceptions
+            where one.suppression != nil && key.overridden == one.key && mark.covers(one.dot) {
+                let later: [Proof] = proofs.filter { $0.key == key && $0.millis >= one.millis }
+                all[at].exceptions.append((key.scope, later.map(\.millis).min() ?? 0))
+            }
+        }
         return (all, fromMillis)
     }
 }
 
 extension JSONWriter {
+    private mutating func exceptions(_ all: [(scope: Scope, millis: UInt64)], _ tenant: KnownTenant)
+    {
+        key("exceptions")
+        beginArray()
+        for (scope, millis) in all {
+            let words = tenant.words(of: scope)
+            beginObject()
+            field("stream", words.map { String(decoding: $0.stream, as: UTF8.self) })
+            field("topic", words.map { String(decoding: $0.topic, as: UTF8.self) })
+            key("at")
+            if millis > 0 { time(millis: millis) } else { null() }
+            endObject()
+        }
+        endArray()
+    }
+
     fileprivate mutating func happening(
         _ one: Happening,
         _ tenant: KnownTenant,
@@ -169,8 +207,13 @@ extension JSONWriter {
         field("event", one.suppression == nil ? "lifted" : "suppressed")
         field("stream", words.map { String(decoding: $0.stream, as: UTF8.self) })
         field("topic", words.map { String(decoding: $0.topic, as: UTF8.self) })
-        field("reason", one.key.reason.name ?? "newer")
+        field("reason", one.key.reason.word)
         field("id", one.dot.historyID)
+        if let domain = one.domain { field("domain", domain.text) }
+        if let wide = one.key.overridden {
+            overrides(stream: tenant.words(of: wide.scope)?.stream, wide.reason)
+        }
+        if !one.exceptions.isEmpty { exceptions(one.exceptions, tenant) }
         switch actor {
         case .key(let name)?: field("key", name)
         case .admin(let name)?: field("admin", name)

@@ -22,12 +22,23 @@ struct RecordRoutes {
         by asker: RecognisedKey,
         into answer: inout HTTPAnswer
     ) throws {
-        try call.refuseRepeated("address")
-        guard let address = call.parameter("address") else {
-            throw Refused(.badRequest, "Pass ?address=ADDRESS.")
-        }
+        let subject = try worker.subject(in: call, asker.tenant)
         let proves = asker.key.scopes.contains(.consent)
-        try show(address, asker.tenant, proves: proves, into: &answer)
+        let own = try show(subject.person, subject.rule, asker.tenant, proves: proves)
+        let rules = try subject.addressDomain.map {
+            try show($0.person, $0, asker.tenant, proves: false)
+        }
+        answer.json { json in
+            json.beginObject()
+            json.key("marks")
+            own(&json)
+            // Apart from `marks`, whose IDs a caller passes to a consent for the address.
+            if let rules {
+                json.key("domain_marks")
+                rules(&json)
+            }
+            json.endObject()
+        }
     }
 
     func suppress(
@@ -39,19 +50,27 @@ struct RecordRoutes {
         let tenant = asker.tenant
         let body = try call.json()
         try body.refuseOtherCase(of: ["address", "stream", "topic", "reason", "until", "ref"])
-        let mark = try markKey(body, tenant, reason: .unsubscribe)
+        let (mark, subject) = try markKey(body, tenant, reason: .unsubscribe)
+        if subject.rule != nil, !DomainRules.reasons.contains(mark.reason) {
+            throw Refused(.badRequest, "A domain rule's `reason` is manual, legal or unsubscribe.")
+        }
         let until = try body.optional("until").map {
             try mark.reason.end(until: $0, nowMillis: worker.now().wallMillis)
         }
         let stamp = try stamp(call, body, tenant, asker.key)
-        let named = worker.drafts(naming: [(mark, try worker.ref(body))], tenant)
-        let address = try body.required("address")
+        let ref = try worker.ref(body)
+        guard subject.rule == nil || ref.isEmpty else {
+            throw Refused(.badRequest, "A domain rule has no `ref`.")
+        }
+        let named = worker.drafts(naming: [(mark, subject.rule?.reference ?? ref)], tenant)
+        let about: AskedReceipt.Subject =
+            try subject.rule.map { .domain($0.text) } ?? .address(body.required("address"))
         let isWeak = tenant.isWeak(mark.reason, in: try scope(of: body, tenant))
         writes.send(
             named + [worker.draft(mark, .api, until: until)],
             policy: .strict,
             stamp: stamp,
-            caller: writes.caller(of: call, exchange, about: .address(address)),
+            caller: writes.caller(of: call, exchange, about: about),
             by: asker.key,
             pending: .suppression(tenant: tenant.id, mark, isWeak: isWeak)
         )
@@ -66,10 +85,13 @@ struct RecordRoutes {
     ) throws -> Disposition {
         let tenant = asker.tenant
         let body = try call.json()
-        let mark = try markKey(body, tenant, reason: nil)
+        let (mark, subject) = try markKey(body, tenant, reason: nil)
+        let asked = try scope(of: body, tenant)
+        let streamClass = tenant.streams.first { $0.id == asked.stream }?.streamClass ?? .marketing
+        let place: KnownTenant.Place = (asked, streamClass)
         guard let observed = body["observed"], !observed.isNull else {
             let ids = try standing(mark).map { worker.consentID(tenant: tenant.id, mark, $0) }
-            answer.needsObserved(ids)
+            answer.needsObserved(ids, stops: try worker.stops(of: subject, at: place, tenant))
             return .answered
         }
         let evidence = try evidence(body, of: mark, tenant)
@@ -80,12 +102,13 @@ struct RecordRoutes {
         let already: Int = dots.count { before.covers($0) }
         let stored: [UInt8] = worker.catalog.attributed(evidence, to: asker.key, isBulk: false)
         let draft = Draft.consent(mark, covers: dots, evidence: stored)
+        let stops = try worker.stops(of: subject, at: place, tenant, after: (mark, dots))
         writes.send(
             [draft],
             policy: .strict,
             stamp: try stamp(call, body, tenant, asker.key),
             caller: Caller(door: call.door, exchange: exchange),
-            pending: .consent(covered: dots.count, already: already, left: left)
+            pending: .consent(covered: dots.count, already: already, left: left, stops: stops)
         )
         return .later
     }
@@ -98,13 +121,13 @@ struct RecordRoutes {
         )
     }
 
-    /// address, stream, topic, reason -> key.
+    /// address or domain, stream, topic, reason -> key.
     private func markKey(
         _ body: JSONValue,
         _ tenant: KnownTenant,
         reason fallback: Reason?
-    ) throws -> MarkKey {
-        let address = Array(try body.required("address").utf8)
+    ) throws -> (key: MarkKey, subject: RecordSubject) {
+        let subject = try worker.subject(in: body, tenant)
         let scope = try scope(of: body, tenant)
         let word = try body.optional("reason")
         let usual = fallback.map { tenant.heard($0, in: scope) }
@@ -112,11 +135,7 @@ struct RecordRoutes {
             let known = Reason.known.compactMap(\.name).joined(separator: ", ")
             throw Refused(.badRequest, "`reason` must be one of: \(known).")
         }
-        guard let recipient = worker.recipient(address.span, tenant) else {
-            throw Refused(.badRequest, "`address` is not an e-mail address.")
-        }
-        let person = Person(tenant: tenant.id, recipient: recipient)
-        return MarkKey(person: person, scope: scope, reason: reason)
+        return (MarkKey(person: subject.person, scope: scope, reason: reason), subject)
     }
 
     /// The dots that suppress this key now.
@@ -151,36 +170,41 @@ struct RecordRoutes {
         }
     }
 
-    /// - Parameter proves: with the evidence of consents, which is for whoever may write one.
+    /// Writes the list of the records under one hash.
+    ///
+    /// `proves` adds the evidence of consents, which is for whoever may write one.
     private func show(
-        _ address: [UInt8],
+        _ person: Person,
+        _ rule: RuleDomain?,
         _ tenant: KnownTenant,
-        proves: Bool,
-        into answer: inout HTTPAnswer
-    ) throws {
-        guard let recipient = worker.recipient(address.span, tenant) else {
-            throw Refused(.badRequest, "`address` is not an e-mail address.")
-        }
+        proves: Bool
+    ) throws -> (inout JSONWriter) -> Void {
         let seconds = worker.now().wallMillis / 1_000
         var shown: [(key: MarkKey, mark: Mark?)] = []
-        let person = Person(tenant: tenant.id, recipient: recipient)
         try worker.view.forEachMark(of: person) { shown.append(($0, $1)) }
         let proofs = proves ? try worker.view.proofs(of: person) : []
         var refs: [MarkKey: [UInt8]] = [:]
-        for (key, _) in shown { refs[key] = tenant.text(of: try worker.view.ref(of: key), key) }
-        answer.json { json in
-            json.beginObject()
-            json.key("marks")
+        var active: Set<MarkKey> = []
+        for (key, mark) in shown {
+            refs[key] = tenant.text(of: try worker.view.ref(of: key), key)
+            if try worker.view.isActiveException(key, mark, atSeconds: seconds) {
+                active.insert(key)
+            }
+        }
+        return { [shown, refs, active] json in
             json.beginArray()
             for (key, mark) in shown {
                 json.beginObject()
                 self.write(key, mark, tenant, seconds, into: &json)
-                if let ref = refs[key] { json.field("ref", String(decoding: ref, as: UTF8.self)) }
+                if let ref = rule?.reference ?? refs[key] { json.reference(ref) }
+                if let wide = key.overridden {
+                    json.overrides(stream: tenant.words(of: wide.scope)?.stream, wide.reason)
+                    json.field("active", active.contains(key))
+                }
                 json.consents(of: key, in: proofs, tenant.ring)
                 json.endObject()
             }
             json.endArray()
-            json.endObject()
         }
     }
 
@@ -194,7 +218,7 @@ struct RecordRoutes {
         let words = tenant.words(of: key.scope)
         json.field("stream", words.map { String(decoding: $0.stream, as: UTF8.self) })
         json.field("topic", words.map { String(decoding: $0.topic, as: UTF8.self) })
-        json.field("reason", key.reason.name ?? "newer")
+        json.field("reason", key.reason.word)
         json.field("suppressed", mark?.isSuppressed(atSeconds: seconds) ?? true)
         json.key("since")
         if let since = mark?.since(atSeconds: seconds) {
@@ -225,7 +249,7 @@ extension Mark {
 
 extension HTTPAnswer {
     /// 409: a consent must name what it lifts; these are the ids to name.
-    mutating func needsObserved(_ ids: [[UInt8]]) {
+    mutating func needsObserved(_ ids: [[UInt8]], stops: JSONValue) {
         var bytes: [UInt8] = []
         bytes.appendJSON { json in
             json.beginObject()
@@ -237,6 +261,8 @@ extension HTTPAnswer {
             json.beginArray()
             for id in ids { json.string(id.span) }
             json.endArray()
+            json.key("stopped_by")
+            json.value(stops)
             json.endObject()
         }
         start(.conflict)

@@ -61,7 +61,8 @@ final class ReportJob: StateJob {
         try worker.view.forEachMark(of: person) { marks.append(($0, $1)) }
         var refs: [MarkKey: [UInt8]] = [:]
         for (key, _) in marks { refs[key] = tenant.text(of: try worker.view.ref(of: key), key) }
-        let history = try HistoryRoute(worker: worker).history(of: person, tenant, proves: proves)
+        let subject = try worker.subject(address: address, tenant)
+        let history = try HistoryRoute(worker: worker).history(of: subject, tenant, proves: proves)
         let isErased = try worker.view.isErased(person)
         let isFresh = worker.view.mayAllow(now)
         let witness = try Witness(worker.catalog, node: worker.config.name)

@@ -23,6 +23,7 @@ struct AskedReceipt {
     /// How its holder knows the person.
     enum Subject {
         case address(String)
+        case domain(String)
         /// The token as it came.
         case link([UInt8])
     }
@@ -74,6 +75,7 @@ extension WriteQueue {
                 json.subject(person.recipient, of: tenant)
                 switch asked.subject {
                 case .address(let text): json.field("address", text)
+                case .domain(let text): json.field("domain", text)
                 case .link(let token): json.field("link_sha256", hexText(Sha256.of(token.span)))
                 }
                 json.key("marks")
@@ -96,10 +98,12 @@ extension WriteQueue {
 
 extension [UInt8] {
     /// A page with a receipt at its end, for a person to copy.
-    func showing(receipt: String) -> [UInt8] {
+    func showing(receipt: String, _ look: PageLook?) -> [UInt8] {
         var shown: [UInt8] = []
-        shown.append("<p class=\"note\" lang=\"en\" dir=\"ltr\">Your receipt, to keep as proof: ")
-        shown.append("<code style=\"display:block;overflow-wrap:anywhere;user-select:all\">")
+        shown.append("<p class=\"note\">")
+        shown += PageTranslator(ofPage: self, look).sentence(PageSentences.receipt)
+        shown.append(" <code dir=\"ltr\" ")
+        shown.append("style=\"display:block;overflow-wrap:anywhere;user-select:all\">")
         shown += Array(receipt.utf8)
         shown.append("</code></p>")
         return inserting(shown, before: "</main>")

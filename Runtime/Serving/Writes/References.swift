@@ -84,7 +84,9 @@ extension WorkerContext {
         }
         var drafts: [Draft] = []
         while !entries.isEmpty {
-            let part = entries.prefix(Suppression.Limits.refsCount)
+            // The name of a domain can be three times as long as an external ID.
+            let isLong = entries.contains { $0.sealed.count > Suppression.Limits.refBytes + 33 }
+            let part = entries.prefix(Suppression.Limits.refsCount / (isLong ? 3 : 1))
             drafts.append(.refs(RefList(Array(part))))
             entries = entries.dropFirst(part.count)
         }

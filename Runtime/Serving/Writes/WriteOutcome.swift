@@ -16,12 +16,24 @@ enum WriteOutcome {
     /// Not acknowledged.
     case refused(Refusal)
 
-    func write(_ waiting: PendingWrite.Answer, receipt: String?, into answer: inout HTTPAnswer) {
+    func write(
+        _ waiting: PendingWrite.Answer,
+        receipt: String?,
+        look: PageLook? = nil,
+        into answer: inout HTTPAnswer
+    ) {
         switch self {
         case .durable(let durability, let text, let until):
             switch waiting {
             case .optOut(let response, _, _):
-                response.write(body: text, durability: durability, receipt: receipt, into: &answer)
+                let isShown = response.isPage
+                let body = receipt.flatMap { isShown ? text.showing(receipt: $0, look) : nil }
+                response.write(
+                    body: body ?? text,
+                    durability: durability,
+                    receipt: receipt,
+                    into: &answer
+                )
             case .suppression(_, let key, let isWeak):
                 answer.json { json in
                     json.beginObject()
@@ -43,7 +55,8 @@ enum WriteOutcome {
                     json.endObject()
                 }
             case .resp, .imported, .staged, .mailed, .undone: break  // each has its own writer
-            case .consent(let covered, let already, let left):
+            case .step: break
+            case .consent(let covered, let already, let left, let stops):
                 answer.json { json in
                     json.beginObject()
                     json.field("covered", covered)
@@ -52,12 +65,14 @@ enum WriteOutcome {
                     json.beginArray()
                     for id in left { json.string(id.span) }
                     json.endArray()
+                    json.key("stopped_by")
+                    json.value(stops)
                     json.endObject()
                 }
             }
         case .refused(let refusal):
             if case .optOut(let response, _, _) = waiting, response.isPage {
-                refusal.writePage(into: &answer)
+                answer.tryAgain(PageTranslator(ofPage: response.body, look), look)
             } else {
                 refusal.write(into: &answer)
             }
@@ -69,6 +84,7 @@ extension PendingWrite.Answer {
     /// Whether the answer has room for an undo.
     var offersUndo: Bool {
         if case .optOut(let response, _, _) = self { return response.hasUndoPlace }
+        if case .step(let keys, _) = self { return !keys.isEmpty }
         return false
     }
 }
@@ -100,38 +116,22 @@ extension Refusal {
             "REFUSED the request was refused"
         }
     }
-
-    /// What a person reads who pressed a button: never a problem document, and never a 4xx.
-    func writePage(into answer: inout HTTPAnswer) {
-        var content: [UInt8] = []
-        content.append(
-            """
-            <p role="alert">It is not certain yet that your choice is kept. Please go back and \
-            press the button again in a moment.</p>
-            """
-        )
-        let title = Array("Please try again".utf8)
-        let page = Document.answer(503, language: Array("en".utf8), title: title, content)
-        answer.start(.unavailable)
-        for header in PageHeaders.all { answer.field(header.name, header.value) }
-        answer.field("Retry-After", "2")
-        answer.send(type: page.contentType.span, page.body.span)
-    }
 }
 
 extension Response {
     /// Whether a person reads it in a browser.
-    fileprivate var isPage: Bool { contentType.holds(ignoringCase: "text/html", at: 0) }
+    var isPage: Bool { contentType.holds(ignoringCase: "text/html", at: 0) }
 
     /// Sends a function's response with the headers that every page must carry.
     func write(
         body: [UInt8],
         durability: Durability?,
         receipt: String? = nil,
+        isRetried: Bool = false,
         into answer: inout HTTPAnswer
     ) {
-        var body = body
-        answer.start(HTTPStatus.of(status))
+        answer.start(isRetried ? .unavailable : HTTPStatus.of(status))
+        if isRetried { answer.field("Retry-After", "2") }
         let hasLogo = isPage && body.offset(of: PageLook.logoStart) != nil
         for header in PageHeaders.all {
             if hasLogo, "\(header.name)" == "Content-Security-Policy" {
@@ -140,10 +140,7 @@ extension Response {
                 answer.field(header.name, header.value)
             }
         }
-        if let receipt {
-            answer.field("Quell-Receipt", receipt)
-            if isPage { body = body.showing(receipt: receipt) }
-        }
+        if let receipt { answer.field("Quell-Receipt", receipt) }
         if let durability { answer.field("Quell-Durability", durability.header) }
         answer.send(type: contentType.span, body.span)
     }

@@ -25,7 +25,10 @@ struct PendingWrite {
         /// POST /v1/consents.
         /// `left` are ids that still stand against the same key; `already` of the `covered` ones
         /// were removed before.
-        case consent(covered: Int, already: Int, left: [[UInt8]])
+        case consent(covered: Int, already: Int, left: [[UInt8]], stops: JSONValue)
+        /// One step of a change of preferences. With `undoing`, the key of each draft, the
+        /// outcome's text is an undo token.
+        case step(undoing: [MarkKey], then: (WriteOutcome) -> Void)
         /// A run of RESP `SADD`: one reply a command.
         case resp([RESPOwed])
         /// One part of an import.
@@ -126,11 +129,16 @@ final class WriteQueue {
         if case .refused(let refusal) = outcome, caller.door != .imports, caller.door != .undo {
             worker.metrics.refusals[Int(refusal.rawValue)].add()
         }
+        if case .step(_, let next) = waiting.answer { return next(outcome) }
         // If the client has disconnected, nothing is sent; the write is durable all the same.
         switch caller.door {
         case .http:
+            var look: PageLook?
+            if case .optOut(let response, let tenant, _) = waiting.answer, response.isPage {
+                look = worker.catalog.tenant(tenant)?.look
+            }
             worker.completeHTTP(caller.exchange) {
-                outcome.write(waiting.answer, receipt: receipt, into: &$0)
+                outcome.write(waiting.answer, receipt: receipt, look: look, into: &$0)
             }
         case .resp:
             _ = worker.resp?.complete(caller.exchange) { outcome.write(waiting.answer, into: &$0) }
@@ -158,15 +166,17 @@ final class WriteQueue {
         case .local: worker.metrics.localAcknowledgments.add()
         }
         switch answer {
-        case .optOut(let response, let tenant, let keys):
+        case .optOut(let response, _, let keys):
             worker.metrics.clicks.add()
             return .durable(
                 durability,
-                text: undo(response, tenant: tenant, keys: keys, dots, undoable)
+                text: undo(response, keys: keys, dots, undoable)
             )
         case .suppression(let tenant, let key, _):
             let id = dots.map { worker.consentID(tenant: tenant, key, $0.dot($0.count - 1)) } ?? []
             return .durable(durability, text: id, until: worker.end(of: key))
+        case .step(let keys, _):
+            return .durable(durability, text: undoToken(keys: keys, dots, undoable))
         case .consent, .resp, .imported, .staged, .mailed, .undone:
             return .durable(durability, text: [])
         }
@@ -176,27 +186,27 @@ final class WriteQueue {
     /// stopped this mail; without its undo where there are none.
     private func undo(
         _ response: Response,
-        tenant: TenantID,
         keys: [MarkKey],
         _ dots: DotRange?,
         _ undoable: [Int]
     ) -> [UInt8] {
         guard response.hasUndoPlace else { return response.body }
+        var filled = response
+        filled.fillUndo(undoToken(keys: keys, dots, undoable))
+        return filled.body
+    }
+
+    /// The token that takes these writes back; empty where there is nothing to take back.
+    private func undoToken(keys: [MarkKey], _ dots: DotRange?, _ undoable: [Int]) -> [UInt8] {
         let items =
             dots.map { dots in
                 undoable.map { UndoItem(key: keys[$0], dot: dots.dot($0)) }
             } ?? []
-        var filled = response
-        guard let ring = worker.catalog.tenant(tenant)?.ring, let person = items.first?.key.person
-        else {
-            filled.fillUndo([])
-            return filled.body
-        }
+        guard let person = items.first?.key.person,
+            let ring = worker.catalog.tenant(person.tenant)?.ring
+        else { return [] }
         do {
-            filled.fillUndo(
-                try ring.sealUndo(items, of: person, nowMillis: worker.now().wallMillis)
-            )
-        } catch { filled.fillUndo([]) }
-        return filled.body
+            return try ring.sealUndo(items, of: person, nowMillis: worker.now().wallMillis)
+        } catch { return [] }
     }
 }

@@ -45,6 +45,14 @@ package struct ImportRun {
                 throw Failure(.usage, "--skip-resubscribed needs a newer node; upgrade it first")
             }
         }
+        if options.choices.takesDomainRules {
+            let isAble = try doors.insist(&client, while: { true }) { open throws(ClientError) in
+                try open.takesDomainRules()
+            }
+            guard isAble else {
+                throw Failure(.usage, "--domain-rules needs a newer node; upgrade it first")
+            }
+        }
         journal = ImportJournal(
             file: options.file,
             place: place,
@@ -120,6 +128,7 @@ package struct ImportRun {
         )
         let skipsResubscribed = options.skipResubscribed
         let (stream, topic, reason) = (options.stream, options.topic, options.reason)
+        let takesDomainRules: Bool = options.choices.takesDomainRules
         let (id, undo) = (journal.id, options.undo)
         let sender = PieceSender { [doors] piece, client, isWanted throws(Failure) in
             try doors.insist(&client, while: isWanted) { open throws(ClientError) in
@@ -130,6 +139,7 @@ package struct ImportRun {
                     reason: reason,
                     id: id,
                     skipsResubscribed: skipsResubscribed,
+                    takesDomainRules: takesDomainRules,
                     undo: undo
                 )
             }

@@ -62,6 +62,14 @@ extension QuellClient {
         return try ask(request(PieceBody.addresses(), scope))["resubscribed"] != nil
     }
 
+    /// Whether the node reads `*@example.com` as a domain rule; nothing is imported.
+    ///
+    /// - Throws: the node's refusal if the tenant has not enabled domain rules.
+    public func takesDomainRules() throws(ClientError) -> Bool {
+        let scope: [(StaticString, String)] = [("stream", "*"), ("domain_rules", "true")]
+        return try ask(request(PieceBody.addresses(), scope))["domain_rules"] != nil
+    }
+
     /// Imports a piece, and returns when all of its rows are durable.
     ///
     /// Sending it again is harmless. `stream` is where to suppress, `*` for the whole tenant, nil
@@ -74,11 +82,13 @@ extension QuellClient {
         reason: String? = nil,
         id: String? = nil,
         skipsResubscribed: Bool = false,
+        takesDomainRules: Bool = false,
         undo: String? = nil
     ) throws(ClientError) -> ImportAnswer {
         // The reader has left out the erasures that its caller did not allow.
         var scope: [(StaticString, String)] = [("allow_erasure", "true")]
         if skipsResubscribed { scope.append(("skip_resubscribed", "true")) }
+        if takesDomainRules { scope.append(("domain_rules", "true")) }
         if let id { scope.append(("id", id)) }
         if let undo { scope.append(("undo", undo)) }
         if let reason { scope.append(("reason", reason)) }
@@ -131,14 +141,20 @@ extension QuellClient {
     ///
     /// - Parameters:
     ///   - allowsStale: export even if the node cannot confirm that it is up to date.
+    ///   - matchesAll: the caller matches domain hashes too; required with domain rules.
+    ///   - includesExceptions: also list the topics that recipients have taken back.
     ///   - take: gets the bytes as they come, cut anywhere.
     /// - Throws: also when the export ends early; then what came is not all.
     public func export(
         allowsStale: Bool = false,
+        matchesAll: Bool = false,
+        includesExceptions: Bool = false,
         _ take: @escaping ([UInt8]) -> Void
     ) throws(ClientError) {
-        let path: String = allowsStale ? "/v1/export?allow_stale=true" : "/v1/export"
-        let answer = try exchange(Request(.get, path), streaming: take)
+        var query: [(StaticString, String)] = allowsStale ? [("allow_stale", "true")] : []
+        if matchesAll { query.append(("match", "all")) }
+        if includesExceptions { query.append(("include", "exceptions")) }
+        let answer = try exchange(Request(.get, "/v1/export", query: query), streaming: take)
         guard answer.status == 200 else { throw refusal(answer) }
     }
 

@@ -104,6 +104,7 @@ public struct ListReader: ~Copyable {
         options.takesAll = choices.takesAll
         options.conditions = choices.conditions.compactMap { ListCondition($0) }
         options.allowsErasure = choices.allowsErasure
+        options.takesDomainRules = choices.takesDomainRules
         let survey = surveys ? ListParser.survey(descriptor, options) : nil
         options.dates = survey?.dates
         parser = ListParser(options: options)

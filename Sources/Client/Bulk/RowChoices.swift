@@ -10,6 +10,8 @@ public struct RowChoices: Sendable {
     public var conditions: [String]
     /// A reason such as `GDPR` erases the recipient's data.
     public var allowsErasure: Bool
+    /// A row `*@example.com` is a rule for the domain, not an address.
+    public var takesDomainRules = false
 
     /// Leaves to the reader what is not given.
     public init(takesAll: Bool = false, conditions: [String] = [], allowsErasure: Bool = false) {

@@ -33,6 +33,10 @@ public struct HistoryLine: Sendable {
     public let isLifted: Bool
     /// How the person agreed, as one line of JSON.
     public let evidence: String?
+    /// The domain, if this is a change of a domain rule.
+    public let domain: String?
+    /// The topics that this suppression no longer stops, and since when if that is known.
+    public let exceptions: [(stream: String?, topic: String?, millis: UInt64?)]
     /// The line as a node wrote it, with `nodes`.
     public var json: String {
         let names = JSONMember(name: "nodes", value: .array(nodes.map { .string($0) }))
@@ -64,16 +68,22 @@ public struct HistoryLine: Sendable {
         isLifted = lifted != nil || json["lifted_unseen"]?.bool == true
         evidence = json["evidence"]?.text
         members = json.members ?? []
-        name = "\(id) \(event) \(stream ?? "") \(topic ?? "") \(reason)"
+        domain = json["domain"]?.string
+        exceptions = (json["exceptions"]?.array ?? []).map { one in
+            let millis: UInt64? = one["at"]?.string.flatMap { Timestamp.parse($0) }
+            return (one["stream"]?.string, one["topic"]?.string, millis)
+        }
+        name = "\(id) \(event) \(stream ?? "") \(topic ?? "") \(reason) \(domain ?? "")"
     }
 
     /// Whether this says more than the same line of another node, which heard of a consent later or
     /// not at all.
     fileprivate func isFuller(than other: HistoryLine) -> Bool { fullness > other.fullness }
 
-    private var fullness: Int {
+    private var fullness: (Int, Int, Int) {
         let known: Int = (lifted == nil ? 0 : 4) + (stands ? 0 : 2) + (evidence == nil ? 0 : 1)
-        return known * 4 + authors.count
+        let dated: Int = exceptions.count { $0.millis != nil }
+        return (known, exceptions.count + dated, authors.count)
     }
 }
 
@@ -131,8 +141,12 @@ public struct PersonHistory: Sendable {
 
 extension QuellClient {
     /// What this node has seen happen to a person.
-    public func history(address: String) throws(ClientError) -> PersonHistory {
-        let json = try ask(Request(.get, "/v1/history", query: [("address", address)]))
+    public func history(
+        address: String,
+        isDomain: Bool = false
+    ) throws(ClientError) -> PersonHistory {
+        let query: [(StaticString, String)] = [(isDomain ? "domain" : "address", address)]
+        let json = try ask(Request(.get, "/v1/history", query: query))
         let history = PersonHistory(json)
         guard history.lines.count == json["history"]?.array?.count else {
             throw unexpected("history")

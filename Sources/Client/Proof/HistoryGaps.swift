@@ -11,6 +11,13 @@ extension PersonHistory {
             let line: String = "\(one.stream ?? "?"):\(one.topic ?? "?")\t\(gap(after: one))"
             if !said.contains(line) { said.append(line) }
         }
+        for one in lines.flatMap(\.exceptions) {
+            let time: String = one.millis.map { Timestamp.text(millis: $0) } ?? "an unknown time"
+            let line: String =
+                "\(one.stream ?? "?"):\(one.topic ?? "?")\tmay have been allowed from \(time), "
+                + "when the recipient took this topic back"
+            if !said.contains(line) { said.append(line) }
+        }
         return said
     }
 
@@ -19,7 +26,7 @@ extension PersonHistory {
         let from: String = Timestamp.text(millis: end)
         // What had not ended by then, as far as is known.
         let others: [HistoryLine] = lines.filter { !$0.isConsent && $0.freeMillis ?? .max > end }
-        let whole: [HistoryLine] = others.filter { $0.covers(one) }
+        let whole: [HistoryLine] = others.filter { $0.covers(one) && $0.exceptions.isEmpty }
         let then: [HistoryLine] = whole.filter { $0.millis <= end }
         // A list's date says nothing of when it came.
         if then.contains(where: { $0.source != "import" && ($0.stands || $0.endMillis != nil) }) {

@@ -19,6 +19,8 @@ public struct AuditFinding: Sendable {
     public let reason: String
     /// Since when, RFC 3339.
     public let since: String
+    /// The position of the message in the audit.
+    fileprivate let index: Int
 }
 
 /// What is asked of an audit.
@@ -63,6 +65,11 @@ public struct SentAudit {
     /// Of those, since when the oldest opt-out stood; a bounce is none.
     private var optedOut: [Int: UInt64] = [:]
 
+    /// Messages on a topic that their recipient took back at some time; only history can judge.
+    private var excepted: Set<Int> = []
+    /// The entries whose marks alone led to a finding, by message.
+    private var settled: [Int: [Int]] = [:]
+
     /// Begins with nothing.
     public init(_ rules: AuditRules) { self.rules = rules }
 
@@ -104,13 +111,14 @@ public struct SentAudit {
         var isNamed = [Bool](repeating: false, count: messages.count)
         for start in stride(from: 0, to: asked.count, by: ClientLimits.batchAddressesCount) {
             let some = asked[start...].prefix(ClientLimits.batchAddressesCount)
-            let people = try client.people(some.map { messages[$0.message].addresses[$0.address] })
-            for (place, person) in zip(some, people) {
-                guard let person = person.flatMap(recipient) else { continue }
-                isNamed[place.message] = true
-                entries.append(
-                    Entry(person: person, message: place.message, address: place.address)
-                )
+            let people = try client.hashes(some.map { messages[$0.message].addresses[$0.address] })
+            for (place, hashes) in zip(some, people) {
+                for person in hashes.compactMap(recipient) {
+                    isNamed[place.message] = true
+                    entries.append(
+                        Entry(person: person, message: place.message, address: place.address)
+                    )
+                }
             }
         }
         for nth in messages.indices where !isNamed[nth] {
@@ -164,16 +172,32 @@ public struct SentAudit {
             let message = messages[nth]
             let (stream, topic) = (json["stream"]?.string, json["topic"]?.string)
             guard concerns(stream, topic, reason, message) else { continue }
+            if reason == "exception" {
+                retract(nth)
+                open.insert(entry)
+                continue
+            }
             let since = json["since"]?.string
             if json["suppressed"]?.bool == true, let since, let start = Timestamp.parse(since),
-                start + rules.graceMillis < message.millis.lowerBound
+                start + rules.graceMillis < message.millis.lowerBound, !excepted.contains(nth)
             {
                 note(nth, reason, since, millis: start)
+                settled[nth, default: []].append(entry)
                 if rules.measuresDelays { open.insert(entry) }
             } else {
                 open.insert(entry)
             }
         }
+    }
+
+    /// Leaves a message to history, whatever the marks so far have said about it.
+    private mutating func retract(_ nth: Int) {
+        excepted.insert(nth)
+        open.formUnion(settled.removeValue(forKey: nth) ?? [])
+        optedOut[nth] = nil
+        guard found.remove(nth) != nil else { return }
+        // Rows come in order of recipient, so the finding is among the last.
+        if let at = findings.lastIndex(where: { $0.index == nth }) { findings.remove(at: at) }
     }
 
     /// People whose marks do not tell, with their messages.
@@ -197,11 +221,15 @@ public struct SentAudit {
             if history.isErased(atMillis: earliest) { doubts[nth] = "its person was erased" }
             for line in history.lines where !line.isConsent {
                 let start = line.millis + rules.graceMillis
-                let end = line.endMillis ?? .max
+                let exception = line.exceptions.first {
+                    $0.stream == message.stream ?? rules.stream
+                        && $0.topic == message.topic ?? rules.topic
+                }
+                let end = min(line.endMillis ?? .max, exception?.millis ?? .max)
                 guard concerns(line.stream, line.topic, line.reason, message), start < latest,
                     end > earliest, end > start
                 else { continue }
-                if end == .max, !line.stands {
+                if end == .max && !line.stands || exception.map({ $0.millis == nil }) == true {
                     doubts[nth] = "nobody knows when an opt-out was lifted"
                 } else if start < earliest, end > latest {
                     note(nth, line.reason, line.at ?? "an unknown time", millis: line.millis)
@@ -235,7 +263,9 @@ public struct SentAudit {
         }
         // Two marks of one person may both forbid it.
         guard found.insert(nth).inserted else { return }
-        findings.append(AuditFinding(message: messages[nth], reason: reason, since: since))
+        findings.append(
+            AuditFinding(message: messages[nth], reason: reason, since: since, index: nth)
+        )
     }
 
     /// Whether a mark stops mail like this message, as a check would answer: a message without a
@@ -279,12 +309,19 @@ extension QuellClient {
     ///
     /// It takes 1 to `ClientLimits.batchAddressesCount` of them.
     public func people(_ addresses: [String]) throws(ClientError) -> [String?] {
+        try hashes(addresses).map(\.first)
+    }
+
+    /// Every hash that a record about each address may have: its own, then its domain's.
+    public func hashes(_ addresses: [String]) throws(ClientError) -> [[String]] {
         let json = try ask(
             Request(post: "/v1/people") { $0.strings("addresses", addresses[...]) }
         )
         guard let people = json["people"]?.array, people.count == addresses.count else {
             throw unexpected("person for each address")
         }
-        return people.map(\.string)
+        let also: [JSONValue] = json["also"]?.array ?? people.map { _ in .null }
+        guard also.count == people.count else { throw unexpected("hashes for each address") }
+        return zip(people, also).map { ([$0] + ($1.array ?? [])).compactMap(\.string) }
     }
 }

@@ -43,7 +43,9 @@ public struct Statement: Sendable {
     public var lines: [String] {
         switch kind {
         case "receipt":
-            let whom = json["address"]?.string ?? "the link with SHA-256 \(word("link_sha256"))"
+            let rule: String? = json["domain"]?.string.map { "the domain \($0)" }
+            let whom =
+                json["address"]?.string ?? rule ?? "the link with SHA-256 \(word("link_sha256"))"
             let nodes = names("durable_on").joined(separator: ", ")
             let place = nodes.isEmpty ? "nodes that a cache node cannot name" : nodes
             return ["receipt for \(whom), person \(subject)"] + marks.map(Statement.line)

@@ -36,7 +36,12 @@ struct PersonMarks: Equatable, Sendable {
         var judgement = Judgement(query, nowSeconds: now)
         for (key, mark) in marks { judgement.consider(key, mark) }
         for key in damaged { judgement.consider(key, nil) }
-        return judgement.denial
+        guard let denial = judgement.denial else { return nil }
+        guard marks.contains(where: { $0.key.reason.isException }) else { return denial }
+        let all: [KeyedMark] =
+            marks.map { KeyedMark(key: $0.key, mark: $0.mark) }
+            + damaged.map { KeyedMark(key: $0, mark: nil) }
+        return RecipientRecords(all, of: query.person, nowSeconds: now).denial(query)
     }
 }
 

@@ -56,8 +56,9 @@ extension Core {
 
     /// A consent may only name what this node holds; the rest are covered by nobody's guess.
     private func isObserved(_ draft: Draft) -> Bool {
-        guard case .consent(_, let dots, _) = draft else { return true }
-        return !dots.isEmpty && dots.allSatisfy(gate.held.contains)
+        guard case .consent(let key, let dots, _) = draft else { return true }
+        if dots.isEmpty { return key.reason == .consent || bugs.has(.firstConsentInTopicRecord) }
+        return dots.allSatisfy(gate.held.contains)
     }
 
     mutating func mint(
@@ -137,7 +138,8 @@ extension Core {
                 let all = covers.map { Dot(origin: $0.origin, sequence: .max) }
                 return .consent(key, covers: all, evidence: evidence)
             }
-            return .consent(key, covers: covers, evidence: evidence)
+            // A first consent covers its own ID, so that its record is not empty.
+            return .consent(key, covers: covers.isEmpty ? [dot] : covers, evidence: evidence)
         case .register(let register): return .register(register)
         case .refs(let refs): return .refs(refs)
         }

@@ -11,7 +11,14 @@ public enum ListAddress {
 
     /// What to tell somebody who suppresses an address that looks like a pattern.
     public static let wildcardWarning: String =
-        "an address such as `*@example.com` is one literal mailbox and blocks no domain"
+        "an address such as `*@example.com` is one literal mailbox and blocks no domain; for that, "
+        + "use `quell suppress --domain` or `quell import --domain-rules`"
+
+    /// The domain of `*@example.com` or `%@example.com`; nil for any other address.
+    public static func domain(ofPattern address: [UInt8]) -> [UInt8]? {
+        let isPattern: Bool = address.starts(with: "*@".utf8) || address.starts(with: "%@".utf8)
+        return isPattern ? Array(address.dropFirst(2)) : nil
+    }
 
     /// Whether an address looks like a pattern for a domain: `*@example.com`, `%@example.com`.
     public static func isWildcard(_ address: [UInt8]) -> Bool {

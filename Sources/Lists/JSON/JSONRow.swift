@@ -122,6 +122,12 @@ struct JSONRow: Sendable {
         {
             picks[.address] = Pick(text: strangers[0], rank: 0)
         }
+        // An exported domain rule names its domain, which travels on as the row's reference.
+        if picks[.digest] != nil, picks[.key] != nil,
+            let domain = members.first(where: { $0.name == "domain" })?.value.string
+        {
+            picks[.ref] = Pick(text: "@" + domain, rank: 0)
+        }
         cells.hasOptOutDate = picks[.createdAt].map { $0.rank % 10 == 0 } ?? false
         for (role, pick) in picks { cells.set(role, pick.text.utf8.span) }
         // In another object there may be another person: `"owner":{"email":...}`.

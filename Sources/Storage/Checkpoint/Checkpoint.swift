@@ -272,8 +272,8 @@ struct Checkpoint {
                 }
                 continue
             }
-            if let asks = passage.asks {
-                toggles.prints.append(Fingerprint.print(key, at: key.scope, asks: asks))
+            if let asks = passage.asks, let print = Fingerprint.print(of: key, asks: asks) {
+                toggles.prints.append(print)
             }
             if key.reason == .erasure {
                 try transaction.erase(key.person, (passage.before, passage.after), tables)

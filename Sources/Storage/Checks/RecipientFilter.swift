@@ -259,9 +259,8 @@ public final class RecipientFilter: Sendable {
             insert(change.markKey(0), asks: asks)
             return
         }
-        let prints = (0..<change.markCount).map { n in
-            let key = change.markKey(n)
-            return Fingerprint.print(key, at: key.scope, asks: asks)
+        let prints = (0..<change.markCount).compactMap { n in
+            Fingerprint.print(of: change.markKey(n), asks: asks)
         }
         insert(prints.span)
     }
@@ -271,8 +270,9 @@ public final class RecipientFilter: Sendable {
     /// - Parameter asks: the mark alone does not deny for ever; see `Change.asksMarks`.
     @discardableResult
     public func insert(_ key: MarkKey, asks: Bool) -> Inserted {
+        guard let print = Fingerprint.print(of: key, asks: asks) else { return .asks }
         var freshCount = 0
-        let inserted = insert(Fingerprint.print(key, at: key.scope, asks: asks), &freshCount)
+        let inserted = insert(print, &freshCount)
         if freshCount > 0 { taken.add(freshCount, ordering: .relaxed) }
         return inserted
     }
@@ -398,6 +398,14 @@ enum Fingerprint {
     @inline(__always)
     static func print(_ key: MarkKey, at scope: Scope, asks: Bool) -> Print {
         place(key.person.recipient) << 32 | UInt64(of(key, at: scope) | (asks ? askBit : 0))
+    }
+
+    /// What a stored record puts into the filter; nil for a first consent.
+    @inline(__always)
+    static func print(of key: MarkKey, asks: Bool) -> Print? {
+        // A record that suppresses for good has its own entry, whatever its reason byte is.
+        guard let listed: MarkKey = asks ? key.filterKey : key else { return nil }
+        return print(listed, at: listed.scope, asks: asks)
     }
 
     /// The three fingerprints that concern a message.

@@ -153,7 +153,7 @@ struct MarkScan {
             let key = try MarkKey(decoding: encoded)
             // A value that cannot be read asks: the look-up finds the damage and denies.
             let asks = !Mark.deniesForEver(encoded: value.extracting(0..<count))
-            prints.append(Fingerprint.print(key, at: key.scope, asks: asks))
+            if let print = Fingerprint.print(of: key, asks: asks) { prints.append(print) }
         } catch {
             strangeCount += 1
         }

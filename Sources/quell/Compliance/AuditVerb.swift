@@ -131,7 +131,7 @@ struct Audit: ParsableCommand {
             var line: [UInt8] = []
             var fault: ClientError?
             defer { if let warning = client.exportWarning { note("quell: warning: \(warning)") } }
-            try client.export { bytes in
+            try client.export(matchesAll: true, includesExceptions: true) { bytes in
                 guard fault == nil else { return }
                 var start = 0
                 while let end = bytes[start...].firstIndex(of: 0x0a) {

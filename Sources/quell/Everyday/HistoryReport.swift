@@ -18,7 +18,7 @@ struct HistoryReport {
     func write(_ addresses: [GivenAddress]) throws {
         let nodes = try EveryNode(doors)
         for address in addresses {
-            let history = try nodes.history(of: address.text)
+            let history = try nodes.history(of: address.text, isDomain: address.isDomain)
             if isJSON {
                 print(
                     JSONText.object([
@@ -59,10 +59,14 @@ struct HistoryReport {
         let time = line.at ?? "at an unknown time"
         let nodes = "on " + line.nodes.joined(separator: ",")
         // A last column, so that the others keep their places.
-        let authors = line.authors.isEmpty ? "" : "\t" + line.authors.joined(separator: ", ")
+        let notes: [String] =
+            line.authors + (line.domain.map { ["domain \($0)"] } ?? [])
+            + line.exceptions.map { "except \($0.stream ?? "?"):\($0.topic ?? "?")" }
+        let authors = notes.isEmpty ? "" : "\t" + notes.joined(separator: ", ")
         if line.isConsent {
             let evidence = line.evidence ?? ""
-            return "\(time)\tlifted\t\(place)\t\(line.reason)\t\(evidence)\t\(nodes)" + authors
+            let event: String = line.reason == "consent" ? "agreed" : "lifted"
+            return "\(time)\t\(event)\t\(place)\t\(line.reason)\t\(evidence)\t\(nodes)" + authors
         }
         let end =
             if line.stands {
@@ -94,10 +98,10 @@ final class EveryNode {
     }
 
     /// What those who answer know together.
-    func history(of address: String) throws(Failure) -> PersonHistory {
+    func history(of address: String, isDomain: Bool = false) throws(Failure) -> PersonHistory {
         var history = PersonHistory()
         try each { client throws(ClientError) in
-            history.join(try client.history(address: address))
+            history.join(try client.history(address: address, isDomain: isDomain))
         }
         return history
     }

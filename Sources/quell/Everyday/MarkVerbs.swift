@@ -17,7 +17,7 @@ struct Suppress: ParsableCommand {
             """
     )
 
-    @OptionGroup var given: AddressArgument
+    @OptionGroup var given: SubjectArgument
     @OptionGroup var scope: ScopeOptions
     @Option(
         name: .long,
@@ -67,6 +67,7 @@ struct Suppress: ParsableCommand {
                 done = try doors.call { client throws(ClientError) in
                     try client.suppress(
                         address: address.text,
+                        isDomain: address.isDomain,
                         stream: scope.stream,
                         topic: scope.topic,
                         reason: reason,
@@ -84,7 +85,8 @@ struct Suppress: ParsableCommand {
                 continue
             }
             isOneStored = true
-            if let why = RowChoices.wildcardWarning(for: address.text), notes.insert(why).inserted
+            if !address.isDomain, let why = RowChoices.wildcardWarning(for: address.text),
+                notes.insert(why).inserted
             {
                 note("warning: \(why)")
             }
@@ -133,7 +135,7 @@ struct Show: ParsableCommand {
             """
     )
 
-    @OptionGroup var given: AddressArgument
+    @OptionGroup var given: SubjectArgument
     @Flag(name: .long, help: "Show all changes in chronological order, merged from all nodes.")
     var history = false
     @OptionGroup var target: Target
@@ -146,7 +148,7 @@ struct Show: ParsableCommand {
         if history { return try HistoryReport(doors, isJSON: json).write(addresses) }
         for address in addresses {
             let listing = try doors.call { client throws(ClientError) in
-                try client.show(address: address.text)
+                try client.show(address: address.text, isDomain: address.isDomain)
             }
             if json {
                 print(listing.json)
@@ -163,12 +165,14 @@ struct Show: ParsableCommand {
 
     private func write(_ marks: [ShownMark]) {
         for mark in marks {
-            let state = mark.isSuppressed ? "suppressed" : mark.until == nil ? "lifted" : "ended"
+            let past: String = mark.until == nil ? "lifted" : "ended"
+            let isConsent: Bool = ["exception", "consent"].contains(mark.reason)
+            let state: String = mark.isSuppressed ? "suppressed" : isConsent ? "recorded" : past
             let place = "\(mark.stream ?? "?"):\(mark.topic ?? "?")"
             let since = mark.since.map { " since \($0)" } ?? ""
             let until = mark.until.map { mark.isSuppressed ? " until \($0)" : " \($0)" } ?? ""
             let source = mark.source.map { " by \($0)" } ?? ""
-            let ref = mark.ref.map { ", \($0)" } ?? ""
+            let ref = (mark.domain.map { "domain \($0)" } ?? mark.ref).map { ", \($0)" } ?? ""
             print("\(place)\t\(mark.reason)\t\(state)\(since)\(until)\(source)\(ref)")
             for id in mark.ids { print("\tid \(id)") }
             for consent in mark.consents {
@@ -185,8 +189,8 @@ struct Consent: ParsableCommand {
         discussion: """
             Run the command first without --observed. It changes nothing, prints the IDs of the \
             matching suppressions and exits with code 1. Then run it again with --observed for \
-            each suppression that the recipient agreed to remove. The exit code is also 1 if a \
-            matching suppression remains because you did not name it.
+            each suppression that the recipient agreed to remove. The exit code is also 1 if \
+            any suppression still stops mail of this stream and topic; the command lists them.
 
             EXAMPLE
               quell consent ada@example.com --stream marketing --topic news --method phone
@@ -195,7 +199,7 @@ struct Consent: ParsableCommand {
             """
     )
 
-    @OptionGroup var given: AddressArgument
+    @OptionGroup var given: SubjectArgument
     @OptionGroup var scope: ScopeOptions
     @Option(name: .long, help: "Reason of the suppression to remove.")
     var reason = "unsubscribe"
@@ -226,6 +230,7 @@ struct Consent: ParsableCommand {
         let outcome = try doors.call { client throws(ClientError) in
             try client.consent(
                 address: address.text,
+                isDomain: address.isDomain,
                 stream: scope.stream,
                 topic: scope.topic,
                 reason: reason,
@@ -246,7 +251,12 @@ struct Consent: ParsableCommand {
                 print("\(address.name) still stands in \(place); these were not named:")
                 for id in left { print("  --observed \(id)") }
             }
-            if !left.isEmpty { finish(.no) }
+            let stops: [RemainingStop] = RemainingStop.all(in: text)
+            if !json, left.isEmpty, !stops.isEmpty {
+                print("mail is still stopped; what stands is lifted with")
+                for one in stops { write(one.stream, one.topic, one.reason, domain: one.domain) }
+            }
+            if !left.isEmpty || !stops.isEmpty { finish(.no) }
         case .idsNeeded(let ids):
             if json {
                 let quoted = ids.map { "\"\($0)\"" }
@@ -270,7 +280,8 @@ extension Consent {
         let marks: [ShownMark]
         do throws(Failure) {
             marks = try doors.call { client throws(ClientError) in
-                try client.show(address: address.text).rows.filter(\.isSuppressed)
+                try client.show(address: address.text, isDomain: address.isDomain)
+                    .rows.filter(\.isSuppressed)
             }
         } catch {
             // A key that may lift need not be one that may see all.
@@ -280,9 +291,13 @@ extension Consent {
         if marks.isEmpty { return print("nothing else does; there is nothing to lift") }
         print("what stands is lifted with")
         for mark in marks {
-            let (stream, topic) = (mark.stream ?? "?", mark.topic ?? "?")
-            print("  --stream '\(stream)' --topic '\(topic)' --reason \(mark.reason)")
+            write(mark.stream ?? "?", mark.topic ?? "?", mark.reason, domain: mark.domain)
         }
+    }
+
+    private func write(_ stream: String, _ topic: String, _ reason: String, domain: String?) {
+        let rule: String = domain.map { " --domain \($0)" } ?? ""
+        print("  --stream '\(stream)' --topic '\(topic)' --reason \(reason)\(rule)")
     }
 }
 

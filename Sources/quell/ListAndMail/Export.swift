@@ -27,6 +27,20 @@ struct Export: ParsableCommand {
     var json = false
     @Flag(name: .long, help: "Export with a warning if the node may lack recent opt-outs.")
     var allowStale: Bool = false
+    @Option(
+        name: .long,
+        help: "Pass `all` to confirm that you match domain hashes too; required with domain rules."
+    )
+    var match: String?
+    @Option(name: .long, help: "Pass `exceptions` to list topics that recipients took back.")
+    var include: String?
+
+    func validate() throws {
+        guard match ?? "all" == "all" else { throw ValidationError("--match must be `all`.") }
+        guard include ?? "exceptions" == "exceptions" else {
+            throw ValidationError("--include must be `exceptions`.")
+        }
+    }
 
     func run() throws {
         let output = FileHandle.standardOutput
@@ -44,7 +58,11 @@ struct Export: ParsableCommand {
                 join.restart()
                 // Also for a node that fails half-way, because its rows are in the output.
                 defer { warning = warning ?? client.exportWarning }
-                try client.export(allowsStale: allowStale) { bytes in
+                try client.export(
+                    allowsStale: allowStale,
+                    matchesAll: match != nil,
+                    includesExceptions: include != nil
+                ) { bytes in
                     let rows = join.take(bytes)
                     if rows.isEmpty { return }
                     hasBegun = true

@@ -62,6 +62,8 @@ struct Import: ParsableCommand {
     var allowErasure = false
     @Flag(name: .long, help: "Skip rows whose date is earlier than the recipient's consent.")
     var skipResubscribed = false
+    @Flag(name: .long, help: "Store rows such as *@example.com as domain rules.")
+    var domainRules: Bool = false
     @Flag(
         name: .long,
         help: "Show how the list would be read, without importing it; needs no cluster."
@@ -103,6 +105,7 @@ struct Import: ParsableCommand {
     var choices: RowChoices {
         var choices = rows.choices
         choices.allowsErasure = allowErasure || reason == "erasure"
+        choices.takesDomainRules = domainRules
         return choices
     }
 

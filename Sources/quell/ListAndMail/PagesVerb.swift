@@ -5,7 +5,7 @@ import Client
 import CommandSupport
 import Foundation
 import Node
-import NodeCatalog
+import Serving
 
 struct PagesVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -35,6 +35,8 @@ struct PagesVerb: ParsableCommand {
         help: "Support contact for recipients: an email address or an https:// URL."
     )
     var contact: String?
+    @Option(name: .long, help: "https:// URL where a recipient can subscribe again.")
+    var signupUrl: String?
     @Option(
         name: .long,
         help: "JSON file that maps the English sentences to your own text, per language."
@@ -54,6 +56,7 @@ struct PagesVerb: ParsableCommand {
         if let name { texts.append(("name", name)) }
         if let color { texts.append(("color", color)) }
         if let contact { texts.append(("contact", contact)) }
+        if let signupUrl { texts.append(("signup_url", signupUrl)) }
         if let logo { texts.append(("logo", logo.isEmpty ? "" : try PagesVerb.url(of: logo))) }
         var phrases: [UInt8]?
         if words == "" {
@@ -84,7 +87,14 @@ struct PagesVerb: ParsableCommand {
         } catch { return [] }
         let known: [String] = pageSentences
         return Set(words.values.flatMap(\.keys)).sorted().filter { key in
-            !known.contains { ". \($0) ".contains(". \(key) ") || ". \($0)".contains(". \(key).") }
+            !known.contains { sentence in
+                // An earlier release split sentences at a placeholder; such parts still apply.
+                let parts = sentence.split { "{}".contains($0) }
+                    .map { $0.trimmingCharacters(in: .whitespaces) }
+                return ([sentence] + parts).contains {
+                    ". \($0) ".contains(". \(key) ") || ". \($0)".contains(". \(key).")
+                }
+            }
         }
     }
 

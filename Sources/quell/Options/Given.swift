@@ -19,6 +19,33 @@ struct GivenAddress {
     let text: String
     /// The text where it stood on the command line, else its line.
     let name: String
+    /// The text is a domain, given with --domain.
+    var isDomain: Bool = false
+}
+
+/// The addresses of a verb about records, or a domain.
+struct SubjectArgument: ParsableArguments {
+    @Argument(help: "Recipient address; - reads addresses from standard input, one per line.")
+    var address: String?
+    @Option(name: .long, help: Given.fileHelp) var file: String?
+    @Option(name: .long, help: "Domain of a domain rule, instead of an address.")
+    var domain: String?
+
+    private var words: [String] { address.map { [$0] } ?? [] }
+
+    func validate() throws {
+        guard domain != nil else { return try Given.validate(words, file: file) }
+        guard address == nil, file == nil else {
+            throw ValidationError("Pass an address or --domain DOMAIN, not both.")
+        }
+    }
+
+    func all() throws(Failure) -> [GivenAddress] {
+        guard let domain else { return try Given.addresses(words, file: file) }
+        return [GivenAddress(text: domain, name: "the domain \(domain)", isDomain: true)]
+    }
+
+    func one() throws(Failure) -> GivenAddress { try Given.only(all()) }
 }
 
 /// The address of a verb about one person, or a file of them.
@@ -33,16 +60,17 @@ struct AddressArgument: ParsableArguments {
 
     func all() throws(Failure) -> [GivenAddress] { try Given.addresses(words, file: file) }
 
-    func one() throws(Failure) -> GivenAddress {
-        let found = try all()
+    func one() throws(Failure) -> GivenAddress { try Given.only(all()) }
+}
+
+enum Given {
+    static func only(_ found: [GivenAddress]) throws(Failure) -> GivenAddress {
         guard found.count == 1 else {
             throw Failure(.usage, "this command takes one address, not \(found.count)")
         }
         return found[0]
     }
-}
 
-enum Given {
     static let fileHelp: ArgumentHelp = "Read addresses from this file, one per line."
 
     /// Addresses come from one place.

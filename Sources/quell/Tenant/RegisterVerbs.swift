@@ -48,7 +48,7 @@ struct TenantVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "tenant",
         abstract: "Add, list or delete tenants.",
-        subcommands: [Add.self, List.self, Remove.self]
+        subcommands: [Add.self, List.self, Remove.self, DomainRulesVerb.self]
     )
 
     struct Add: ParsableCommand {
@@ -113,7 +113,7 @@ struct StreamVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "stream",
         abstract: "Add, list or delete streams (kinds of mail, such as marketing).",
-        subcommands: [Add.self, List.self, Remove.self]
+        subcommands: [Add.self, List.self, SetStream.self, Remove.self]
     )
 
     struct Add: ParsableCommand {

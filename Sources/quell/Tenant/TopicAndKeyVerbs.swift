@@ -8,7 +8,7 @@ struct TopicVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "topic",
         abstract: "Add, list or delete the topics of a stream.",
-        subcommands: [Add.self, List.self, Remove.self]
+        subcommands: [Add.self, List.self, SetTopic.self, Remove.self]
     )
 
     struct Add: ParsableCommand {

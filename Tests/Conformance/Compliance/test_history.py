@@ -125,4 +125,5 @@ def test_a_repeated_consent_lifts_nothing(three):
               f"--observed={id}", "--cluster", three.file) for _ in range(2))
     assert first.stdout.startswith("lifted 1 "), first
     assert again.returncode == 0 and again.stdout.startswith("nothing to lift"), again
-    assert api.consent(reader, [id]).json() == {"covered": 1, "already": 1, "left": []}
+    assert api.consent(reader, [id]).json() == {
+        "covered": 1, "already": 1, "left": [], "stopped_by": []}

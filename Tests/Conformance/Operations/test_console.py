@@ -155,7 +155,7 @@ def test_admin_port_answers_as_the_public_one(three):
     unproved = {**named, "evidence": {}}
     problem(ask(node, headers, "/v1/consents", "POST", unproved, tenant="demo"), 400)
     lifted = ask(node, headers, "/v1/consents", "POST", named, tenant="demo")
-    assert lifted.json() == {"covered": 1, "left": []}
+    assert lifted.json() == {"covered": 1, "left": [], "stopped_by": []}
     eventually(lambda: api.decision(reader) == "allow", "lifted")
     problem(ask(node, headers, "/v1/check", address=reader, **place), 400)
     problem(ask(node, headers, "/v1/check", tenant="nobody", address=reader, **place), 404)

@@ -73,7 +73,7 @@ def test_right_to_left(acme, tmp_path):
 
     def page(languages):
         return call(acme.node.http, "GET", path, headers={"Accept-Language": languages}).text
-    hebrew = page("fr, he-IL;q=0.9, en;q=0.8")
+    hebrew = page("sv, he-IL;q=0.9, en;q=0.8")
     assert '<html lang="he" dir="rtl">' in hebrew and "script" not in Page(hebrew).tags
     assert HEBREW["Unsubscribe from"] + " news" in hebrew and "Unsubscribe" not in hebrew
     assert Page(page("en, he")).language == Page(page("")).language == "en"
@@ -95,7 +95,7 @@ def test_right_to_left(acme, tmp_path):
 
 
 @pytest.mark.parametrize("pages", [
-    {"color": "#ffff00"}, {"color": "red;}"}, {"contact": "javascript:alert(1)"},
+    {"signup_url": "javascript:x"}, {"color": "red;}"}, {"contact": "javascript:alert(1)"},
     {"contact": 'https://a.example/"onclick="x'}, {"logo": "data:image/svg+xml;base64,PHN2Zz4="},
     {"logo": 'data:image/png;base64,iVBORw0KGg"x'}, {"name": "a\nb"}, {"name": ""},
     {"words": {'x"': {}}}, {"words": {"de": {"Undo": 1}}}, {"colour": "#000000"}, []])
@@ -115,7 +115,7 @@ def test_what_would_not_show(fresh, tmp_path):
     words["en"] |= {"Unsubscibe": "x", "Nothing has changed.": "y"}
     (tmp_path / "words.json").write_text(json.dumps(words))
     done = quell("pages", "--words", tmp_path / "words.json", *flags)
-    assert done.returncode == 0 and "Unsubscribe from" in words["en"]
+    assert done.returncode == 0 and "Unsubscribe from {list}" in words["en"]
     assert len(done.stderr.splitlines()) == 1 and '"Unsubscibe" is on no' in done.stderr
 
 

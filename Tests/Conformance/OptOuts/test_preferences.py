@@ -33,7 +33,7 @@ def preferences(node, token, body=None, method=None, language="en"):
 
 def box(page, name):
     """The value of the box with this label."""
-    before = page.text.partition(f"<bdi>{name}</bdi></label>")[0]
+    before = page.text.partition(f"<span><bdi>{name}</bdi>")[0]
     return before.rpartition('value="')[2][:8]
 
 
@@ -160,7 +160,7 @@ def test_nothing_ticked_changes_nothing(api, node):
     reader = address()
     answer = preferences(node, api.token(reader), "choice=topics")
     assert answer.header("quell-durability") is None
-    assert '<p role="alert">No topic was ticked, so nothing has changed.</p>' in answer.text
+    assert 'role="alert">Nothing has changed.</p>' in answer.text
     assert api.marks(reader) == []
 
 

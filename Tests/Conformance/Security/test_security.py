@@ -217,6 +217,10 @@ def test_another_tenants_key(tenants):
         "consent-post": ("", {**place, **consent}, 404),
         "undo-post": ("", {"reason": "hard_bounce", "domain": "*", "from": "2020-01-01",
                            "to": "2099-01-01", "apply": True}, 200),
+        "preferences-get": (f"?stream=marketing&address={reader}", None, 404),
+        "setPreferences-put": (
+            "", {"stream": "marketing", "address": reader, "topics": {"news": False}}, 404),
+        "manageLink-post": ("", {"stream": "marketing", "address": reader}, 404),
         "links-post": ("", {**place, "addresses": [reader]}, 404),
         "imports-post": ("?stream=marketing", [reader], 404), "export-get": ("", None, 200),
         "importOrder-post": ("", [reader], 415),

@@ -10,6 +10,8 @@ enum FuzzForm {
     }
 
     static func finding(_ bytes: [UInt8]) -> String? {
+        // A function reads the page state beside a form; any bytes must decode without a trap.
+        _ = PageState(decoding: bytes)
         let pairs = reference(bytes)
         let form = urlencoded(bytes)
         if (form == nil) != (pairs == nil) { return "only one of two readers takes it" }

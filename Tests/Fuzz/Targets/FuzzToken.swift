@@ -58,6 +58,15 @@ enum FuzzToken {
         )
         let sequence = number(bytes, 3) % Suppression.Limits.sequencesEnd
         let dot = Dot(origin: origin, sequence: sequence)
+        let seen = [UndoItem(key: key, dot: dot)]
+        let manage = ManageClaims(
+            person: claims.person,
+            stream: scope.stream,
+            expiresMillis: now,
+            issuer: 1,
+            ref: Array(bytes.prefix(3)),
+            seen: seen
+        )
         let texts = [
             try rings[0].mint(claims), try rings[0].sealConsent(dot, of: key),
             try rings[0].sealUndo(
@@ -65,6 +74,8 @@ enum FuzzToken {
                 of: claims.person,
                 nowMillis: now
             ),
+            try rings[0].sealVersion(seen, of: claims.person, in: scope.stream),
+            try rings[0].sealManageLink(manage),
         ]
         guard link(texts[0], rings[0]) == claims, consent(texts[1], key) == dot,
             undo(texts[2], claims.person)?.count == 1
@@ -72,10 +83,18 @@ enum FuzzToken {
         if link(texts[0], rings[1]) != nil { return "another secret opens a link" }
         let other = Person(tenant: tenant, recipient: Recipient(high: 1, low: 2))
         if claims.person != other, undo(texts[2], other) != nil { return "another person's undo" }
-        for text in texts {
+        let sealed: [UInt8] = texts[4]
+        guard try rings[0].openManageLink(sealed.span).seen.map(\.dot) == [dot] else {
+            return "a manage link does not open as it was"
+        }
+        for (at, text) in texts.enumerated() {
+            let opens: [Bool] = [isVersion(text, manage), isManageLink(text)]
+            if opens != [at == 3, at == 4] { return "a token opens as another kind" }
             let changed = change(text, by: bytes[25...])
             if changed == text { continue }
             if link(changed, rings[0]) != nil { return "a changed link opens" }
+            if isVersion(changed, manage) { return "a changed version opens" }
+            if isManageLink(changed) { return "a changed manage link opens" }
             if consent(changed, key) != nil { return "a changed consent id opens" }
             if undo(changed, claims.person) != nil { return "a changed undo token opens" }
         }
@@ -111,6 +130,14 @@ enum FuzzToken {
 
     private static func link(_ text: [UInt8], _ ring: TokenKeyRing) -> LinkClaims? {
         do { return try ring.open(text.span) } catch { return nil }
+    }
+
+    private static func isVersion(_ text: [UInt8], _ claims: ManageClaims) -> Bool {
+        (try? rings[0].openVersion(text.span, of: claims.person, in: claims.stream)) != nil
+    }
+
+    private static func isManageLink(_ text: [UInt8]) -> Bool {
+        (try? rings[0].openManageLink(text.span)) != nil
     }
 
     private static func consent(_ text: [UInt8], _ key: MarkKey) -> Dot? {

@@ -1,0 +1,136 @@
+// The OpenAPI description of preferences, manage links, labels and domain rules.
+
+import Servers
+import Wire
+
+extension Operation {
+    static let preferences = Operation(
+        "Get a recipient's state for every topic of a stream.",
+        query: [
+            Parameter("address", .address, "The recipient.", isRequired: true),
+            Parameter("stream", .name, "The stream.", isRequired: true),
+        ],
+        answer: .preferences,
+        .notFound,
+        .conflict
+    )
+
+    static let setPreferences = Operation(
+        "Stop and resubscribe topics of a stream. Any `true` needs `version` and `evidence`.",
+        json: .object(
+            ["address": .address, "stream": .name, "topics": .anyObject],
+            optional: [
+                "version": Shape.text.orNull, "ref": Shape.ref.orNull,
+                "evidence": Shape.object(["method": .filledText]).orNull,
+                "lift": Shape.list(.words(["complaint", "manual"])).orNull,
+            ],
+            isClosed: true
+        ),
+        answer: .preferences,
+        .notFound,
+        .conflict,
+        .unprocessable
+    )
+
+    static let manageLink = Operation(
+        "Create a link with which a recipient can stop and resubscribe topics for 24 hours.",
+        json: .object(
+            ["address": .address, "stream": .name],
+            optional: ["ref": Shape.ref.orNull],
+            isClosed: true
+        ),
+        answer: .object(["url": .text, "expires": .time]),
+        .notFound,
+        .conflict
+    )
+
+    static let managePage = Operation(
+        "Get the page of a manage link. This request changes nothing.",
+        as: "text/html"
+    ).with { $0.pages = [(404, "text/html", "The link is not valid, or has expired.")] }
+
+    static let manage = Operation(
+        "Submit a form of a manage link's page.",
+        as: "text/html",
+        .badRequest,
+        .tooManyRequests,
+        .unavailable
+    ).with {
+        $0.body = [("application/x-www-form-urlencoded", .anyObject)]
+        $0.pages = managePage.pages
+    }
+
+    static let labels = Operation(
+        "Get the titles and descriptions of a stream or a topic.",
+        query: [
+            .ofTenant, Parameter("stream", .name, "The stream.", isRequired: true),
+            Parameter("topic", .text, "The topic. If omitted, the stream itself."),
+        ],
+        answer: .object(["labels": .anyObject]),
+        .notFound
+    )
+
+    static let setLabels = Operation(
+        "Replace the titles and descriptions of a stream or a topic, and whether it is hidden.",
+        json: .object(
+            ["tenant": .name, "stream": .name, "labels": .anyObject],
+            optional: ["topic": Shape.text.orNull],
+            isClosed: true
+        ),
+        answer: .object(["labels": .anyObject]),
+        .notFound,
+        .conflict,
+        .unprocessable
+    )
+
+    static let domainRules = Operation(
+        "Get whether a tenant has domain rules.",
+        query: [.ofTenant],
+        answer: .object(["domain_rules": .flag]),
+        .notFound
+    )
+
+    static let enableDomainRules = Operation(
+        "Enable domain rules for a tenant. They cannot be disabled.",
+        json: .object(["tenant": .name, "domain_rules": .flag], isClosed: true),
+        answer: .object(["domain_rules": .flag]),
+        .notFound,
+        .conflict
+    )
+}
+
+extension Parameter {
+    fileprivate static let ofTenant = Parameter("tenant", .name, "The tenant.", isRequired: true)
+    static let include = Parameter("include", .words(["exceptions"]), "Add rows for exceptions.")
+    static let subject: [Parameter] = [
+        Parameter("address", .address, "The recipient. Pass either this or `domain`."),
+        Parameter("domain", .text, "The domain of domain rules."),
+    ]
+}
+
+extension Shape {
+    /// A record that still stops some mail.
+    static let stop = object(
+        ["stream": text.orNull, "topic": text.orNull, "reason": text],
+        optional: ["domain": text, "since": time, "until": time]
+    )
+
+    fileprivate static let preferences = object([
+        "version": text, "stream": text, "allowed": flag, "stopped_by": list(text),
+        "topics": list(
+            object([
+                "name": text, "title": text, "description": text.orNull, "hidden": flag,
+                "allowed": flag, "stopped_by": list(text),
+            ])
+        ),
+    ])
+
+    /// An object with these members, and with either `address` or `domain`.
+    static func aboutAddressOrDomain(
+        _ members: KeyValuePairs<String, Shape>,
+        optional: KeyValuePairs<String, Shape>
+    ) -> Shape {
+        let subject: Shape = either(object(["address": address]), object(["domain": text]))
+        return Shape(["allOf": .array([object(members, optional: optional).json, subject.json])])
+    }
+}

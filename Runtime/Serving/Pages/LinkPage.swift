@@ -1,0 +1,149 @@
+// What a page's function is told about a link: titles in the reader's language, and the
+// recipient's present state.
+//
+// A topic counts as stopped when a record stops it for good. A pause or a bounce is shown beside
+// the topics instead, so the recipient can still unsubscribe while it lasts.
+
+import Cluster
+import FunctionKit
+import NodeAPI
+import NodeCatalog
+import Suppression
+import Wire
+
+/// The content of one page.
+struct LinkPage {
+    let claims: TokenClaims
+    /// The topics that the page lists, the link's own first.
+    private(set) var topics: [TopicChoice] = []
+    private(set) var state = PageState()
+    private let tenant: KnownTenant
+    private let languages: [String]
+
+    init(_ person: Person, _ scope: Scope, _ tenant: KnownTenant, _ call: Call, listsTopics: Bool) {
+        self.tenant = tenant
+        let languages: [String] =
+            tenant.labels.isEmpty ? [] : PageLanguage(call.acceptLanguage, tenant.look).keys
+        self.languages = languages
+        func title(_ scope: Scope, or name: [UInt8]?) -> [UInt8] {
+            tenant.labels[scope]?.title(in: languages).map { Array($0.text.utf8) } ?? name ?? []
+        }
+        let words = tenant.words(of: scope)
+        let whole = Scope(stream: scope.stream, topic: .any)
+        claims = TokenClaims(
+            scope: scope,
+            person: person,
+            tenantName: tenant.look?.name ?? tenant.name,
+            streamName: scope.stream == .any ? [] : title(whole, or: words?.stream),
+            topicName: scope.topic == .any ? [] : title(scope, or: words?.topic)
+        )
+        guard listsTopics, let stream = tenant.streams.first(where: { $0.id == scope.stream })
+        else { return }
+        let others: [KnownTopic] = stream.presentTopics.filter {
+            $0.id != scope.topic && !tenant.isHidden(Scope(stream: stream.id, topic: $0.id))
+        }
+        let listed: [KnownTopic] = stream.topics.all.filter { $0.id == scope.topic } + others
+        topics = listed.prefix(FunctionKit.Limits.topicsCount).map { topic in
+            let own = Scope(stream: stream.id, topic: topic.id)
+            return TopicChoice(id: topic.id, name: title(own, or: topic.name))
+        }
+    }
+
+    /// The names that may stand in a sentence of the page without a tag around them.
+    var names: [[UInt8]] {
+        [claims.tenantName, claims.streamName, claims.topicName] + topics.map(\.name)
+    }
+
+    /// Adds the recipient's state; `known` is nil where the node cannot tell.
+    ///
+    /// `seen` is what a manage link may remove, and nil for a link in a message.
+    mutating func show(_ known: RecipientRecords?, managing seen: [SeenSuppression]? = nil) {
+        if seen != nil, topics.isEmpty { topics = [TopicChoice(id: .any, name: claims.streamName)] }
+        state.isManaged = seen != nil
+        state.signUpURL = tenant.look?.signUpURL ?? []
+        state.link = list(claims.scope, known, seen)
+        state.topics = topics.map { topic in
+            var own: ListState = list(
+                Scope(stream: claims.scope.stream, topic: topic.id),
+                known,
+                seen
+            )
+            // The stream's description stands above the boxes already.
+            if topic.id == .any { own.description = [] }
+            return own
+        }
+        state.hasNoPause = streamClass != .marketing
+        guard let known else { return }
+        state.isAllStopped = whole(.tenant, known, .marketing).contains {
+            $0.reason == .unsubscribe
+        }
+        let stops: [MarkKey] = whole(claims.scope, known, streamClass)
+        state.isBlocked = stops.contains { $0.reason == .hardBounce || $0.reason == .softBounce }
+        let pauses: [KeyedMark] = known.records.filter {
+            $0.key.reason == .pause && stops.contains($0.key)
+        }
+        guard let end = pauses.compactMap({ $0.mark?.end(atSeconds: known.nowSeconds) }).max()
+        else {
+            return
+        }
+        state.pausedUntil = Array(Timestamp.text(millis: end * 1_000).utf8.prefix(10))
+        let onlyPauses = RecipientRecords(pauses, of: known.person, nowSeconds: known.nowSeconds)
+        state.mayEndPause = !known.isErased && mayResume(claims.scope, onlyPauses, seen)
+    }
+
+    private var streamClass: StreamClass {
+        tenant.streams.first { $0.id == claims.scope.stream }?.streamClass ?? .marketing
+    }
+
+    private func list(
+        _ scope: Scope,
+        _ known: RecipientRecords?,
+        _ seen: [SeenSuppression]?
+    ) -> ListState {
+        var list = ListState()
+        if let description = tenant.labels[scope]?.description(in: languages) {
+            list.description = Array(description.text.utf8)
+            list.language = Array(LanguageTag.spelled(description.language).utf8)
+        }
+        guard let known else { return list }
+        let lasting = RecipientRecords(
+            known.records.filter { !$0.key.reason.mayExpire && $0.key.reason != .hardBounce },
+            of: known.person,
+            nowSeconds: known.nowSeconds
+        )
+        if whole(scope, lasting, streamClass).isEmpty {
+            list.subscription = .subscribed
+        } else {
+            list.subscription = mayResume(scope, lasting, seen) ? .resumable : .stopped
+        }
+        return list
+    }
+
+    /// The records that stop all mail of a scope: none of it is taken back by an exception.
+    private func whole(_ scope: Scope, _ known: RecipientRecords, _ kind: StreamClass) -> [MarkKey]
+    {
+        known.stops(Query(known.person, (scope, kind))).filter { stop in
+            guard stop.key.scope.includes(scope) else { return false }
+            return scope.topic != .any
+                || !known.records.contains { other in
+                    guard other.key.overridden == stop.key, scope.includes(other.key.scope),
+                        let exception = other.mark
+                    else { return false }
+                    return stop.mark?.suppressions.contains { exception.covers($0.dot) } == true
+                }
+        }.map(\.key)
+    }
+
+    /// Whether this link can remove every record that stops a scope.
+    private func mayResume(
+        _ scope: Scope,
+        _ known: RecipientRecords,
+        _ seen: [SeenSuppression]?
+    ) -> Bool {
+        let caller: PreferenceCaller = seen == nil ? .messageLink : .manageLink
+        var change = PreferenceChange(stream: scope.stream, streamClass: streamClass, by: caller)
+        (change.seen, change.wanted) = (seen ?? [], [scope.topic])
+        let stops: [KeyedMark] = known.stops(Query(known.person, (scope, streamClass)))
+        return stops.allSatisfy { caller.mayRemove($0.key.reason) } && !known.isNewer(than: change)
+    }
+}

@@ -1,0 +1,120 @@
+// The reader's language and a tenant's look, put on a page after its function has made it.
+//
+//     </style>    the colours             <h1>       the logo above it
+//     texts       translated              </main>    whom to ask
+//
+// So one setting holds for the built-in pages and for each deployed one that uses FunctionKit's
+// document, and no function has to know of it. What is no such page stays as it is.
+
+import FunctionKit
+import NodeAPI
+import NodeCatalog
+import Suppression
+import Wire
+
+extension Response {
+    /// The page in its reader's language, and in the look of its tenant.
+    ///
+    /// `names` are the titles that its sentences may contain.
+    func dressed(
+        for tenant: KnownTenant?,
+        _ call: Call,
+        names: @autoclosure () -> [[UInt8]]
+    ) -> Response {
+        guard body.holds(PageLanguage.pageStart, at: 0) else { return self }
+        let look: PageLook? = tenant?.look
+        var translator = PageTranslator(PageLanguage(call.acceptLanguage, look), look)
+        translator.know(names: names())
+        let page: [UInt8] = translator.translated(body)
+        let shown: [UInt8] = look?.branded(page, of: tenant?.name ?? []) ?? page
+        return Response(status: status, contentType: contentType, body: shown)
+    }
+}
+
+extension PageTranslator {
+    /// A page of the node's own, with a title and one paragraph.
+    func notice(_ status: UInt16, _ title: String, _ text: String, _ look: PageLook?) -> Response {
+        let content: [UInt8] = Array("<p role=\"alert\">\(text)</p>".utf8)
+        let english: [UInt8] = Array("en".utf8)
+        let frame = Document.answer(status, language: english, title: Array(title.utf8), content)
+        let page: [UInt8] = translated(frame.body)
+        let shown: [UInt8] = look?.branded(page, of: []) ?? page
+        return Response(status: status, contentType: frame.contentType, body: shown)
+    }
+}
+
+extension HTTPAnswer {
+    /// What a person reads whose button was not stored: never a problem document, never a 4xx.
+    mutating func tryAgain(_ translator: PageTranslator, _ look: PageLook?) {
+        let page = translator.notice(503, PageSentences.tryAgain, PageSentences.notCertain, look)
+        page.write(body: page.body, durability: nil, isRetried: true, into: &self)
+    }
+}
+
+extension PageLook {
+    /// How a logo begins; a page that has one may load it.
+    static let logoStart: StaticString = "<img class=\"logo\" src=\""
+    private static let darkMode: StaticString = "@media(prefers-color-scheme:dark)"
+
+    /// The page with this tenant's logo, colours and contact.
+    fileprivate func branded(_ plain: [UInt8], of tenant: [UInt8]) -> [UInt8] {
+        var page: [UInt8] = plain
+        if let contact { page = page.inserting(footer(contact, of: plain), before: "</main>") }
+        if let logo {
+            var image: [UInt8] = []
+            image.append(PageLook.logoStart)
+            image += logo
+            image.append("\" alt=\"")
+            image.append(escaped: name ?? tenant)
+            image.append("\">")
+            page = page.inserting(image, before: "<h1>")
+        }
+        let style: String = style(hasDarkMode: plain.offset(of: PageLook.darkMode) != nil)
+        return page.inserting(Array(style.utf8), before: "</style>")
+    }
+
+    /// A function that was built before dark mode, or with colours of its own, stays light.
+    private func style(hasDarkMode: Bool) -> String {
+        var light: String =
+            ".logo{max-width:100%;max-height:4rem;box-sizing:border-box}b{unicode-bidi:isolate}"
+            + "a{overflow-wrap:anywhere}"
+        // Most logos are drawn for a white background.
+        var dark: String = ".logo{background:#fff;padding:.4rem;border-radius:.4rem}"
+        if let color {
+            func rules(_ readable: BrandColor) -> String {
+                "button.first{color:\(color.own.label.text);background:\(color.own.text);"
+                    + "border-color:\(readable.text)}a{color:\(readable.text)}"
+                    + "input{accent-color:\(readable.text)}"
+            }
+            light += rules(color.light)
+            dark += rules(color.dark)
+        }
+        return hasDarkMode ? "\(light)\(PageLook.darkMode){\(dark)}" : light
+    }
+
+    private func footer(_ contact: [UInt8], of page: [UInt8]) -> [UInt8] {
+        var out: [UInt8] = []
+        out.append("<p class=\"note\">")
+        out += PageTranslator(ofPage: page, self).sentence(PageSentences.help)
+        out.append(" <a dir=\"ltr\" href=\"")
+        if !contact.holds("https://", at: 0) { out.append("mailto:") }
+        out.append(escaped: contact)
+        out.append("\">")
+        out.append(escaped: contact)
+        out.append("</a></p>")
+        return out
+    }
+}
+
+extension [UInt8] {
+    /// Where a text first stands.
+    func offset(of text: StaticString) -> Int? { indices.first { holds(text, at: $0) } }
+
+    /// The same with more in front of a text; as it is where that is missing.
+    func inserting(_ more: [UInt8], before text: StaticString) -> [UInt8] {
+        guard let at = offset(of: text) else { return self }
+        var joined = self
+        joined.insert(contentsOf: more, at: at)
+        return joined
+    }
+}

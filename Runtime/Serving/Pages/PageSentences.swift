@@ -1,0 +1,105 @@
+// Every sentence of the built-in pages in English, by which translations are keyed.
+//
+// A sentence here must equal the one that a function in Functions/ or the node writes. Whole
+// sentences have places for names, because the order of words is a language's own.
+
+/// The sentences of the built-in pages, as `quell pages --words` keys them.
+public var pageSentences: [String] {
+    PageSentences.english.map { String(decoding: $0, as: UTF8.self) }
+}
+
+/// The built-in texts.
+enum PageSentences {
+    static let help: String = "Need help?"
+    static let broken: String = "This link does not work"
+    static let expired: String = "This link has expired"
+    static let askForLink: String = "Ask the sender for a new link."
+    static let tryAgain: String = "Please try again"
+    static let notCertain: String = """
+        It is not certain yet that your choice is kept. Please go back and press the button again \
+        in a moment.
+        """
+    static let receipt: String = "Your receipt, to keep as proof:"
+
+    static let english: [[UInt8]] = lines(earlier) + lines(newer)
+    /// The first lines are sentences that the pages of release 0.2.0 had too.
+    static let earlierCount: Int = lines(earlier).count
+
+    /// By `LanguageTag.key`.
+    static let translations: [String: [[UInt8]]] = [
+        "ar": arabic, "de": german, "es": spanish, "fr": french, "it": italian, "ja": japanese,
+        "nl": dutch, "pl": polish, "pt": portuguese, "pt-br": brazilianPortuguese,
+    ].mapValues(lines)
+
+    private static func lines(_ text: String) -> [[UInt8]] {
+        text.utf8.split(separator: 0x0A).map(Array.init)
+    }
+
+    private static let earlier: String = """
+        Unsubscribe
+        This link belongs to mail from {sender} about {list}.
+        This link belongs to mail from {sender}.
+        Nothing has changed yet. Choose what should stop:
+        Unsubscribe from {list}
+        Other choices: single topics, or a pause of 30 days
+        You are unsubscribed
+        No more mail will be sent to you about {list} by {sender}.
+        It may have been cut or changed when it was copied. Please open the link in the original \
+        mail once more. Nothing has changed.
+        If that does not help, answer the mail and ask its sender to stop writing to you.
+        Need help?
+        No more mail of this kind will be sent to you by {sender}.
+        Your unsubscription is taken back
+        As before, mail may be sent to you by {sender}.
+        Undoing works for 15 minutes and only on the page that reported the unsubscription. \
+        Nothing has changed. To receive this mail again, sign up with the sender.
+        Unsubscribe from all mail by {sender}
+        If somebody forwarded this mail to you, the link is theirs: the buttons stop mail to \
+        them, not to you.
+        A message that is already on its way may still arrive. There is nothing else to do.
+        Pressed the wrong button? You can take this back for 15 minutes.
+        Undo
+        Any other unsubscription, pause or block still applies, so you may not get mail from \
+        {sender}.
+        This can no longer be taken back here
+        This link does not work
+        Choose which mail you get
+        This page shows at most 32 topics.
+        Take a break
+        No mail from {sender} about {list} for 30 days. After that it may come again.
+        No mail from {sender} for 30 days. After that it may come again.
+        Pause for 30 days
+        Stop everything
+        Your choice is saved
+        {sender} will send you no more mail about:
+        {sender} will send you no mail about {list} for 30 days.
+        {sender} will send you no mail for 30 days.
+        {sender} will send you no more mail of this kind.
+        Your choice is taken back
+        As before, {sender} may send you mail.
+        Undoing works for 15 minutes and only on the page that reported the change. Nothing has \
+        changed. To receive this mail again, sign up with the sender.
+        Back to the choices
+        """
+
+    private static let newer: String = """
+        Send me these topics
+        Save my choices
+        Nothing has changed.
+        Stopped
+        This link cannot turn stopped topics back on.
+        Sign up again
+        This page cannot show your choices right now. What you have stopped stays stopped.
+        You are already unsubscribed from {list}.
+        You are already unsubscribed from all mail by {sender}.
+        {sender} cannot deliver this mail to you at the moment.
+        Mail is paused until {date}.
+        End the pause now
+        This link has expired
+        Ask the sender for a new link.
+        Please try again
+        It is not certain yet that your choice is kept. Please go back and press the button \
+        again in a moment.
+        Your receipt, to keep as proof:
+        """
+}

@@ -1,0 +1,256 @@
+// /v1/preferences: one call reads a recipient's state for every topic, and one call changes it.
+//
+// `version` is the sealed list of the suppressions that a caller was shown, and a change removes
+// only those. `PreferenceChange` in Cluster decides what is written.
+
+import Cluster
+import EventLoop
+import NodeAPI
+import NodeCatalog
+import NodeConfig
+import NodeShared
+import Servers
+import Suppression
+import Token
+import Wire
+
+/// The routes with which a sender reads and changes preferences.
+struct PreferenceRoutes {
+    let worker: WorkerContext
+    let writes: WriteQueue
+    let records: RecordRoutes
+
+    func read(_ call: Call, by asker: RecognisedKey, into answer: inout HTTPAnswer) throws {
+        try call.refuseRepeated("address")
+        try call.refuseRepeated("stream")
+        guard let address = call.parameter("address"), let name = call.parameter("stream") else {
+            throw Refused(.badRequest, "Pass ?address=ADDRESS&stream=NAME.")
+        }
+        let stream: KnownStream = try stream(named: name, asker.tenant)
+        let subject: RecordSubject = try worker.subject(address: address, asker.tenant)
+        try writeState(of: subject, in: stream, asker.tenant, call, into: &answer)
+    }
+
+    func change(_ call: Call, by asker: RecognisedKey, _ exchange: Exchange) throws -> Disposition {
+        let tenant: KnownTenant = asker.tenant
+        let body: JSONValue = try call.json()
+        try body.refuseOthers(than: [
+            "address", "stream", "version", "topics", "evidence", "lift", "ref",
+        ])
+        let stream = try stream(named: Array(try body.required("stream").utf8), tenant)
+        let subject: RecordSubject = try worker.subject(in: body, tenant)
+        let change: PreferenceChange = try change(in: body, of: subject.person, stream, tenant)
+        // Opt-outs need no knowledge of the present state.
+        var known = RecipientRecords([], of: subject.person, nowSeconds: 0)
+        var evidence: [UInt8] = []
+        if !change.wanted.isEmpty {
+            evidence = try records.evidenceText(body)
+            known = try worker.completeRecords(of: subject.person)
+            try refuseConflicts(change, with: known)
+        }
+        let steps: [[Draft]] = try worker.prepared(
+            known.steps(for: change, from: .api),
+            evidence: evidence,
+            ref: try worker.ref(body),
+            by: asker.key,
+            tenant
+        )
+        let caller = Caller(door: call.door, exchange: exchange)
+        writes.send(steps: steps[...], caller: caller, by: asker.key) { outcome in
+            worker.respond(to: caller) { answer in
+                finish(outcome, subject, stream, tenant, call, into: &answer)
+            }
+        }
+        return .later
+    }
+
+    func manageLink(_ call: Call, by asker: RecognisedKey, into answer: inout HTTPAnswer) throws {
+        let body: JSONValue = try call.json()
+        try body.refuseOthers(than: ["address", "stream", "ref"])
+        let stream = try stream(named: Array(try body.required("stream").utf8), asker.tenant)
+        let person: Person = try worker.subject(in: body, asker.tenant).person
+        let seen: [SeenSuppression] = try worker.completeRecords(of: person)
+            .seen(in: stream.id, stream.streamClass)
+            .filter { PreferenceCaller.manageLink.mayRemove($0.key.reason) }
+        let claims = ManageClaims(
+            person: person,
+            stream: stream.id,
+            expiresMillis: worker.now().wallMillis + Limits.manageLinkMillis,
+            issuer: asker.key.principal,
+            ref: try worker.ref(body),
+            seen: seen.prefix(Limits.manageLinkSuppressionsCount).map(\.item)
+        )
+        let token: [UInt8] = ManageRoute.prefix + (try asker.tenant.ring.sealManageLink(claims))
+        answer.json { json in
+            json.beginObject()
+            json.field("url", worker.config.listUnsubscribe.url(of: token))
+            json.key("expires")
+            json.time(millis: claims.expiresMillis)
+            json.endObject()
+        }
+    }
+
+    private func stream(named name: [UInt8], _ tenant: KnownTenant) throws -> KnownStream {
+        guard worker.catalog.hasSubscriptions else {
+            throw Refused.needsFinalize("The preferences API")
+        }
+        try worker.needMarks()
+        guard let found = tenant.streams.find(name.span), !found.isDeleted else {
+            throw UnknownPlace.stream.refused
+        }
+        return found
+    }
+
+    /// Reads `topics`, `lift` and `version`.
+    private func change(
+        in body: JSONValue,
+        of person: Person,
+        _ stream: KnownStream,
+        _ tenant: KnownTenant
+    ) throws -> PreferenceChange {
+        let caller = PreferenceCaller.key(lift: try listedReasons(body))
+        var change = PreferenceChange(
+            stream: stream.id,
+            streamClass: stream.streamClass,
+            by: caller
+        )
+        guard let topics = body["topics"]?.members, !topics.isEmpty else {
+            throw Refused(.badRequest, "`topics` must name topics, such as {\"news\":true}.")
+        }
+        for member in topics {
+            let found: KnownTopic? = stream.topics.find(Array(member.name.utf8).span)
+            guard let id = member.name == "*" ? .any : found?.isDeleted == false ? found?.id : nil
+            else { throw UnknownPlace.topic.refused }
+            guard let isWanted = member.value.bool, !(change.wanted + change.unwanted).contains(id)
+            else { throw Refused(.badRequest, "Give each topic once, as true or false.") }
+            if isWanted { change.wanted.append(id) } else { change.unwanted.append(id) }
+        }
+        guard change.wanted.isEmpty || !change.unwanted.contains(.any) else {
+            throw Refused(.badRequest, "`\"*\":false` stops every topic, so none can be true.")
+        }
+        guard let version = try body.optional("version").map({ Array($0.utf8) }) else {
+            guard change.wanted.isEmpty else {
+                throw Refused(.badRequest, "`version` is missing; GET /v1/preferences returns it.")
+            }
+            return change
+        }
+        do {
+            change.seen = try tenant.ring.openVersion(version.span, of: person, in: stream.id)
+                .map { SeenSuppression(key: $0.key, dot: $0.dot) }
+        } catch {
+            throw Refused(
+                .badRequest,
+                "`version` does not belong to this address and stream, or its link key was "
+                    + "retired. Nothing was changed; get the preferences again."
+            )
+        }
+        return change
+    }
+
+    private func listedReasons(_ body: JSONValue) throws(Refused) -> [Reason] {
+        guard let member = body["lift"], !member.isNull else { return [] }
+        let reasons: [Reason] = (member.array ?? [])
+            .compactMap { $0.string.flatMap(Reason.init(named:)) }
+            .filter(PreferenceCaller.listedReasons.contains)
+        guard reasons.count == member.array?.count else {
+            throw Refused(
+                .badRequest,
+                "`lift` may list complaint and manual. POST /v1/consents removes other reasons."
+            )
+        }
+        return reasons
+    }
+
+    private func refuseConflicts(
+        _ change: PreferenceChange,
+        with known: RecipientRecords
+    ) throws(Refused) {
+        guard !known.isErased else {
+            throw Refused(
+                .conflict,
+                "This recipient was erased, so no consent can be stored. Nothing was changed."
+            )
+        }
+        // A version that is full may lack older suppressions too; the answer shows what is left.
+        if change.seen.count < Limits.versionSuppressionsCount, known.isNewer(than: change) {
+            throw Refused(
+                .conflict,
+                "`version` is stale: the recipient has opted out since. Nothing was changed. Get "
+                    + "the preferences again, and ask the recipient before you resubscribe."
+            )
+        }
+    }
+
+    private func finish(
+        _ outcome: WriteOutcome,
+        _ subject: RecordSubject,
+        _ stream: KnownStream,
+        _ tenant: KnownTenant,
+        _ call: Call,
+        into answer: inout HTTPAnswer
+    ) {
+        switch outcome {
+        case .refused(.unobserved):
+            answer.unavailable("This node lacks an opt-out that `version` names; send it again.")
+        case .refused(let refusal): refusal.write(into: &answer)
+        case .durable:
+            do { try writeState(of: subject, in: stream, tenant, call, into: &answer) } catch {
+                answer.unavailable(
+                    "The change is stored, but this node cannot confirm the resulting state. Send "
+                        + "the request again."
+                )
+            }
+        }
+    }
+
+    private func writeState(
+        of subject: RecordSubject,
+        in stream: KnownStream,
+        _ tenant: KnownTenant,
+        _ call: Call,
+        into answer: inout HTTPAnswer
+    ) throws {
+        let own: RecipientRecords = try worker.completeRecords(of: subject.person)
+        let rules: RecipientRecords? = try subject.addressDomain.map {
+            try worker.completeRecords(of: $0.person)
+        }
+        let seen = own.seen(in: stream.id, stream.streamClass)
+            .prefix(Limits.versionSuppressionsCount).map(\.item)
+        let version: [UInt8] = try tenant.ring.sealVersion(seen, of: own.person, in: stream.id)
+        let languages: [String] = PageLanguage.ranges(call.acceptLanguage).flatMap { $0 }
+        func state(of topic: TopicID, into json: inout JSONWriter) {
+            let place = (Scope(stream: stream.id, topic: topic), stream.streamClass)
+            let reasons = Set(own.stops(Query(own.person, place)).map(\.key.reason))
+            var words: [String] = reasons.sorted { $0.precedence < $1.precedence }.map(\.word)
+            if let rules, rules.denial(Query(rules.person, place)) != nil { words.append("domain") }
+            json.field("allowed", words.isEmpty)
+            json.key("stopped_by")
+            json.value(.array(words.map(JSONValue.string)))
+        }
+        answer.json { json in
+            json.beginObject()
+            json.field("version", String(decoding: version, as: UTF8.self))
+            json.field("stream", String(decoding: stream.name, as: UTF8.self))
+            state(of: .any, into: &json)
+            json.key("topics")
+            json.beginArray()
+            for topic in stream.presentTopics {
+                let scope = Scope(stream: stream.id, topic: topic.id)
+                let name = String(decoding: topic.name, as: UTF8.self)
+                json.beginObject()
+                json.field("name", name)
+                json.field("title", tenant.labels[scope]?.title(in: languages)?.text ?? name)
+                json.field("description", tenant.labels[scope]?.description(in: languages)?.text)
+                json.field("hidden", tenant.isHidden(scope))
+                state(of: topic.id, into: &json)
+                json.endObject()
+            }
+            json.endArray()
+            json.endObject()
+        }
+    }
+}
+
+extension SeenSuppression {
+    fileprivate var item: UndoItem { UndoItem(key: key, dot: dot) }
+}

@@ -1,0 +1,117 @@
+// Reads the records that preferences are shown from, and writes a change step by step.
+
+import Cluster
+import EventLoop
+import NodeAPI
+import NodeCatalog
+import NodeShared
+import Servers
+import Storage
+import Suppression
+import Wire
+
+extension WorkerContext {
+    /// The records under a hash, if this node could also return `allow` from them.
+    func completeRecords(of person: Person) throws(Refused) -> RecipientRecords {
+        try needMarks()
+        let now: Instant = now()
+        guard !view.memory().hasSeenRecently(person) else {
+            throw Refused(.unavailable, "An import is still being written to disk; try again.")
+        }
+        let doubt = Refused(
+            .unavailable,
+            "This node cannot confirm that its data is up to date. Try another node."
+        )
+        let found: RecipientRecords
+        do { found = try view.records(of: person, now: now) } catch { throw doubt }
+        let state: RecordsState = view.state(
+            of: Query(person, (.tenant, .marketing)),
+            keys: found.records.map(\.key),
+            hasCorruptRecord: found.records.contains { $0.mark == nil },
+            now: now
+        )
+        guard state == .complete, view.mayAllow(now) else { throw doubt }
+        return found
+    }
+
+    /// Adds evidence to the consents and the external ID to every record, and cuts long steps.
+    func prepared(
+        _ steps: [[Draft]],
+        evidence: [UInt8],
+        ref: [UInt8],
+        by key: KnownKey,
+        _ tenant: KnownTenant
+    ) throws -> [[Draft]] {
+        var prepared: [[Draft]] = []
+        for step in steps {
+            for start in stride(from: 0, to: step.count, by: Limits.preferenceDraftsCount) {
+                var part: [Draft] = Array(step[start...].prefix(Limits.preferenceDraftsCount))
+                for case (let at, .consent(let record, let covers, _)) in part.enumerated() {
+                    let sealed: [UInt8] = try tenant.sealed(evidence: evidence, of: record)
+                    let stored: [UInt8] = catalog.attributed(sealed, to: key, isBulk: false)
+                    part[at] = .consent(record, covers: covers, evidence: stored)
+                }
+                let named = part.compactMap(\.recordKey).map { (key: $0, ref: ref) }
+                prepared.append(drafts(naming: named, tenant) + part)
+            }
+        }
+        return prepared
+    }
+
+    /// Completes the response of a request to either HTTP listener.
+    func respond(to caller: Caller, _ body: (inout HTTPAnswer) -> Void) {
+        guard caller.door == .admin else { return completeHTTP(caller.exchange, body) }
+        var answer = HTTPAnswer(after: [], isHead: false, closes: false, keepsOldAlive: false)
+        body(&answer)
+        answerAdmin(caller.exchange, answer)
+    }
+}
+
+extension WriteQueue {
+    /// Sends each step when the one before it is durable; `done` gets the last outcome.
+    ///
+    /// With `offersUndo`, the outcome of a single step of opt-outs carries an undo token.
+    func send(
+        steps: ArraySlice<[Draft]>,
+        caller: Caller,
+        by key: KnownKey?,
+        offersUndo: Bool = false,
+        done: @escaping (WriteOutcome) -> Void
+    ) {
+        guard let drafts = steps.first else { return done(.durable(.quorum, text: [])) }
+        let isOptOut: Bool = !drafts.contains { if case .consent = $0 { true } else { false } }
+        var keys: [MarkKey] = []
+        if offersUndo, isOptOut, steps.count == 1, let last = drafts.last?.recordKey {
+            // An undo names records by the places of their drafts.
+            keys = drafts.map { $0.recordKey ?? last }
+        }
+        let step = PendingWrite.Answer.step(undoing: keys) { [unowned self] outcome in
+            guard case .durable = outcome, steps.count > 1 else { return done(outcome) }
+            send(steps: steps.dropFirst(), caller: caller, by: key, done: done)
+        }
+        send(drafts, policy: .strict, isOptOut: isOptOut, caller: caller, by: key, pending: step)
+    }
+}
+
+extension Draft {
+    fileprivate var recordKey: MarkKey? {
+        if case .suppress(let key, _, _) = self { return key }
+        if case .consent(let key, _, _) = self { return key }
+        return nil
+    }
+}
+
+extension KnownStream {
+    /// The topics that are not deleted, by name.
+    var presentTopics: [KnownTopic] {
+        topics.all.filter { !$0.isDeleted }.sorted { $0.name.lexicographicallyPrecedes($1.name) }
+    }
+}
+
+extension KnownTenant {
+    /// Whether pages leave out a topic: it is hidden, or its stream is.
+    func isHidden(_ scope: Scope) -> Bool {
+        labels[scope]?.isHidden == true
+            || labels[Scope(stream: scope.stream, topic: .any)]?.isHidden == true
+    }
+}

@@ -1,0 +1,157 @@
+// Turns a change of a recipient's preferences into writes.
+//
+//     false    an opt-out, always
+//     true     a consent for each record that the caller has seen and may remove; an exception
+//              where that record is wider; a first consent where there is no such record
+//
+// The opt-outs are one step and the consents the next. A step starts when the one before it is
+// durable, so a crash while swapping two topics cannot leave both allowed.
+
+public import Suppression
+
+/// An active suppression that a caller was shown.
+public struct SeenSuppression: Hashable, Sendable {
+    /// Its record.
+    public let key: MarkKey
+    /// Its write ID.
+    public let dot: Dot
+
+    /// Pairs the two.
+    public init(key: MarkKey, dot: Dot) {
+        self.key = key
+        self.dot = dot
+    }
+}
+
+/// Who changes preferences, which decides what can be removed.
+public enum PreferenceCaller: Equatable, Sendable {
+    /// A link in a message, which scanners open and recipients forward.
+    case messageLink
+    /// A link that the sender has issued to an authenticated recipient.
+    case manageLink
+    /// An API key, with the reasons that its request lists in `lift`.
+    case key(lift: [Reason])
+
+    /// The reasons that a request must list to remove them.
+    public static var listedReasons: [Reason] { [.complaint, .manual] }
+
+    /// Whether this caller may remove suppressions of a reason.
+    public func mayRemove(_ reason: Reason, bugs: SeededBugs = SeededBugs()) -> Bool {
+        let isOwnChoice: Bool = [.unsubscribe, .imported, .pause].contains(reason)
+        switch self {
+        case .messageLink: return isOwnChoice && bugs.has(.mailLinkLifts)
+        case .manageLink: return isOwnChoice
+        case .key(let lift):
+            return isOwnChoice || bugs.has(.putLiftsAnyReason)
+                || lift.contains(reason) && PreferenceCaller.listedReasons.contains(reason)
+        }
+    }
+}
+
+/// One request to change the preferences of one stream.
+public struct PreferenceChange: Sendable {
+    /// The stream.
+    public let stream: StreamID
+    /// Its class.
+    public let streamClass: StreamClass
+    /// Who asks.
+    public let caller: PreferenceCaller
+    /// What the caller was shown; nothing else is removed.
+    public var seen: [SeenSuppression] = []
+    /// The topics to send; `.any` is the whole stream, including future topics.
+    public var wanted: [TopicID] = []
+    /// The topics to stop; `.any` is the whole stream.
+    public var unwanted: [TopicID] = []
+
+    /// Starts with no change.
+    public init(stream: StreamID, streamClass: StreamClass, by caller: PreferenceCaller) {
+        self.stream = stream
+        self.streamClass = streamClass
+        self.caller = caller
+    }
+}
+
+extension RecipientRecords {
+    /// The active suppressions that concern a stream, the widest first: the content of a version.
+    public func seen(in stream: StreamID, _ streamClass: StreamClass) -> [SeenSuppression] {
+        let all = Query(person: person, stream: stream, topic: .any, streamClass: streamClass)
+        let concerned: [KeyedMark] = records.filter {
+            all.touches($0.key.scope) && $0.key.reason.blocks(streamClass)
+        }
+        return concerned.sorted { $0.key < $1.key }.flatMap { record in
+            (record.mark?.suppressions ?? []).filter { $0.isLive(atSeconds: nowSeconds) }
+                .map { SeenSuppression(key: record.key, dot: $0.dot) }
+        }
+    }
+
+    /// Whether a wanted topic has an opt-out that the caller could remove, but has not seen.
+    public func isNewer(than change: PreferenceChange) -> Bool {
+        let seen: [SeenSuppression] = shown(to: change)
+        return change.wanted.contains { topic in
+            let query: Query = query(change, topic)
+            return stops(query).contains { record in
+                mayRemove(record.key, by: change)
+                    && activeIDs(of: record, against: query).contains { dot in
+                        !seen.contains(SeenSuppression(key: record.key, dot: dot))
+                    }
+            }
+        }
+    }
+
+    /// The writes of a change, in steps that must become durable one after the other.
+    ///
+    /// The consents have no evidence yet.
+    public func steps(for change: PreferenceChange, from source: Source) -> [[Draft]] {
+        let reason: Reason = Reason.unsubscribe.blocks(change.streamClass) ? .unsubscribe : .manual
+        var optOuts: [Draft] = []
+        for topic in change.unwanted {
+            if bugs.has(.offSkippedWhenStopped), denial(query(change, topic)) != nil { continue }
+            let scope = Scope(stream: change.stream, topic: topic)
+            let key = MarkKey(person: person, scope: scope, reason: reason)
+            optOuts.append(.suppress(key, source: source, expiresSeconds: 0))
+        }
+        var consents: [Draft] = []
+        for draft in change.wanted.flatMap({ self.consents(to: $0, change) })
+        where !consents.contains(draft) { consents.append(draft) }
+        let isReversed: Bool = bugs.has(.liftsBeforeOptOutsDurable)
+        return (isReversed ? [consents, optOuts] : [optOuts, consents]).filter { !$0.isEmpty }
+    }
+
+    private func consents(to topic: TopicID, _ change: PreferenceChange) -> [Draft] {
+        let scope = Scope(stream: change.stream, topic: topic)
+        let query: Query = query(change, topic)
+        let removed: [SeenSuppression] = shown(to: change).filter {
+            query.touches($0.key.scope) && mayRemove($0.key, by: change)
+        }
+        guard !removed.isEmpty else {
+            guard change.caller.mayRemove(.unsubscribe, bugs: bugs) else { return [] }
+            // The Core makes it cover its own write ID, which must not hide a racing opt-out.
+            let reason: Reason = bugs.has(.firstConsentInTopicRecord) ? .unsubscribe : .consent
+            let key = MarkKey(person: person, scope: scope, reason: reason)
+            return [.consent(key, covers: [], evidence: [])]
+        }
+        return Set(removed.map(\.key)).sorted().map { key in
+            let isWider: Bool = key.scope.width > scope.width && !bugs.has(.wideRecordExpanded)
+            let covers: [Dot] = removed.filter { $0.key == key }.map(\.dot)
+            return .consent(
+                isWider ? exception(to: key, at: scope) : key,
+                covers: covers,
+                evidence: []
+            )
+        }
+    }
+
+    private func shown(to change: PreferenceChange) -> [SeenSuppression] {
+        bugs.has(.putRereadsRecords) ? seen(in: change.stream, change.streamClass) : change.seen
+    }
+
+    /// A change leaves alone the records of a topic that it also stops.
+    private func mayRemove(_ key: MarkKey, by change: PreferenceChange) -> Bool {
+        change.caller.mayRemove(key.reason, bugs: bugs)
+            && (key.scope.topic == .any || !change.unwanted.contains(key.scope.topic))
+    }
+
+    private func query(_ change: PreferenceChange, _ topic: TopicID) -> Query {
+        Query(person: person, stream: change.stream, topic: topic, streamClass: change.streamClass)
+    }
+}

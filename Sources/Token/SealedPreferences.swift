@@ -1,0 +1,166 @@
+// The version of a recipient's preferences, and the manage link that carries one.
+//
+//     version       1 | key u32 | sealed(0 | items)
+//                       authenticated beside it: person 24 B | stream u32
+//     manage link   tenant u64 | 1 | key u32 | sealed(0 | recipient 16 B | stream u32
+//                       | expiry u64 ms | issuer u64 | external ID as a field | items)
+//                       authenticated beside it: tenant u64
+//     item          stream u32 | topic u32 | reason u8 | write ID 24 B
+//
+// Both allow suppressions to be removed, so a retired key opens neither.
+
+public import Suppression
+
+/// What a manage link says.
+public struct ManageClaims: Equatable, Sendable {
+    /// The recipient.
+    public let person: Person
+    /// The stream whose topics the link manages.
+    public let stream: StreamID
+    /// When the link stops working, in milliseconds since 1970.
+    public let expiresMillis: UInt64
+    /// The leading 64 bits of the hash of the API key that issued the link.
+    public let issuer: UInt64
+    /// The recipient's external ID; empty for none.
+    public let ref: [UInt8]
+    /// The suppressions that were active when the link was issued.
+    public let seen: [UndoItem]
+
+    /// Puts the claims together.
+    public init(
+        person: Person,
+        stream: StreamID,
+        expiresMillis: UInt64,
+        issuer: UInt64,
+        ref: [UInt8],
+        seen: [UndoItem]
+    ) {
+        self.person = person
+        self.stream = stream
+        self.expiresMillis = expiresMillis
+        self.issuer = issuer
+        self.ref = ref
+        self.seen = seen
+    }
+}
+
+extension TokenKeyRing {
+    private static let tenantBytes: Int = 8
+
+    /// Seals the suppressions that a caller is shown, for one recipient and stream.
+    public func sealVersion(
+        _ seen: [UndoItem],
+        of person: Person,
+        in stream: StreamID
+    ) throws(TokenError) -> [UInt8] {
+        Base64URL.encode(try seal(seen.encoded, beside: TokenKeyRing.subject(person, stream)))
+    }
+
+    /// Reads a version back.
+    ///
+    /// - Throws: `.forged` for another recipient's or stream's, and for one of a retired key.
+    public func openVersion(
+        _ text: Span<UInt8>,
+        of person: Person,
+        in stream: StreamID
+    ) throws(TokenError) -> [UndoItem] {
+        guard let bytes = Base64URL.decode(text, limit: Limits.versionCharacters) else {
+            throw .malformed
+        }
+        let plain: [UInt8] = try unseal(bytes, beside: TokenKeyRing.subject(person, stream))
+        var cursor = ByteCursor()
+        do { return try [UndoItem](plain.span, at: &cursor, of: person) } catch { throw .malformed }
+    }
+
+    /// The token of a manage link.
+    public func sealManageLink(_ claims: ManageClaims) throws(TokenError) -> [UInt8] {
+        precondition(claims.person.tenant == tenant)
+        var owner: [UInt8] = []
+        owner.append(bigEndian: tenant.raw)
+        var plain: [UInt8] = []
+        plain.append(bigEndian: claims.person.recipient.high)
+        plain.append(bigEndian: claims.person.recipient.low)
+        plain.append(bigEndian: claims.stream.raw)
+        plain.append(bigEndian: claims.expiresMillis)
+        plain.append(bigEndian: claims.issuer)
+        plain.append(field: claims.ref)
+        return Base64URL.encode(owner + (try seal(plain + claims.seen.encoded, beside: owner)))
+    }
+
+    /// The tenant that the token of a manage link names; nothing is verified.
+    public static func tenant(ofManageLink text: Span<UInt8>) -> TenantID? {
+        guard let bytes = Base64URL.decode(text, limit: Limits.versionCharacters),
+            bytes.count > tenantBytes
+        else { return nil }
+        return TenantID(raw: bytes.prefix(tenantBytes).reduce(0) { $0 << 8 | UInt64($1) })
+    }
+
+    /// Reads a manage link back, also one that has expired.
+    public func openManageLink(_ text: Span<UInt8>) throws(TokenError) -> ManageClaims {
+        guard let bytes = Base64URL.decode(text, limit: Limits.versionCharacters) else {
+            throw .malformed
+        }
+        var owner: [UInt8] = []
+        owner.append(bigEndian: tenant.raw)
+        guard bytes.starts(with: owner) else { throw .forged }
+        let plain: [UInt8] = try unseal(Array(bytes.dropFirst(owner.count)), beside: owner)
+        var cursor = ByteCursor()
+        do throws(DecodeError) {
+            let high: UInt64 = try cursor.u64(plain.span)
+            let recipient = Recipient(high: high, low: try cursor.u64(plain.span))
+            let person = Person(tenant: tenant, recipient: recipient)
+            return ManageClaims(
+                person: person,
+                stream: StreamID(raw: try cursor.u32(plain.span)),
+                expiresMillis: try cursor.u64(plain.span),
+                issuer: try cursor.u64(plain.span),
+                ref: try cursor.field(plain.span, limit: Suppression.Limits.refBytes),
+                seen: try [UndoItem](plain.span, at: &cursor, of: person)
+            )
+        } catch { throw .malformed }
+    }
+
+    private static func subject(_ person: Person, _ stream: StreamID) -> [UInt8] {
+        var bytes: [UInt8] = []
+        person.encode(into: &bytes)
+        bytes.append(bigEndian: stream.raw)
+        return bytes
+    }
+
+    private func seal(_ plain: [UInt8], beside subject: [UInt8]) throws(TokenError) -> [UInt8] {
+        let key: TokenKey = try newest()
+        let head: [UInt8] = TokenKeyRing.head(key.id)
+        // The leading byte keeps an empty list from being an empty plaintext.
+        return head + key.preferences.seal([0] + plain, header: head + subject)
+    }
+
+    private func unseal(_ bytes: [UInt8], beside subject: [UInt8]) throws(TokenError) -> [UInt8] {
+        let (head, id, sealed) = try TokenKeyRing.split(bytes)
+        return Array(try trusted(id).preferences.open(sealed, header: head + subject).dropFirst())
+    }
+}
+
+extension [UndoItem] {
+    fileprivate var encoded: [UInt8] {
+        var bytes: [UInt8] = []
+        for item in self {
+            bytes.append(bigEndian: item.key.scope.stream.raw)
+            bytes.append(bigEndian: item.key.scope.topic.raw)
+            bytes.append(item.key.reason.raw)
+            item.dot.encode(into: &bytes)
+        }
+        return bytes
+    }
+
+    /// Reads items up to the end of the bytes.
+    init(_ bytes: Span<UInt8>, at cursor: inout ByteCursor, of person: Person) throws(DecodeError) {
+        self = []
+        while cursor.remaining(bytes) > 0 {
+            let stream = StreamID(raw: try cursor.u32(bytes))
+            let scope = Scope(stream: stream, topic: TopicID(raw: try cursor.u32(bytes)))
+            let reason = Reason(raw: try cursor.u8(bytes))
+            let key = MarkKey(person: person, scope: scope, reason: reason)
+            append(UndoItem(key: key, dot: try Dot(bytes, at: &cursor)))
+        }
+    }
+}

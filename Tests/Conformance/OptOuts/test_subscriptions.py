@@ -1,0 +1,216 @@
+"""GET and PUT /v1/preferences, exceptions, first consents and manage links.
+
+Docs/sending/preferences.md has the rules.
+"""
+
+import json
+import os
+import re
+import time
+import urllib.parse
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from api import FORM, Api, one_click, problem
+from cluster import Cluster, address, call, eventually
+from subscriber import add_topic, allowed, everywhere, manage_path, put, read, run
+from test_upgrade import NEWEST, become
+
+RACES = 1_000 if os.environ.get("QUELL_LIVE") == "full" else 40
+
+
+@pytest.fixture(scope="module", name="four")
+def _four(tmp_path_factory):
+    """Three voters and a cache node."""
+    folder = tmp_path_factory.mktemp("subscriptions") / "dev"
+    with Cluster(folder, "--loops", "2", nodes=3, caches=1) as made:
+        yield made
+
+
+def history(api, reader):
+    """The events that one node knows."""
+    return api.ok("GET", f"/v1/history?address={reader}")["history"]
+
+
+def test_leave_take_back_add_leave(four):
+    """One topic comes back; a topic added later does not; the next opt-out stops all again."""
+    reader, apis = address(), [Api(node) for node in four.nodes]
+    apis[0].suppress(reader, topic="*")
+    everywhere(four, reader, {"news": "deny", "offers": "deny"})
+    answer = put(apis[1], reader, {"news": True})
+    assert answer.status == 200 and allowed(answer.json()) == {"news"}, answer
+    add_topic(four, "later")
+    taken_back = {"news": "allow", "offers": "deny", "later": "deny", "*": "deny"}
+    everywhere(four, reader, taken_back)
+    four.settle()
+    four.nodes[2].stop()
+    four.nodes[2].run()
+    everywhere(four, reader, taken_back)
+    assert one_click(four.caches[0], apis[0].token(reader, topic="*")).status == 200
+    everywhere(four, reader, dict.fromkeys(taken_back, "deny"))
+
+
+def test_an_opt_out_that_races_a_change_stays(four):
+    """The change removes what its version saw, on whichever node and in whichever order."""
+    apis, readers = [Api(node) for node in four.nodes], [address() for _ in range(RACES)]
+    doors = four.nodes + four.caches
+
+    def race(number):
+        reader, api = readers[number], apis[number % 3]
+        topic = ("*", "news")[number % 2]
+        if number % 5:
+            api.suppress(reader, topic=topic)
+        version = read(api, reader)["version"]
+        token = api.token(reader, topic=("*", "news")[number // 2 % 2])
+        click = others.submit(one_click, doors[number // 4 % 4], token)
+        status = put(api, reader, {"news": True}, version).status
+        assert click.result().status == 200
+        return status
+    with ThreadPoolExecutor(8) as pool, ThreadPoolExecutor(8) as others:
+        statuses = list(pool.map(race, range(RACES)))
+    assert set(statuses) <= {200, 409} and 200 in statuses
+    print(f"{RACES} races: {statuses.count(200)} stored, {statuses.count(409)} refused as stale")
+    four.settle()
+    for node in doors:
+        eventually(lambda node=node: {one["decision"] for one in Api(node).check_many(readers)}
+                   == {"deny"}, f"every opt-out at {node.name}")
+
+
+def test_a_node_that_was_down_gets_the_evidence(four):
+    """A first consent changes no decision, and still reaches every node."""
+    reader, late = address(), four.nodes[2]
+    late.stop()
+    try:
+        eventually(lambda: put(Api(four.node), reader, {"news": True}).status == 200, "stored")
+    finally:
+        late.run()
+    [event] = eventually(lambda: history(Api(late), reader), "the consent")
+    assert (event["reason"], event["evidence"]["method"]) == ("consent", "settings page")
+    assert Api(late).decision(reader) == "allow"
+
+
+def test_what_a_change_refuses(api):
+    """Each refusal leaves the recipient as they were."""
+    reader = address()
+    stale = read(api, reader)["version"]
+    api.suppress(reader, topic="*")
+    problem(put(api, reader, {"news": True, "offers": False}, stale), 409)
+    problem(put(api, reader, {"news": True}, read(api, address())["version"]), 400)
+    problem(put(api, reader, {"newz": True}), 404)
+    problem(put(api, reader, {"news": True, "*": False}), 400)
+    problem(put(api, reader, {"news": True}, evidence=None), 400)
+    problem(put(api, reader, {"news": True}, lift=["legal"]), 400)
+    weak = Api(api.node, api.node.cluster.add_key("suppress", "check"))
+    problem(put(weak, reader, {"news": True}, read(api, reader)["version"]), 403)
+    assert [mark["topic"] for mark in api.marks(reader)] == ["*"]
+
+
+def test_only_the_recipients_own_choices_are_removed(api):
+    """An import goes with the unsubscribe; a complaint needs `lift`; `legal` never goes."""
+    reader = address()
+    for reason in ("unsubscribe", "import", "complaint"):
+        api.suppress(reader, reason=reason)
+    assert put(api, reader, {"news": True}).json()["stopped_by"] == ["complaint"]
+    assert allowed(put(api, reader, {"news": True}, lift=["complaint"]).json()) == {"news"}
+    api.suppress(reader, reason="legal")
+    assert allowed(put(api, reader, {"*": True}, lift=["complaint", "manual"]).json()) == set()
+
+
+def test_a_consent_says_what_still_stops_mail(cluster, api):
+    """`quell consent` exits 1 while an imported opt-out remains."""
+    reader = address()
+    api.suppress(reader, reason="import")
+    done = run(cluster, "consent", reader, "--stream", "marketing", "--topic", "news", "--method",
+               "phone", "--observed", api.suppress(reader)["id"], code=1)
+    assert "--reason import" in done.stdout
+
+
+def test_a_repeated_request_is_a_new_opt_out_after_an_exception(api):
+    """An idempotency key does not answer 200 for an opt-out that no longer stops the mail."""
+    reader = address()
+    api.suppress(reader, topic="*", request_id=reader)
+    assert put(api, reader, {"news": True}).status == 200
+    api.suppress(reader, topic="*", request_id=reader)
+    assert api.decision(reader) == "deny"
+
+
+def test_readers_of_records(fresh):
+    """Export and feed list exceptions only on request; the audit knows when one began."""
+    cluster, reader, now = fresh(), address(), int(time.time())
+    api = Api(cluster.node)
+    run(cluster, "import", "-", "--stream", "marketing",
+        stdin=f"address,unsubscribed_at\n{reader},2023-11-30T12:00:00Z\n")
+    assert put(api, reader, {"news": True}).status == 200
+    assert put(api, address(), {"news": True}).status == 200
+
+    def exported(*flags):
+        return [json.loads(line) for line in run(cluster, "export", *flags).stdout.splitlines()]
+    assert [(row["reason"], row["suppressed"]) for row in exported()] == [("import", True)]
+    [exception] = [row for row in exported("--include", "exceptions") if "active" in row]
+    assert (exception["topic"], exception["active"]) == ("news", True)
+    feed = api.send("GET", "/v1/changes").text
+    assert '"import"' in feed and '"exception"' not in feed and '"consent"' not in feed
+    assert '"exception"' in api.send("GET", "/v1/changes?include=exceptions").text
+    rows = [(now - 3_600, "news"), (now + 600, "news"), (now + 600, "offers")]
+    log = "to,at,topic\n" + "".join(f"{reader},{at},{topic}\n" for at, topic in rows)
+    done = run(cluster, "audit", "--sent", "-", "--stream", "marketing", "--json", code=1,
+               stdin=log)
+    assert [json.loads(line)["line"] for line in done.stdout.splitlines()[:-1]] == [2, 4]
+    assert "except marketing:news" in run(cluster, "show", reader, "--history").stdout
+
+
+def test_erasure_takes_the_evidence(api):
+    """No evidence is left, and none can be added."""
+    reader = address()
+    api.suppress(reader, topic="*")
+    assert put(api, reader, {"news": True}).status == 200
+    assert put(api, reader, {"*": True}).status == 200
+    assert put(api, reader, {"offers": True}).status == 200
+    api.suppress(reader, stream="*", topic="*", reason="erasure")
+    eventually(lambda: "settings page" not in json.dumps([history(api, reader), api.marks(reader)]),
+               "no evidence")
+    problem(put(api, reader, {"news": True}), 409)
+    assert api.decision(reader) == "deny"
+
+
+def tick_all(node, path):
+    """Submits the topics form of a page with every box ticked."""
+    page = call(node.http, "GET", path).text
+    fields = [("choice", "topics"), ("had", re.search(r'name="had" value="(\w*)"', page)[1])]
+    fields += [("send", value) for value in re.findall(r'name="send" value="(\w+)"', page)]
+    return call(node.http, "POST", path, urllib.parse.urlencode(fields), {"Content-Type": FORM})
+
+
+def test_only_a_manage_link_resubscribes(api, node):
+    """A link in a message cannot, and a manage link removes nothing newer than itself."""
+    reader = address()
+    api.suppress(reader, topic="*")
+    assert tick_all(node, f"/u/{api.token(reader)}?preferences").status == 200
+    assert api.decision(reader) == "deny"
+    path = manage_path(api, reader)
+    api.suppress(reader, topic="offers")
+    assert tick_all(node, path).status == 200
+    assert (api.decision(reader), api.decision(reader, topic="offers")) == ("allow", "deny")
+    assert call(node.http, "GET", path[:-4] + "AAAA").status == 404
+
+
+def test_a_mixed_cluster_refuses_until_finalize(fresh):
+    """A node of the release before would obey neither exceptions nor domain rules."""
+    cluster, reader = fresh(nodes=3, release=NEWEST - 1), address()
+    domain_rules = ("tenant", "domain-rules", "demo", "on")
+    title = ("topic", "set", "news", "--stream", "marketing", "--title", "News")
+    for node in cluster.nodes:
+        node.stop()
+        become(node)
+        node.wait_ready()
+        api = Api(node)
+        for answer in (put(api, reader, {"news": False}, "none"), api.send(
+                "POST", "/v1/preferences/links", {"address": reader, "stream": "marketing"})):
+            assert answer.status == 409 and "finalize" in answer.text, answer
+        for words in (domain_rules, title):
+            assert "finalize" in run(cluster, *words, code=64).stderr
+    cluster.finalize()
+    eventually(lambda: put(api, reader, {"news": False}).status == 200, "the API")
+    run(cluster, *domain_rules)
+    run(cluster, *title)
