@@ -237,7 +237,8 @@ extension World {
     }
 
     private static func keys(of person: Person) -> [MarkKey] {
-        topics.map { MarkKey(person: person, scope: $0, reason: .unsubscribe) }
+        guard person.tenant != Subscribers.tenant else { return Subscribers.keys(of: person) }
+        return topics.map { MarkKey(person: person, scope: $0, reason: .unsubscribe) }
     }
 
     // MARK: the cache node's side
@@ -281,7 +282,8 @@ extension World {
         _ askedNanos: UInt64
     ) {
         trace.add(UInt64(decision.rawValue))
-        guard decision == .allow else { return }
+        // The ledger knows nothing of exceptions; `Wishes` judges that tenant.
+        guard decision == .allow, query.person.tenant != Subscribers.tenant else { return }
         reach(.cacheAllowed)
         let bound = swarm.boundMillis * millisecond + unseenNanos
         let node = Ledger.firstCache + cache.index

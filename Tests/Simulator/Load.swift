@@ -189,7 +189,9 @@ extension World {
         guard let shell = someNode(), trim.hasCheck(number), shell.isUp else { return }
         outcome.checks.append(number)
         // Some ask about what this node has just said yes to.
-        let told = ledger.lastTold(at: shell.index)
+        let told = ledger.lastTold(at: shell.index).flatMap {
+            $0.person.tenant == Subscribers.tenant ? nil : $0
+        }
         let key = dice.thousandths(300) ? told ?? somebody() : somebody(daysAgo: dice.below(7))
         let loop = dice.below(shell.loops.count)
         let check = Action.check(

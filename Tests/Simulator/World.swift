@@ -75,6 +75,8 @@ final class World {
     var coveredRepeats: [Ticket: DotRange] = [:]
     /// Until an operator accepts a restore: the ledger that still has the lost opt-outs.
     var ledgerBeforeRestore: Ledger?
+    /// The write IDs of acknowledged requests, kept only if a `Subscribers` has set this.
+    var acknowledgements: [Ticket: DotRange]?
     private var effects: [Effect] = []
 
     init(seed: UInt64, _ swarm: Swarm, _ trim: Trim = Trim()) {
@@ -365,6 +367,7 @@ final class World {
             shell.openTickets.removeAll { $0 == ticket }
             ledger.holdsLocally(dots, durability, at: shell.index)
             answered(ticket, dots, shell)
+            acknowledgements?[ticket] = dots
             post(.acknowledge(ticket, durability, dots), shell)
         case .refuse(let ticket, let refusal):
             trace.add(ticket.raw)
