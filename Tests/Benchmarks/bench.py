@@ -20,7 +20,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent), str(HERE.parent / "Live")]
 
-ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y")
+ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "s", "u", "w", "x", "y")
 """In this order: the first four share one full node, `e` restarts it, the others make their own."""
 
 BY_NAME = ("t", "z")
@@ -90,12 +90,13 @@ def measure(session, keys, many):
     from reading import http_rows, resp_rows
     from spreading import visible_rows
     from standing import counting_rows, latency_rows, memory_rows, start_rows, upkeep_rows
+    from subscribed import subscription_rows
     from writing import click_rows, import_rows
     work = {"a": resp_rows, "b": http_rows, "c": click_rows, "d": import_rows,
             "e": start_rows, "f": memory_rows, "g": latency_rows,
             "h": majority_rows, "i": visible_rows, "k": counting_rows, "n": cache_rows,
             "u": upkeep_rows, "w": call_rows, "x": deployed_rows, "y": version_rows,
-            "t": handover_rows, "z": multitude_rows}
+            "s": subscription_rows, "t": handover_rows, "z": multitude_rows}
     rows, failures = [], []
     for key in (key for key in ROWS + BY_NAME if key in keys):
         print(f"{key}: {work[key].__doc__.partition(':')[2].strip()}", flush=True)
