@@ -1,6 +1,7 @@
 // How a tenant's pages look: what an admin may set, and what is refused.
 //
-//     {"name","logo","color","contact","signup_url","words":{"LANGUAGE":{"English words":"theirs"}}}
+//     {"name","logo","color","contact","signup_url",
+//      "words":{"LANGUAGE":{"English words":"theirs"}}}
 //
 // Nothing of it is ever markup. Texts are escaped where they are put; a colour, a logo and a
 // contact stand in attributes, and have forms that leave no room for anything else.

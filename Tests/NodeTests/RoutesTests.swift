@@ -35,7 +35,10 @@ import Wire
             if case .key = route.row.access { return false }
             return true
         }
-        #expect(open == [.manage, .optOut, .proof, .functionMethods, .function, .live, .ready, .openAPI])
+        let expected: [PublicRoute] = [
+            .manage, .optOut, .proof, .functionMethods, .function, .live, .ready, .openAPI,
+        ]
+        #expect(open == expected)
     }
 
     @Test("each request finds its own route, whatever stands for a part in braces")

@@ -129,6 +129,8 @@ def test_in_a_browser(shop, tmp_path, scheme):
             "undo.form.submit()")
         eventually(lambda: "Your choice is saved" not in browser.text(), "the refusal")
         look("too-late")
-        look("already", f"/u/{api.token(reader, topic='*')}")
+        look("while-paused", link)
+        api.suppress(reader)
+        look("already", link)
     finally:
         browser.close()
