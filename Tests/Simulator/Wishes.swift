@@ -181,6 +181,8 @@ extension Subscribers {
 
     /// A node's filter denies without a lookup unless some record shares the suppression's entry.
     private func isDeniedByFilter(_ query: Query, _ known: RecipientRecords) -> Bool {
+        // The other seeded bugs must be found by a wrong allow, which the filter would hide.
+        guard world.swarm.bugs.allSatisfy({ $0 == .exceptionSkipsFilter }) else { return false }
         let shared: [MarkKey] = known.records.filter(\.key.reason.isException)
             .compactMap { bugs.has(.exceptionSkipsFilter) ? nil : $0.key.filterKey }
         return known.records.contains { Self.stops($0, query) && !shared.contains($0.key) }
