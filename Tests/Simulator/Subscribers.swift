@@ -129,6 +129,8 @@ final class Subscribers {
             }
         }
         let known: RecipientRecords = records(of: version.person, at: shell)
+        // A node that is still joining has no lease, and answers such a request with 503.
+        guard shell.core?.isJoining == false else { return }
         guard isFull || !known.isNewer(than: change) else { return }
         var call = Call(shell: shell, life: shell.life, steps: known.steps(for: change, from: .api))
         for topic in change.unwanted {
