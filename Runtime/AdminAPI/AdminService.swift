@@ -164,6 +164,7 @@ package final class AdminService: HTTPService {
         case .page: answer.console("text/html; charset=utf-8", ConsoleFile.page)
         case .style: answer.console("text/css; charset=utf-8", ConsoleFile.style)
         case .script: answer.console("text/javascript; charset=utf-8", ConsoleFile.script)
+        case .chart: answer.console("text/javascript; charset=utf-8", ConsoleFile.chart)
         default: throw Refused.noAdminPath
         }
     }
@@ -179,9 +180,10 @@ package final class AdminService: HTTPService {
         switch route {
         case .live, .ready, .metrics, .openAPI, .page, .style, .script, .session, .logIn, .logOut,
             .check, .suppressions, .history, .status, .members, .voters, .repairProgress, .streams,
-            .topics, .traffic:
+            .topics, .traffic, .chart, .counts, .suppress, .consent:
             throw Refused.noAdminPath
-        case .suppress, .consent: return try relay(route, call, for: .admin(admin), exchange)
+        case .softBounces: try softBounces(call, into: &answer)
+        case .setSoftBounces: return try setSoftBounces(call, by: admin, exchange)
         case .facts: try facts(call, into: &answer)
         case .tellHead: return try tellHead(call, by: admin, exchange)
         case .trail: try trail(call, into: &answer)
@@ -247,7 +249,7 @@ package final class AdminService: HTTPService {
         return .answered
     }
 
-    /// What somebody may ask who only looks.
+    /// What an admin may ask, and a key of scope `view` or `support`.
     private func serve(
         _ route: AdminRoute,
         _ call: Call,
@@ -262,17 +264,17 @@ package final class AdminService: HTTPService {
         case .session:
             answer.json { json in
                 json.beginObject()
-                json.viewer(viewer)
+                json.viewer(viewer, catalog)
                 json.endObject()
             }
-        case .status: status(into: &answer)
+        case .status: status(isForTenant: viewer.tenant != nil, into: &answer)
         case .traffic: traffic(for: viewer, into: &answer)
         case .members: members(into: &answer)
         case .voters: answer.json { write(cluster.voters, into: &$0) }
         case .repairProgress: repairProgress(into: &answer)
         case .streams: try streams(call, into: &answer)
         case .topics: try topics(call, into: &answer)
-        case .check, .suppressions, .history:
+        case .check, .suppressions, .history, .counts, .suppress, .consent:
             return try relay(route, call, for: viewer, exchange)
         default: throw Refused.noAdminPath
         }
@@ -336,14 +338,16 @@ package final class AdminService: HTTPService {
             )
         }
         if let key = AdminKey(text: text.span), catalog.isAdmin(key) {
-            return access == .viewing ? .viewer(.admin(key)) : .admin(key)
+            return access == .viewing || access == .supporting ? .viewer(.admin(key)) : .admin(key)
         }
         if let key = ApiKey(text: text.span), let known = catalog.key(hash: key.hash),
-            known.scopes.contains(.view), let tenant = catalog.tenant(known.tenant),
-            !tenant.isDeleted
+            !known.scopes.isDisjoint(with: [.view, .support]),
+            let tenant = catalog.tenant(known.tenant), !tenant.isDeleted
         {
-            guard access == .viewing else {
-                throw Refused(.forbidden, "This key has read-only access.")
+            let supports: Bool = known.scopes.contains(.support)
+            guard access == .viewing || access == .supporting && supports else {
+                let why = supports ? "This needs an admin key." : "This key has read-only access."
+                throw Refused(.forbidden, why)
             }
             return .viewer(.team(known, tenant))
         }

@@ -1,8 +1,8 @@
-// The console: three files, and log-ins that no node remembers.
+// The console: four files, and log-ins that no node remembers.
 //
-//     GET    /, /console.css, /console.js     the same for everybody
-//     POST   /v1/session                      {"role","tenant","until","proof"}, and a cookie
-//     GET    /v1/session                      {"role","tenant"}: who asks
+//     GET    /, /console.css, /console.js, /chart.js     the same for everybody
+//     POST   /v1/session                      {"role","tenant","name","until","proof"}, and a cookie
+//     GET    /v1/session                      {"role","tenant","name"}: who asks
 //     DELETE /v1/session                      the cookie ends
 //
 // The page asks the routes of this port like any program, except that the key comes out of the
@@ -21,7 +21,7 @@ import Wire
 /// Somebody who may look: an admin at everything, a client's team at its own tenant.
 enum Viewer {
     case admin(AdminKey)
-    /// An API key of scope `view`.
+    /// An API key of scope `view` or `support`.
     case team(KnownKey, KnownTenant)
 
     /// Whose people and lists it may see; nil: every tenant's.
@@ -35,6 +35,7 @@ enum ConsoleFile {
     static let page = bytes(QUELL_CONSOLE_PAGE)
     static let style = bytes(QUELL_CONSOLE_STYLE)
     static let script = bytes(QUELL_CONSOLE_SCRIPT)
+    static let chart = bytes(QUELL_CONSOLE_CHART)
 
     private static func bytes(_ file: quell_console_file) -> [UInt8] {
         let number = Int32(file.rawValue)
@@ -103,7 +104,7 @@ extension AdminService {
         var body: [UInt8] = []
         body.appendJSON { json in
             json.beginObject()
-            json.viewer(viewer)
+            json.viewer(viewer, catalog)
             json.key("until")
             json.time(millis: until * 1_000)
             json.key("proof")
@@ -158,8 +159,17 @@ extension AdminService {
 
 extension JSONWriter {
     /// Who asks, as members of an open object.
-    mutating func viewer(_ viewer: Viewer) {
-        field("role", viewer.tenant == nil ? "admin" : "view")
+    mutating func viewer(_ viewer: Viewer, _ catalog: Catalog) {
+        switch viewer {
+        case .admin(let key):
+            field("role", "admin")
+            guard case .admin(let name)? = catalog.actorNames()[CatalogBuilder.prefix(key.hash)]
+            else { break }
+            field("name", name)
+        case .team(let key, _):
+            field("role", key.scopes.contains(.support) ? "support" : "view")
+            field("name", key.name)
+        }
         field("tenant", viewer.tenant.map { String(decoding: $0.name, as: UTF8.self) })
     }
 }

@@ -119,6 +119,8 @@ package protocol NodeMonitor: AnyObject {
     func stalenessNanos(now: UInt64) -> UInt64?
     /// Suppression records, own writes that lack a majority, and domains on probation.
     func counts() -> (marks: Int, owed: Int, probations: Int)
+    /// The calls of the active function versions, on this node and on each connected node.
+    var functionFigures: [NodeID: [FunctionFigures]] { get }
     func currentTraffic() -> TrafficHistory
     /// The text of `/metrics`.
     func metricsPage() -> [UInt8]

@@ -22,6 +22,17 @@ extension AdminService {
     ) throws -> Disposition {
         let key: KnownKey
         switch viewer {
+        case .team(let own, _) where own.scopes.contains(.support):
+            if route == .suppress || route == .consent { try refuseBeyondSupport(call.json()) }
+            key = KnownKey(
+                tenant: own.tenant,
+                name: own.name,
+                hash: own.hash,
+                scopes: [.check, .suppress, .consent],
+                deploys: nil,
+                asleep: [],
+                isRevoked: false
+            )
         case .team(let own, _): key = own
         case .admin(let admin):
             // A deleted tenant's recipients can still ask for their data or for its erasure.
@@ -43,5 +54,15 @@ extension AdminService {
             throw Refused(.unavailable, "This node is too busy. Try again, or try another node.")
         }
         return .later
+    }
+
+    /// Support changes one address at a time, and leaves erasures and legal blocks to admins.
+    private func refuseBeyondSupport(_ body: JSONValue) throws(Refused) {
+        let reason: Reason? = body["reason"]?.string.flatMap { Reason(named: $0) }
+        guard reason == .erasure || reason == .legal || body["domain"] != nil else { return }
+        throw Refused(
+            .forbidden,
+            "A key of scope `support` cannot change erasures, legal blocks or domain rules."
+        )
     }
 }

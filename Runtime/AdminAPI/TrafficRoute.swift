@@ -1,4 +1,6 @@
 // `GET /v1/traffic`: this node's last day minute by minute, and the last list of each tenant.
+//
+// The minutes count the requests of all tenants, so a tenant's own key gets none.
 
 import Cluster
 import NodeAPI
@@ -18,7 +20,9 @@ extension AdminService {
             for series in TrafficHistory.Series.allCases {
                 json.key(series.rawValue)
                 json.beginArray()
-                for minute in traffic.minutes { json.integer(minute[series] ?? 0) }
+                for minute in traffic.minutes where viewer.tenant == nil {
+                    json.integer(minute[series] ?? 0)
+                }
                 json.endArray()
             }
             json.endObject()

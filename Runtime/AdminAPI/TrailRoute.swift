@@ -97,7 +97,7 @@ extension AdminService {
         let parts: [Substring] = register.printableName.split(separator: "/")
         let kinds: [Substring] = [
             "tenant", "stream", "topic", "key", "token-key", "secret", "pages", "retention",
-            "erased", "labels", "domain-rules",
+            "erased", "labels", "domain-rules", "soft-bounces",
         ]
         guard parts.count > 1, kinds.contains(parts[0]), let id = UInt64(parts[1], radix: 16)
         else { return nil }
@@ -163,6 +163,8 @@ extension AdminService {
         case .erased(let tenant)?:
             let name = String(decoding: catalog.tenant(tenant)?.name ?? [], as: UTF8.self)
             return "erasure of tenant " + name
+        case .softBounces(_, let rule)?:
+            return "soft bounces " + (rule.map { "\($0.count) in \($0.windowDays)d" } ?? "off")
         case .signers(let roster)?:
             let lists: [String] = [roster.admins, roster.retired].map { keys in
                 let names: [String] = keys.map { authors[$0] ?? hexText($0) }

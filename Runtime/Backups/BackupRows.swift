@@ -6,7 +6,7 @@
 //     6        an artifact: its file's name, its bytes; and `shelf.txt`
 //     7        the cluster's secret
 //     8        the end: what all of it amounts to
-//     9        a row of the state as well
+//     9, 10    a row of the state as well
 //
 // Keys rise within a table, so each leaves out the leading bytes that it shares with the row before
 // in its chunk: 22 of 24 in most rows of the index.

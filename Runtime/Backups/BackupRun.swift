@@ -211,6 +211,8 @@ package final class BackupRun: Sendable {
             let most = Limits.incrementKeysCount
             addition = try reader.addition(beyond: known, mostCount: most, order.sketchKey)
             if addition != nil { held.formUnion(known) }
+            // Peers' counts of the day before may still have been arriving.
+            addition?.firstCountDay = max(CountKey.day(ofMillis: parent?.madeMillis ?? 0), 1) - 1
         }
         try leaveRoom(for: addition)
         let allCount = try reader.marksCount()

@@ -168,7 +168,7 @@ extension RestoreOrder {
         try filling.refill.hold(through: UInt64(registers.count))
         try FunctionShelf(folder: directory + "/functions").fill(filling.files)
         let digest = filling.end?.digest
-        let count = try filling.refill.finish(key, expecting: digest)
+        let count = try filling.refill.finish(key, expecting: digest, recounts: true)
         return Restored(
             marksCount: count,
             wholeText: wholeMillis > 0 ? Timestamp.text(millis: wholeMillis) : "an unknown moment"

@@ -11,11 +11,16 @@ static const unsigned char style[] = {
 static const unsigned char script[] = {
 #embed "page/console.js"
 };
+/* Chart.js, from the package libjs-chart.js (Docs/decisions/0052-chart-library.md). */
+static const unsigned char chart[] = {
+#embed "/usr/share/javascript/chart.js/chart.min.js"
+};
 
 static const struct { const unsigned char *bytes; size_t size; } files[] = {
     [QUELL_CONSOLE_PAGE] = {page, sizeof page},
     [QUELL_CONSOLE_STYLE] = {style, sizeof style},
     [QUELL_CONSOLE_SCRIPT] = {script, sizeof script},
+    [QUELL_CONSOLE_CHART] = {chart, sizeof chart},
 };
 
 size_t quell_console_size(int file) { return files[file].size; }

@@ -38,6 +38,8 @@ package enum Access: Equatable, Sendable {
     case admin
     /// An admin key, or an API key of scope `view`, about its own tenant.
     case viewing
+    /// An admin key, or an API key of scope `support`, about its own tenant.
+    case supporting
     /// An admin key, or an API key of scope `deploy` for the function that it is about.
     case deploying
     /// The same, and what is sent is signed by a deployer that the cluster trusts.
@@ -80,6 +82,7 @@ package enum PublicRoute: RouteTable {
     case optOut, check, suppressions, suppress, consent, links, imports, export, changes, people
     case history, undo, importOrder, report, proof
     case preferences, setPreferences, manageLink
+    case counts, events
     case functionMethods, function, live, ready, openAPI
 
     package static let all = allCases
@@ -105,6 +108,8 @@ package enum PublicRoute: RouteTable {
         case .export: Route("/v1/export", .get, .key(.export))
         case .changes: Route("/v1/changes", .get, .key(.changes))
         case .people: Route("/v1/people", .post, .key(.link))
+        case .counts: Route("/v1/counts", .get, .key(.export))
+        case .events: Route("/v1/events", .get, .key(.export))
         case .functionMethods: Route("/f/{name}/{path}", .options, .anybody)
         case .function:
             Route("/f/{name}/{path}", [.get, .head, .post, .others], .staging(.suppress))
@@ -121,14 +126,16 @@ package enum AdminRoute: RouteTable {
     package var needsMember: Bool {
         switch self {
         case .live, .ready, .metrics, .openAPI, .status, .functions, .probe, .deployers, .tenants,
-            .streams, .topics, .keys, .prefixes, .page, .style, .script, .session, .logIn, .logOut:
+            .streams, .topics, .keys, .prefixes, .page, .style, .script, .session, .logIn, .logOut,
+            .chart:
             false
         default: true
         }
     }
 
     case live, ready, metrics, openAPI
-    case page, style, script
+    case page, style, script, chart
+    case counts, softBounces, setSoftBounces
     case session, logIn, logOut
     case check, suppressions, suppress, consent, history
     case facts, tellHead, trail, look, setLook, traffic, retention, setRetention
@@ -164,14 +171,18 @@ package enum AdminRoute: RouteTable {
         case .page: Route("/", [.get, .head], .anybody)
         case .style: Route("/console.css", [.get, .head], .anybody)
         case .script: Route("/console.js", [.get, .head], .anybody)
+        case .chart: Route("/chart.js", [.get, .head], .anybody)
+        case .counts: Route("/v1/counts", .get, .viewing)
+        case .softBounces: Route("/v1/soft-bounces", .get, .admin)
+        case .setSoftBounces: Route("/v1/soft-bounces", .post, .admin)
         case .session: Route("/v1/session", .get, .viewing)
         case .logIn: Route("/v1/session", .post, .viewing)
         case .logOut: Route("/v1/session", .delete, .viewing)
         case .check: Route("/v1/check", .get, .viewing)
         case .suppressions: Route("/v1/suppressions", .get, .viewing)
-        case .suppress: Route("/v1/suppressions", .post, .admin)
+        case .suppress: Route("/v1/suppressions", .post, .supporting)
         case .history: Route("/v1/history", .get, .viewing)
-        case .consent: Route("/v1/consents", .post, .admin)
+        case .consent: Route("/v1/consents", .post, .supporting)
         case .facts: Route("/v1/ledger", .get, .admin)
         case .tellHead: Route("/v1/ledger", .post, .admin)
         case .trail: Route("/v1/trail", .get, .admin)

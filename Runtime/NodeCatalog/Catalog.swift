@@ -105,6 +105,7 @@ struct TenantParts: Sendable {
     var domainRules: DomainRules = .off
     var retention: [Reason: Retention] = [:]
     var isErased: Bool = false
+    var softBounces: SoftBounceRule?
 }
 
 /// A legal sender with everything that its requests need.
@@ -129,6 +130,8 @@ package final class KnownTenant: Sendable {
     package let retention: [Reason: Retention]
     /// An admin has ordered its recipients' data to be erased.
     package let isErased: Bool
+    /// Nil if repeated soft bounces always expire.
+    package let softBounces: SoftBounceRule?
 
     init(_ parts: TenantParts) {
         id = parts.id
@@ -144,6 +147,7 @@ package final class KnownTenant: Sendable {
         domainRules = parts.domainRules
         retention = parts.retention
         isErased = parts.isErased
+        softBounces = parts.softBounces
     }
 
     /// The hash of an address's domain if checks must read it; every listener asks here.
@@ -459,6 +463,7 @@ package struct CatalogBuilder {
             ledgerHead = LedgerHead(number: number, hash: head, sealedMillis: millis)
         case .pages, .retention, .erased: byRank[1].append((register, setting))
         case .labels, .domainRules: byRank[1].append((register, setting))
+        case .softBounces: byRank[1].append((register, setting))
         case .tenant: byRank[0].append((register, setting))
         case .stream: byRank[1].append((register, setting))
         case .topic: byRank[2].append((register, setting))
@@ -541,6 +546,7 @@ package struct CatalogBuilder {
             tenants[tenant]?.domainRules = reached
         case .retention(let tenant, let rule): tenants[tenant]?.retention[rule.reason] = rule
         case .erased(let tenant): tenants[tenant]?.isErased = true
+        case .softBounces(let tenant, let rule): tenants[tenant]?.softBounces = rule
         case .ledger, .action: break
         case .key, .admin, .clusterSecret, .voters, .format, .deployer, .function, .ban,
             .prefix, .recovery, .backup, .era, .accept, .clusterKey, .linkSecret, .signers:

@@ -14,9 +14,5 @@ package struct DomainTag: Hashable, Sendable {
 
 extension SuppressingDot {
     /// Of a reported bounce that may be a provider's error; nil for anything else.
-    ///
-    /// Domain tags are odd. An import that repeats a report leaves its ID here, which is even.
-    package var domain: DomainTag? {
-        source.isReport && evidence & 1 == 1 ? DomainTag(raw: evidence) : nil
-    }
+    package var domain: DomainTag? { hasDomainTag ? DomainTag(raw: evidence) : nil }
 }

@@ -5,6 +5,9 @@ import Storage
 import Suppression
 
 package enum Limits {
+    /// Tags of one tenant that a node accepts in a UTC day; a tag for each recipient would grow
+    /// the table of counts without limit.
+    package static let tagsPerDayCount: Int = 1_000
     /// Bounces that one write puts on probation, two changes each: half of what a write takes.
     package static let bouncesPerWriteCount: Int = 256
     /// Changes of all tenants that one reader looks at in a turn: 50 us.

@@ -114,6 +114,8 @@ package struct WriteMessage: Sendable {
     package var actor: UInt64 = 0
     /// That domain, for the log.
     package var domain: String?
+    /// The tag and provider of its suppressions.
+    package let label: CountLabel
 
     package init(
         loop: Int,
@@ -124,7 +126,8 @@ package struct WriteMessage: Sendable {
         isOptOut: Bool,
         offersUndo: Bool,
         actor: UInt64 = 0,
-        domain: String? = nil
+        domain: String? = nil,
+        label: CountLabel = CountLabel()
     ) {
         self.loop = loop
         self.caller = caller
@@ -135,6 +138,7 @@ package struct WriteMessage: Sendable {
         self.offersUndo = offersUndo
         self.actor = actor
         self.domain = domain
+        self.label = label
     }
 }
 

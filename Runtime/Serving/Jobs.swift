@@ -109,6 +109,7 @@ final class CheckJob: Job {
     private let readings: [OtherReading]
     private let message: [UInt8]?
     private let record: CheckRecord?
+    private let tagged: TaggedCheck?
     private let key: KnownKey
     private let scope: Scope
     private let streamClass: StreamClass
@@ -131,6 +132,7 @@ final class CheckJob: Job {
         readings = question.readings
         message = question.message
         record = question.record
+        tagged = question.tagged
         self.key = key
         self.scope = scope
         self.streamClass = streamClass
@@ -150,6 +152,7 @@ final class CheckJob: Job {
             return false
         }
         guard verdicts.count == addresses.count else { return false }
+        worker.countAllows(addresses, verdicts, of: tagged)
         let node = worker.config.name
         worker.completeHTTP(exchange) {
             $0.checks(self.addresses, self.verdicts, self.stalenessNanos, node: node, self.record)

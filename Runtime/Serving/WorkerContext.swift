@@ -42,6 +42,7 @@ final class WorkerContext {
     let readiness: PublishedReadiness
     let writability: PublishedReadiness
     let functions: LoopFunctions
+    let counts: CountInbox
     /// Answers checks in place of the view on a cache node.
     let cache: LoopCache?
     var view: View
@@ -70,6 +71,7 @@ final class WorkerContext {
         self.node = node
         readiness = nodeMetrics.readiness
         writability = nodeMetrics.writability
+        counts = nodeMetrics.counts
         self.functions = functions
         cache = config.isCache ? LoopCache(loop: index, node, metrics, config) : nil
         self.view = view

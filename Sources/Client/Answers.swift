@@ -244,7 +244,7 @@ public struct NodeStatus: Sendable {
     /// Age of its proof of freshness; nil when it has none.
     public let stalenessMillis: Int64?
     /// Marks that it holds.
-    public let marksCount: Int64
+    public let marksCount: Int64?
     /// Equal sets of marks have equal digests; nil when the node computes none.
     public let digest: String?
     /// Own writes that no majority of voters is known to hold; nil when the node does not say.
@@ -261,7 +261,7 @@ public struct NodeStatus: Sendable {
     init?(_ json: JSONValue) {
         guard let name = json["name"]?.string, let isReady = json["ready"]?.bool,
             let isLeaseValid = json["lease"]?["valid"]?.bool,
-            let marksCount = json["marks"]?["count"]?.integer
+            let marksCount = json["marks"]?["count"]
         else { return nil }
         self.name = name
         self.isReady = isReady
@@ -269,7 +269,7 @@ public struct NodeStatus: Sendable {
         isCache = json["holds"]?.string == "cache"
         isEvicted = json["evicted"]?.bool ?? false
         self.isLeaseValid = isLeaseValid
-        self.marksCount = marksCount
+        self.marksCount = marksCount.integer
         nodeID = json["node_id"]?.string ?? ""
         role = json["role"]?.string ?? ""
         zone = json["zone"]?.string ?? ""

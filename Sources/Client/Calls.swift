@@ -19,11 +19,13 @@ extension QuellClient {
     ///   - addresses: whom to; results come in this order.
     ///   - message: your name for what you want to send, where a deployed function counts messages:
     ///     asked about again under that name it counts once.
+    ///   - tag: the campaign under which the allows are counted.
     public func check(
         stream: String,
         topic: String = "*",
         addresses: [String],
-        message: String? = nil
+        message: String? = nil,
+        tag: String? = nil
     ) -> CheckAnswer {
         var answer = CheckAnswer(results: [])
         answer.results.reserveCapacity(addresses.count)
@@ -31,7 +33,7 @@ extension QuellClient {
         while !rest.isEmpty {
             let batch = rest.prefix(ClientLimits.batchAddressesCount)
             do throws(ClientError) {
-                try check(stream, topic, batch, message, into: &answer)
+                try check(stream, topic, batch, message, tag, into: &answer)
             } catch {
                 answer.failure = error
                 break
@@ -47,6 +49,7 @@ extension QuellClient {
         _ topic: String,
         _ addresses: ArraySlice<String>,
         _ message: String?,
+        _ tag: String?,
         into answer: inout CheckAnswer
     ) throws(ClientError) {
         let json = try ask(
@@ -55,6 +58,7 @@ extension QuellClient {
                 json.field("topic", topic)
                 json.strings("addresses", addresses)
                 if let message { json.field("message", message) }
+                if let tag { json.field("tag", tag) }
             }
         )
         guard let results = json["results"]?.array, results.count == addresses.count else {
@@ -175,17 +179,20 @@ extension QuellClient {
     /// - Parameters:
     ///   - addresses: 1 to `ClientLimits.batchAddressesCount`.
     ///   - refs: what the sender calls each of these people; nil for nothing.
+    ///   - tag: the campaign under which opt-outs, complaints and bounces are counted.
     public func links(
         stream: String,
         topic: String = "*",
         addresses: [String],
-        refs: [String?]? = nil
+        refs: [String?]? = nil,
+        tag: String? = nil
     ) throws(ClientError) -> Listing<Link> {
         let json = try ask(
             Request(post: "/v1/links") { json in
                 json.field("stream", stream)
                 json.field("topic", topic)
                 json.strings("addresses", addresses[...])
+                if let tag { json.field("tag", tag) }
                 guard let refs else { return }
                 json.key("refs")
                 json.beginArray()

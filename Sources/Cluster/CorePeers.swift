@@ -83,6 +83,7 @@ extension Core {
             if life == own { becomeDoubted(into: &effects) }
             if life == peer.origin { heardDark(life) }
         case .history: break  // handled by HistoryRepair
+        case .counts: break  // handled by CountExchange
         case .repair, .rollout, .clock: break  // beside the Core: Repair, Rollout, PeerClocks
         }
     }

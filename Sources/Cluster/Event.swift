@@ -135,6 +135,8 @@ public struct WriteRequest: Equatable, Sendable {
     public let standing: [Standing]
     /// Whose key asks, as suppressions keep it for an audit; 0 for nobody's.
     public let actor: UInt64
+    /// The tag and provider of its suppressions; nil if they are not to be counted.
+    public let label: CountLabel?
 
     /// Puts a request together.
     public init(
@@ -145,7 +147,8 @@ public struct WriteRequest: Equatable, Sendable {
         remembered: RememberedRequest? = nil,
         isUndone: Bool = false,
         standing: [Standing] = [],
-        actor: UInt64 = 0
+        actor: UInt64 = 0,
+        label: CountLabel? = nil
     ) {
         precondition(standing.isEmpty || standing.count == drafts.count)
         self.ticket = ticket
@@ -156,6 +159,7 @@ public struct WriteRequest: Equatable, Sendable {
         self.isUndone = isUndone
         self.standing = standing
         self.actor = actor
+        self.label = label
     }
 
     /// What stands under the key of the n-th draft.

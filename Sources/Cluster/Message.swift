@@ -104,6 +104,8 @@ public enum Message: Equatable, Sendable {
     case rollout(RolloutMessage)
     /// About a node that leaves or was evicted; the Core ignores it.
     case departure(DepartureMessage)
+    /// Of the exchange of counts; the Core ignores it.
+    case counts(CountMessage)
 }
 
 extension Message {
@@ -119,6 +121,7 @@ extension Message {
         case .history: HistoryMessage.firstVersion
         case .departure: DepartureMessage.firstVersion
         case .repair(_, let message): message.firstVersion
+        case .counts: CountMessage.firstVersion
         default: 1
         }
     }

@@ -62,6 +62,7 @@ extension Message {
         case .repair(let conversation, let message): message.encode(conversation, into: &out)
         case .rollout(let message): message.encode(into: &out)
         case .history(let number, let message): message.encode(number, into: &out)
+        case .counts(let message): message.encode(into: &out)
         }
     }
 
@@ -88,6 +89,8 @@ extension Message {
         case RolloutMessage.kinds:
             self = .rollout(try RolloutMessage(kind: kind, bytes, at: &cursor))
         case RelayMessage.kinds: self = .relay(try RelayMessage(kind: kind, bytes, at: &cursor))
+        case CountMessage.kinds where version >= CountMessage.firstVersion:
+            self = .counts(try CountMessage(kind: kind, bytes, at: &cursor))
         case 1: self = .changes(try cursor.changes(bytes))
         case 2:
             let generation = try cursor.generation(bytes)

@@ -21,6 +21,7 @@
 //     labels/T/S/P                         JSON: titles and descriptions of a stream or a topic
 //     domain-rules/T/N                     stage N u8: 1 checks read them, 2 they may be written
 //     erased/T                             nothing but T: the deleted tenant's data is erased
+//     soft-bounces/T                       count u8, 0 for off | window in days u16
 //     ban/DIGEST                           digest 32 B | name of the function
 //     secret/T/NAME                        name | sealed value, empty for one that is no more
 //     prefix/PATH                          path | u8 1, or 0 for one that is allowed no more
@@ -62,12 +63,14 @@ public struct KeyScopes: OptionSet, Equatable, Sendable {
     public static let changes = KeyScopes(rawValue: 128)
     /// Look at the console: the cluster's state, the own tenant's people and lists.
     public static let view = KeyScopes(rawValue: 256)
+    /// As `view`, and suppress and resubscribe the own tenant's recipients there.
+    public static let support: KeyScopes = KeyScopes(rawValue: 512)
 
     /// Every scope with its word.
     public static let words: [(scope: KeyScopes, word: String)] = [
         (.check, "check"), (.suppress, "suppress"), (.consent, "consent"),
         (.bulkImport, "import"), (.export, "export"), (.link, "link"), (.deploy, "deploy"),
-        (.changes, "changes"), (.view, "view"),
+        (.changes, "changes"), (.view, "view"), (.support, "support"),
     ]
 
     /// All that senders need.
@@ -142,6 +145,8 @@ public enum Setting: Equatable, Sendable {
     case retention(TenantID, Retention)
     /// Nodes keep no evidence, external IDs or history of this deleted tenant. Since format 4.
     case erased(TenantID)
+    /// When a tenant's soft bounces stop expiring; nil for never. Since format 4.
+    case softBounces(TenantID, SoftBounceRule?)
     /// The recovery key, by both public halves, that the founder or the one before it names.
     case recovery(after: [UInt8], key: [UInt8])
     /// When a backup was last made and proved.
@@ -191,6 +196,7 @@ public enum Setting: Equatable, Sendable {
             case .retention(let tenant, let rule):
                 "retention/" + hexText(tenant.raw) + "/" + hexText(rule.reason.raw)
             case .erased(let tenant): "erased/" + hexText(tenant.raw)
+            case .softBounces(let tenant, _): "soft-bounces/" + hexText(tenant.raw)
             // The path begins with the slash.
             case .prefix(let path, _): "prefix" + path
             case .recovery(let after, _): "recovery/" + hexText(after)
@@ -287,6 +293,10 @@ public enum Setting: Equatable, Sendable {
             out.append(bigEndian: tenant.raw)
             retention.encode(into: &out)
         case .erased(let tenant): out.append(bigEndian: tenant.raw)
+        case .softBounces(let tenant, let rule):
+            out.append(bigEndian: tenant.raw)
+            out.append(UInt8(rule?.count ?? 0))
+            out.append(bigEndian: UInt16(rule?.windowDays ?? 0))
         case .prefix(let path, let isAllowed):
             out.append(field: Array(path.utf8))
             out.append(isAllowed ? 1 : 0)
@@ -415,6 +425,13 @@ public enum Setting: Equatable, Sendable {
             let tenant = TenantID(raw: try cursor.u64(bytes))
             self = .retention(tenant, try Retention(bytes, at: &cursor))
         case "erased": self = .erased(TenantID(raw: try cursor.u64(bytes)))
+        case "soft-bounces":
+            let tenant = TenantID(raw: try cursor.u64(bytes))
+            let count = Int(try cursor.u8(bytes))
+            let days = Int(try cursor.u16(bytes))
+            let rule = SoftBounceRule(count: count, windowDays: days)
+            guard rule != nil || count == 0 && days == 0 else { throw .malformed }
+            self = .softBounces(tenant, rule)
         case "prefix":
             let path = try cursor.name(bytes)
             self = .prefix(path, isAllowed: try cursor.flag(bytes))

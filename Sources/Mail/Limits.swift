@@ -13,13 +13,15 @@ enum Limits {
     static let linksCount = 16
     /// Characters of a sealed mailbox, as Token writes it.
     static let mailboxCharacters = 62
+    /// Characters of a return path with a label.
+    static let labelledPathCharacters: Int = 64
     /// Bytes of a character's name in HTML: `&#x1f600;` has nine.
     static let entityBytes = 10
     /// Prefixes of a subject, as in `Re: Fwd: AW:`: a long thread has some five.
     static let prefixesCount = 16
     /// Bytes at the beginning of a subject that can mark an automatic reply.
     static let subjectBytes = 128
-    /// Characters from the beginning of a link on: a token has up to 176, a mail program folds and
+    /// Characters from the beginning of a link on: a token has up to 180, a mail program folds and
     /// codes them, and as many are looked at in a click.
     static let linkCharacters = 1_024
     /// Bytes of a line that are searched for a request: a paragraph of some hundred words.

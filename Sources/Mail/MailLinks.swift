@@ -70,9 +70,10 @@ extension ArraySlice<UInt8> {
     /// What tells this link from others, if it begins with the version of a token in base64.
     fileprivate var token: ArraySlice<UInt8>? {
         let run = prefix { $0.isLetterOrDigit || $0 == 0x2d || $0 == 0x5f }
-        guard run.count >= 2, run.first == 0x41, 0x51...0x76 ~= run[run.startIndex + 1] else {
-            return nil
-        }
+        guard run.count >= 2 else { return nil }
+        // Versions 1 to 3 begin with `A`. After `A` or `B`, the letters `A` to `P` mean 0 or 4.
+        let isEarly: Bool = 0x41...0x50 ~= run[run.startIndex + 1]
+        guard run.first == (isEarly ? 0x42 : 0x41) else { return nil }
         // One that is folded goes on behind the fold.
         return run.count >= 80 ? run : self
     }
@@ -81,7 +82,12 @@ extension ArraySlice<UInt8> {
 extension [UInt8] {
     /// Words that have the form of a sealed mailbox, in lower case.
     var sealedMailboxes: [[UInt8]] {
-        split { !$0.isLetterOrDigit }.filter { $0.count == Limits.mailboxCharacters }
+        split { !$0.isLetterOrDigit }
+            .filter { word in
+                word.count == Limits.mailboxCharacters
+                    || word.count == Limits.labelledPathCharacters
+                        && word[word.startIndex] | 0x20 == 0x62
+            }
             .map { word in word.map { $0 | 0x20 } }
             .filter { word in
                 (word[0] == 0x75 || word[0] == 0x62)

@@ -67,6 +67,12 @@ extension Limits {
     /// Suppressions kept of one mark behind those that it names: whoever has a link may press its
     /// button all day, and 3 KB tell as much as all of it.
     static let pastOfMarkCount = 32
+    /// The same for soft bounces of different days: one every 14 days for almost 20 years.
+    static let pastBouncesCount: Int = 512
+    /// Names that are shown for one tag hash; even two are rare.
+    static let tagNamesCount: Int = 8
+    /// Records that a restore recounts in one transaction.
+    static let recountMarksCount: Int = 65_536
     /// Milliseconds that a scrub waits for the log to be emptied: it was replayed just before.
     static let scrubCloseMillis: UInt64 = 600_000
     /// Bytes of a segment that a scrub clears with one write: 16 flushes a segment.

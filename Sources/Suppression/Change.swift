@@ -3,6 +3,7 @@
 //     version u8 = 1 | kind u8 | dot 24 B | hlc u64 | request: 0, or 1 | id 16 B | body u64 | rest
 //     kind 1 suppress   mark key 33 B | source u8 | evidence u64 | expires u64
 //                       | since format 4, for a repeat: when it began u64
+//                       | since format 4, if it has one: label u32
 //     kind 2 consent    mark key 33 B | count u16 | dots 24 B each | evidence field
 //     kind 3 register   as in Register.swift
 //     kind 4 merged     as in Merged.swift
@@ -223,6 +224,7 @@ public struct Change: Equatable, Sendable {
             if suppression.repeatsSinceMillis > 0 {
                 out.append(bigEndian: suppression.repeatsSinceMillis)
             }
+            suppression.label.encode(into: &out)
         case .consent(let key, let dots, let evidence):
             key.encode(into: &out)
             out.append(bigEndian: UInt16(dots.count))
@@ -283,14 +285,16 @@ public struct Change: Equatable, Sendable {
         switch kind {
         case 1:
             let key = try MarkKey(bytes, at: &cursor)
-            let isRepeat = cursor.remaining(bytes) == 17 + 8
+            let isRepeat = cursor.remaining(bytes) >= 17 + 8
             let suppression = SuppressingDot(
                 dot: dot,
                 time: time,
                 source: Source(raw: try cursor.u8(bytes)),
                 evidence: try cursor.u64(bytes),
                 expiresSeconds: try cursor.u64(bytes),
-                repeatsSinceMillis: isRepeat ? try cursor.u64(bytes) : 0
+                repeatsSinceMillis: isRepeat ? try cursor.u64(bytes) : 0,
+                label: cursor.remaining(bytes) == 4
+                    ? try CountLabel(bytes, at: &cursor) : CountLabel()
             )
             guard isRepeat == (suppression.repeatsSinceMillis > 0) else { throw .malformed }
             return .suppress(key, suppression)

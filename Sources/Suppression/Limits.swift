@@ -19,6 +19,10 @@ public enum Limits {
     public static let evidenceBytes = 4_096
     /// Bytes of a sender's reference: any customer number, also a UUID with a prefix.
     public static let refBytes = 64
+    /// Bytes of a campaign tag: as many as a reference has.
+    public static let tagBytes: Int = 64
+    /// Days for which counts are kept: a year, and a month to compare it with.
+    public static let countDays: UInt16 = 400
     /// Bytes of a sealed one, whose length is one byte: version, key id, nonce and tag add 33.
     public static let sealedRefBytes = 255
     /// Bytes of the domain of a domain rule, which is stored as a reference behind an `@`.

@@ -36,6 +36,8 @@ public struct SuppressingDot: Equatable, Sendable {
     /// When the active suppression that this one repeats began, in milliseconds since 1970; 0 if
     /// it repeats none.
     public let repeatsSinceMillis: UInt64
+    /// What it is counted under; empty before format 4, and for imports.
+    public let label: CountLabel
     /// Of an import with an ID: the writes of the same origin that it replaced (ImportID.swift).
     public internal(set) var replaced: [SuppressingWrite] = []
     /// The bytes of a kind that this version does not know; empty for kind 1.
@@ -51,7 +53,8 @@ public struct SuppressingDot: Equatable, Sendable {
         source: Source,
         evidence: UInt64 = 0,
         expiresSeconds: UInt64 = 0,
-        repeatsSinceMillis: UInt64 = 0
+        repeatsSinceMillis: UInt64 = 0,
+        label: CountLabel = CountLabel()
     ) {
         self.dot = dot
         kind = SuppressingDot.currentKind
@@ -60,6 +63,7 @@ public struct SuppressingDot: Equatable, Sendable {
         self.evidence = evidence
         self.expiresSeconds = expiresSeconds
         self.repeatsSinceMillis = repeatsSinceMillis
+        self.label = label
         opaque = []
     }
 
@@ -73,6 +77,7 @@ public struct SuppressingDot: Equatable, Sendable {
         evidence = 0
         expiresSeconds = 0
         repeatsSinceMillis = 0
+        label = CountLabel()
         self.opaque = opaque
     }
 

@@ -5,6 +5,7 @@
 //     payload of kind 1   hlc u64 | source u8 | evidence u64 | expires u64
 //                         since format 4, if either is needed: repeats since u64 | replaced writes,
 //                         each seq u64 | import ID u64 | expires u64
+//                         since format 4, if it has one: label u32
 //     C entry  node u64 | epoch u64 | seq u64
 //
 // Both lists are sorted by origin, so equal marks are equal bytes and sketches may hash them. On
@@ -116,7 +117,9 @@ extension Mark {
 
 extension SuppressingDot {
     /// Bytes of the payload beyond the 25 that every format has.
-    public var extraBytes: Int {
+    public var extraBytes: Int { repeatBytes + label.byteCount }
+
+    private var repeatBytes: Int {
         if repeatsSinceMillis == 0, replaced.isEmpty { return 0 }
         return 8 + replaced.count * SuppressingWrite.encodedBytes
     }
@@ -130,7 +133,8 @@ extension SuppressingDot {
             out.put(bigEndian: evidence)
             out.put(bigEndian: expiresSeconds)
         }
-        guard extraBytes > 0 else { return }
+        defer { label.encode(into: &out) }
+        guard repeatBytes > 0 else { return }
         out.append(bigEndian: repeatsSinceMillis)
         for write in replaced {
             out.append(bigEndian: write.sequence)
@@ -150,13 +154,17 @@ extension SuppressingDot {
         }
         let extra = Int(try cursor.u16(bytes)) - Mark.payloadBytes
         guard extra >= 0 else { throw .malformed }
+        // The other extras come in multiples of 8 bytes, and the label follows them.
+        let labelBytes: Int = extra % 8 == 4 ? 4 : 0
+        var end = ByteCursor(at: cursor.offset + Mark.payloadBytes + extra - labelBytes)
         self.init(
             dot: dot,
             time: HybridTime(raw: try cursor.u64(bytes)),
             source: Source(raw: try cursor.u8(bytes)),
             evidence: try cursor.u64(bytes),
             expiresSeconds: try cursor.u64(bytes),
-            repeatsSinceMillis: extra > 0 ? try cursor.u64(bytes) : 0
+            repeatsSinceMillis: extra > labelBytes ? try cursor.u64(bytes) : 0,
+            label: labelBytes > 0 ? try CountLabel(bytes, at: &end) : CountLabel()
         )
         guard extra > 0 else { return }
         for _ in 0..<min(extra / SuppressingWrite.encodedBytes, Limits.replacedWritesCount) {
@@ -170,6 +178,7 @@ extension SuppressingDot {
             guard write.importID?.raw ?? 0 == raw else { throw .malformed }
             replaced.append(write)
         }
+        try cursor.skip(labelBytes, of: bytes)
         guard extraBytes == extra, canonical(replaced) == replaced else { throw .malformed }
     }
 }

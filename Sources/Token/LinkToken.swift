@@ -11,6 +11,9 @@
 // reference with zeros behind it. So all links of one kind are of one length, and tell nothing of
 // what is in them.
 //
+// Versions 3 and 4 are versions 1 and 2 with the 3-byte hash of a campaign tag sealed at the end.
+// In all versions, the low three bits of the flags are the recipient's mailbox provider.
+//
 // 66 bytes are 88 characters and 132 are 176, with no bit to spare, so there is no character that
 // could be changed unnoticed. The clear header leads to the key: the tenant (a hash of the sender's
 // name, who signs the mail anyway) and one of its keys. Key ids are random and belong to a tenant,
@@ -28,19 +31,28 @@ public struct LinkClaims: Equatable, Sendable {
     public let person: Person
     /// The topic or stream that the link stops.
     public let scope: Scope
-    /// 0; bits are reserved for what a link may show.
+    /// 0; the high five bits are reserved for what a link may show.
     public let flags: UInt8
     /// What the sender calls the person, at most `Limits.refBytes` of Suppression; empty for
     /// nothing.
     public let ref: [UInt8]
+    /// The campaign tag and the mailbox provider.
+    public let label: CountLabel
 
     /// Puts claims together.
-    public init(person: Person, scope: Scope, flags: UInt8 = 0, ref: [UInt8] = []) {
+    public init(
+        person: Person,
+        scope: Scope,
+        flags: UInt8 = 0,
+        ref: [UInt8] = [],
+        label: CountLabel = CountLabel()
+    ) {
         precondition(ref.count <= Suppression.Limits.refBytes)
         self.person = person
         self.scope = scope
         self.flags = flags
         self.ref = ref
+        self.label = label
     }
 }
 
@@ -58,11 +70,23 @@ public enum LinkToken {
     /// Sealed behind the claims: a length, and room for one byte more than the longest reference.
     static let refPartBytes = 66
 
-    /// How long the token is that begins so: the second character has the version.
+    /// Characters that a tag adds to a token.
+    public static let tagCharacterCount: Int = 4
+    /// What a tag adds to the version.
+    static let tagVersions: UInt8 = 2
+    private static let versions: ClosedRange<UInt8> = version...(longVersion + tagVersions)
+
+    /// How long the token is that begins so: the first two characters have the version.
     static func length(of text: Span<UInt8>) -> Int {
-        guard text.count > 1, text[0] == UInt8(ascii: "A") else { return characterCount }
-        return (UInt8(ascii: "g")...UInt8(ascii: "v")).contains(text[1])
-            ? longCharacterCount : characterCount
+        guard text.count > 1 else { return characterCount }
+        if text[0] == UInt8(ascii: "B") { return longCharacterCount + tagCharacterCount }
+        guard text[0] == UInt8(ascii: "A") else { return characterCount }
+        return switch text[1] {
+        case UInt8(ascii: "A")...UInt8(ascii: "Z"), UInt8(ascii: "a")...UInt8(ascii: "f"):
+            characterCount
+        case UInt8(ascii: "g")...UInt8(ascii: "v"): longCharacterCount
+        default: characterCount + tagCharacterCount
+        }
     }
 
     /// Whose keys may open this text; nil when it cannot be a token at all.
@@ -81,7 +105,7 @@ public enum LinkToken {
         var cursor = ByteCursor()
         do {
             let found = try cursor.u8(bytes.span)
-            guard found == version || found == longVersion else { return nil }
+            guard versions.contains(found) else { return nil }
             return TenantID(raw: try cursor.u64(bytes.span))
         } catch {
             return nil
@@ -97,7 +121,7 @@ public enum LinkToken {
         var cursor = ByteCursor()
         do {
             let found = try cursor.u8(bytes.span)
-            guard found == version || found == longVersion else { throw TokenError.malformed }
+            guard versions.contains(found) else { throw TokenError.malformed }
             let tenant = TenantID(raw: try cursor.u64(bytes.span))
             return (tenant, try cursor.u32(bytes.span), bytes)
         } catch {

@@ -6,7 +6,8 @@
 // The https form comes first, because the leftmost is preferred. Nothing is ever folded inside <>,
 // and the whole value keeps to 870 characters, the tightest budget among the big relays. mailto
 // appears only where a domain is configured whose mail we read; its mailbox is sealed
-// (MailAddress.swift), so the subject may become what a mail program likes.
+// (MailAddress.swift), so the subject may become what a mail program likes. The mailbox has no room
+// for a tag or a reference, so the subject of a link that has one is `u1.TOKEN`.
 
 /// Makes header values for one public URL.
 public struct ListUnsubscribe: Sendable {
@@ -49,7 +50,11 @@ public struct ListUnsubscribe: Sendable {
     /// - Parameter mailbox: its sealed mailbox; left out without a domain.
     public func value(of token: [UInt8], mailbox: [UInt8] = []) -> String {
         guard let address = address(mailbox) else { return "<\(url(of: token))>" }
-        return "<\(url(of: token))>, <mailto:\(address)?subject=unsubscribe>"
+        let start: String = "<\(url(of: token))>, <mailto:\(address)?subject="
+        guard token.count > LinkToken.characterCount,
+            start.utf8.count + "u1.>".utf8.count + token.count <= Limits.headerCharacters
+        else { return start + "unsubscribe>" }
+        return start + "u1.\(String(decoding: token, as: UTF8.self))>"
     }
 
     /// A mailbox at the domain whose mail we read; nil without either.
@@ -69,9 +74,10 @@ public struct ListUnsubscribe: Sendable {
         guard let first = label.first, let last = label.last, first != "-", last != "-" else {
             return false
         }
-        return label.utf8.count < 64 && label.utf8.allSatisfy { byte in
-            0x30...0x39 ~= byte || 0x61...0x7a ~= byte || 0x41...0x5a ~= byte || byte == 0x2d
-        }
+        return label.utf8.count < 64
+            && label.utf8.allSatisfy { byte in
+                0x30...0x39 ~= byte || 0x61...0x7a ~= byte || 0x41...0x5a ~= byte || byte == 0x2d
+            }
     }
 
     /// Printable ASCII without blanks, quotes, commas and angle brackets.

@@ -5,6 +5,9 @@
 //
 //     key u32 | tag 10 | sealed: recipient 16 B, stream u32, topic u32 or day      in base32
 //
+// A return path with a label has two more characters. In place of the day it has 40 bits: the tag
+// hash (24), the provider (3) and the day's low 13 bits.
+//
 // A mailbox has 64 characters at most, and some servers write it in lower case; so a link's token
 // cannot stand there. The tag is the first 80 bits of an HMAC over purpose, key id and plain text,
 // and makes the key stream: sealing is deterministic as that of links (compare RFC 5297). The
@@ -37,6 +40,10 @@ public struct MailClaims: Equatable, Sendable {
 public enum SealedMailbox {
     /// Characters of each.
     public static let characterCount = 62
+    /// Characters of a return path with a label, which has one more byte.
+    private static let labelledCount: Int = 64
+    /// Days after which the short day of such a return path repeats: 22 years.
+    static let dayCycle: UInt64 = 1 << 13
     static let tagBytes = 10
     static let plainBytes = 24
     private static let byteCount = 4 + tagBytes + plainBytes
@@ -64,8 +71,11 @@ public enum SealedMailbox {
     }
 
     static func read(_ text: [UInt8]) -> (purpose: MailPurpose, bytes: [UInt8])? {
-        guard text.count == characterCount, let purpose = MailPurpose(rawValue: text[0] | 0x20)
-        else { return nil }
+        guard let first = text.first, let purpose = MailPurpose(rawValue: first | 0x20) else {
+            return nil
+        }
+        let hasLabel: Bool = purpose == .returnPath && text.count == labelledCount
+        guard text.count == characterCount || hasLabel else { return nil }
         var bytes: [UInt8] = []
         var pending: UInt32 = 0
         var bits: UInt32 = 0
@@ -84,7 +94,9 @@ public enum SealedMailbox {
                 bytes.append(UInt8(truncatingIfNeeded: pending >> bits))
             }
         }
-        guard pending & (1 << bits - 1) == 0, bytes.count == byteCount else { return nil }
+        guard pending & (1 << bits - 1) == 0, bytes.count == byteCount + (hasLabel ? 1 : 0) else {
+            return nil
+        }
         return (purpose, bytes)
     }
 }
@@ -133,14 +145,22 @@ extension TokenKeyRing {
         nowMillis: UInt64
     ) throws(TokenError) -> [UInt8] {
         let day = UInt32(truncatingIfNeeded: nowMillis / Limits.dayMillis)
-        return try mint(.returnPath, claims.person, claims.scope.stream, day)
+        let label: CountLabel = claims.label
+        guard label != CountLabel() else {
+            return try mint(.returnPath, claims.person, claims.scope.stream, day)
+        }
+        let short = UInt32(UInt64(day) % SealedMailbox.dayCycle)
+        let last: UInt32 = label.tag.raw << 8 | UInt32(label.provider.rawValue) << 5 | short >> 8
+        let more: [UInt8] = [UInt8(truncatingIfNeeded: short)]
+        return try mint(.returnPath, claims.person, claims.scope.stream, last, more)
     }
 
     private func mint(
         _ purpose: MailPurpose,
         _ person: Person,
         _ stream: StreamID,
-        _ last: UInt32
+        _ last: UInt32,
+        _ more: [UInt8] = []
     ) throws(TokenError) -> [UInt8] {
         precondition(person.tenant == tenant)
         let key = try newest()
@@ -149,6 +169,7 @@ extension TokenKeyRing {
         plain.append(bigEndian: person.recipient.low)
         plain.append(bigEndian: stream.raw)
         plain.append(bigEndian: last)
+        plain.append(contentsOf: more)
         var id: [UInt8] = []
         id.append(bigEndian: key.id)
         let sealed = key.mailbox.seal(plain, header: [purpose.rawValue] + id)
@@ -173,7 +194,14 @@ extension TokenKeyRing {
             let recipient = Recipient(high: high, low: try cursor.u64(plain.span))
             let stream = StreamID(raw: try cursor.u32(plain.span))
             let last = try cursor.u32(plain.span)
-            if purpose == .returnPath {
+            var label = CountLabel()
+            if plain.count > SealedMailbox.plainBytes {
+                label = CountLabel(raw: last & ~0xFF | last >> 5 & 7)
+                let short: UInt64 = UInt64(last & 31) << 8 | UInt64(try cursor.u8(plain.span))
+                let tomorrow: UInt64 = nowMillis / Limits.dayMillis + 1
+                let age: UInt64 = (tomorrow &- short) % SealedMailbox.dayCycle
+                guard age <= Limits.returnPathDays + 1 else { throw TokenError.expired }
+            } else if purpose == .returnPath {
                 let day = nowMillis / Limits.dayMillis
                 // A clock that is a day ahead has made some.
                 guard UInt64(last) <= day + 1, day <= UInt64(last) + Limits.returnPathDays else {
@@ -185,7 +213,8 @@ extension TokenKeyRing {
                 purpose: purpose,
                 claims: LinkClaims(
                     person: Person(tenant: tenant, recipient: recipient),
-                    scope: Scope(stream: stream, topic: topic)
+                    scope: Scope(stream: stream, topic: topic),
+                    label: label
                 )
             )
         } catch let error as TokenError {

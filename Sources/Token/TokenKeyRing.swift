@@ -155,8 +155,9 @@ public struct TokenKeyRing: Sendable {
         throw fault
     }
 
-    /// Makes a link token: 88 characters, or 176 with a reference; the same for the same claims and
-    /// key.
+    /// Makes a link token, the same for the same claims and key.
+    ///
+    /// It has 88 characters, or 176 with a reference, and 4 more with a tag.
     ///
     /// It ends in a letter or digit: a `-` or `_` at the end of a link is often taken for the
     /// text's, and one in 32 would end so. Sealing is deterministic, so the attempts are, too.
@@ -166,7 +167,8 @@ public struct TokenKeyRing: Sendable {
         precondition(claims.person.tenant == tenant)
         let key = try newest()
         let version = claims.ref.isEmpty ? LinkToken.version : LinkToken.longVersion
-        var header: [UInt8] = [version]
+        let tag: TagHash = claims.label.tag
+        var header: [UInt8] = [version + (tag == .untagged ? 0 : LinkToken.tagVersions)]
         header.append(bigEndian: tenant.raw)
         header.append(bigEndian: key.id)
         var plain: [UInt8] = []
@@ -174,12 +176,16 @@ public struct TokenKeyRing: Sendable {
         plain.append(bigEndian: claims.scope.topic.raw)
         plain.append(bigEndian: claims.person.recipient.high)
         plain.append(bigEndian: claims.person.recipient.low)
-        plain.append(claims.flags)
+        plain.append(claims.flags | claims.label.provider.rawValue)
         if !claims.ref.isEmpty {
             plain.append(UInt8(claims.ref.count))
             plain.append(contentsOf: claims.ref)
             let rest = LinkToken.refPartBytes - 1 - claims.ref.count
             plain.append(contentsOf: repeatElement(0, count: rest))
+        }
+        if tag != .untagged {
+            plain.append(UInt8(tag.raw >> 16))
+            plain.append(bigEndian: UInt16(truncatingIfNeeded: tag.raw))
         }
         var token: [UInt8] = []
         for attempt in UInt8.min...UInt8.max {
@@ -206,16 +212,19 @@ public struct TokenKeyRing: Sendable {
             let recipient = Recipient(high: high, low: try cursor.u64(plain.span))
             let flags = try cursor.u8(plain.span)
             var ref: [UInt8] = []
-            if bytes[0] == LinkToken.longVersion {
+            if bytes[0].isMultiple(of: LinkToken.longVersion) {
                 let count = Int(try cursor.u8(plain.span))
                 guard count <= Suppression.Limits.refBytes else { throw TokenError.malformed }
                 ref = try cursor.take(count, of: plain.span)
             }
+            let hasTag: Bool = bytes[0] > LinkToken.longVersion
+            let tag: UInt32 = hasTag ? plain.suffix(3).reduce(0) { $0 << 8 | UInt32($1) } : 0
             return LinkClaims(
                 person: Person(tenant: tenant, recipient: recipient),
                 scope: Scope(stream: stream, topic: topic),
-                flags: flags,
-                ref: ref
+                flags: flags & ~7,
+                ref: ref,
+                label: CountLabel(raw: tag << 8 | UInt32(flags & 7))
             )
         } catch {
             throw .malformed

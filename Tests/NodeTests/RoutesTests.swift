@@ -10,7 +10,7 @@ import Wire
     @Test("nobody without an admin key asks the admin port for more than its health")
     func openOnAdminPort() {
         let open = AdminRoute.all.filter { $0.row.access == .anybody }
-        #expect(open == [.live, .ready, .metrics, .openAPI, .page, .style, .script])
+        #expect(open == [.live, .ready, .metrics, .openAPI, .page, .style, .script, .chart])
         let forPipelines = AdminRoute.all.filter { route in
             [.deploying, .deployer].contains(route.row.access)
         }
@@ -24,7 +24,9 @@ import Wire
         #expect(
             forViewers.filter { !$0.row.methods.isSubset(of: [.get, .head]) } == [.logIn, .logOut]
         )
-        let known = open + forPipelines + forViewers
+        let forSupport = AdminRoute.all.filter { $0.row.access == .supporting }
+        #expect(forSupport == [.suppress, .consent])
+        let known = open + forPipelines + forViewers + forSupport
         let others = AdminRoute.all.filter { !known.contains($0) }
         #expect(others.allSatisfy { $0.row.access == .admin })
     }

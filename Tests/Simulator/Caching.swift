@@ -344,7 +344,7 @@ extension World {
         case .marks(let answer) where answer.stalenessNanos != nil:
             return Shown(registers: shell.registers)
         case .marks, .news, .registers, .lookup, .write, .written, .keep, .kept, .rollout,
-            .testimony:
+            .testimony, .counts:
             return nil
         }
     }

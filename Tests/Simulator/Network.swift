@@ -195,6 +195,7 @@ extension World {
                 reach(.pulledWithoutOrigin)
             }
         case .heldHash, .ask, .repair, .rollout, .relay, .clock, .history, .departure: break
+        case .counts: break
         case .prepare, .promised, .accept, .accepted, .declined, .doubted: break
         }
     }

@@ -15,7 +15,7 @@ private func opened(_ text: [UInt8], _ ring: TokenKeyRing) -> LinkClaims? {
 
 /// A link as it was made before links ended in a letter or digit.
 private func sealed(_ claims: LinkClaims, ending: UInt8, _ key: TokenKey) throws -> [UInt8] {
-    for flags in UInt8.min...UInt8.max {
+    for flags in stride(from: UInt8.min, to: .max, by: 8) {
         for attempt in UInt8.min...UInt8.max {
             var header: [UInt8] = [LinkToken.version]
             header.append(bigEndian: demo.raw)

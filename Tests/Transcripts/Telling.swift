@@ -129,6 +129,7 @@ struct Telling {
         case .relay(.prune): return "your copies come late: announce"
         case .relay(.graft): return "send at once again"
         case .repair(let session, _): return "repair, session \(session)"
+        case .counts: return "counts"
         case .history(let number, _): return "history repair, request \(number)"
         case .rollout: return "function versions"
         case .doubted(let origin): return "\(origin.word) held more once"

@@ -26,7 +26,9 @@ extension AdminService {
     }
 
     /// Section 10.5's element for this node.
-    func status(into answer: inout HTTPAnswer) {
+    ///
+    /// A tenant's own key does not get the figures that include other tenants' suppressions.
+    func status(isForTenant: Bool, into answer: inout HTTPAnswer) {
         let now = now().bootNanos
         let staleness = monitor.stalenessNanos(now: now)
         let counts: (marks: Int, owed: Int, probations: Int) = monitor.counts()
@@ -52,7 +54,8 @@ extension AdminService {
             json.endObject()
             json.key("marks")
             json.beginObject()
-            json.field("count", counts.marks)
+            json.key("count")
+            if isForTenant { json.null() } else { json.integer(counts.marks) }
             // Null until the cluster's secret, and with it the key of the hash, is known.
             json.field(
                 "digest",
@@ -60,7 +63,8 @@ extension AdminService {
             )
             json.endObject()
             json.field("owed", counts.owed)
-            json.field("probations", counts.probations)
+            json.key("probations")
+            if isForTenant { json.null() } else { json.integer(counts.probations) }
             json.key("backup")
             if let millis = monitor.backupMillis { json.time(millis: millis) } else { json.null() }
             json.key("format")

@@ -73,6 +73,21 @@ extension AdminService {
                 json.endObject()
             }
             json.endArray()
+            json.key("figures")
+            json.beginArray()
+            for (node, all) in monitor.functionFigures.sorted(by: { $0.key < $1.key }) {
+                let name: String = node == cluster.origin.node ? ownName : cluster.name(of: node)
+                for figures in all where asker.changes(figures.name) {
+                    json.beginObject()
+                    json.field("node", name)
+                    json.field("name", figures.name)
+                    json.field("digest", figures.digest)
+                    json.field("calls", figures.calls)
+                    json.field("failed", figures.failed)
+                    json.endObject()
+                }
+            }
+            json.endArray()
             json.key("banned")
             json.beginArray()
             for ban in bans {

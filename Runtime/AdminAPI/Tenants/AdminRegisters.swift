@@ -222,6 +222,7 @@ extension AdminService {
             let known = KeyScopes.words.map(\.word).joined(separator: ", ")
             throw Refused(.badRequest, "`scopes` must be a list of: \(known).")
         }
+        if scopes.contains(.support) { try needFinalized("The scope `support`") }
         let key = ApiKey.random()
         let right = try deployRight(of: key, scopes, body)
         let setting = Setting.key(

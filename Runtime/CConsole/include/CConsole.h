@@ -8,7 +8,9 @@
 
 #include <stddef.h>
 
-enum quell_console_file { QUELL_CONSOLE_PAGE, QUELL_CONSOLE_STYLE, QUELL_CONSOLE_SCRIPT };
+enum quell_console_file {
+    QUELL_CONSOLE_PAGE, QUELL_CONSOLE_STYLE, QUELL_CONSOLE_SCRIPT, QUELL_CONSOLE_CHART
+};
 
 size_t quell_console_size(int file);
 

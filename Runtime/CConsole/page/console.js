@@ -84,11 +84,12 @@ const get = (path, query) => ask("GET", path, query);
 
 let viewer = null;
 const isAdmin = () => viewer?.role === "admin";
+const mayChange = () => isAdmin() || viewer?.role === "support";
 
 function logIn(why = "") {
   viewer = null;
   clearTimeout(refresh);
-  for (const id of ["pages", "leave"]) place(id).hidden = true;
+  for (const id of ["pages", "who", "leave"]) place(id).hidden = true;
   show("Log in", make("form", {
     onsubmit: async (event) => {
       event.preventDefault();
@@ -107,7 +108,7 @@ function logIn(why = "") {
       localStorage.setItem("quell-session", (await answer.json()).proof);
       begin();
     },
-  }, field("Admin key, or an API key of scope view", make("input", {
+  }, field("Admin key, or an API key of scope view or support", make("input", {
     name: "key", type: "password", autocomplete: "current-password", required: true,
   })), make("button", {}, "Log in")));
   place("content").querySelector("input").focus();
@@ -123,8 +124,9 @@ async function begin() {
     show("Quell");
     return complain(error.message);
   }
-  place("leave").hidden = false;
-  place("pages").hidden = false;
+  for (const id of ["pages", "who", "leave"]) place(id).hidden = false;
+  place("who").textContent = isAdmin() ? `Logged in as admin ${viewer.name}`
+    : `Logged in as ${viewer.name} (${mayChange() ? "support" : "read-only"}, ${viewer.tenant})`;
   place("pages").replaceChildren(...Object.entries(pages).map(([name, page]) =>
     make("a", { href: "#" + name }, page.title)));
   turn();
@@ -256,6 +258,11 @@ function troubles(status, members, voters) {
   for (const { name, error } of status.functions) {
     if (error) found.push(`Function ${name}: ${error}.`);
   }
+  if (status.probations > 0) {
+    found.push(`Hard bounces of ${status.probations} recipient ` +
+      `${status.probations === 1 ? "domain" : "domains"} are on probation, because too many ` +
+      "arrived at once. The node's log names the domain and the `quell undo` command.");
+  }
   if (status.owed > 0) found.push(`${status.owed} writes are not yet on a majority of voters.`);
   const age = Date.now() - Date.parse(status.backup ?? 0);
   if (!status.backup) found.push("There is no backup.");
@@ -278,7 +285,7 @@ async function health() {
     make("h2", {}, "This node"),
     table(["Lease", "Suppression records", "Writes awaiting a majority", "Last backup"], [[
       status.lease.staleness_ms === null ? bad("none") : `${status.lease.staleness_ms} ms old`,
-      status.marks.count.toLocaleString("en"), status.owed,
+      status.marks.count?.toLocaleString("en") ?? "Shown to admins", status.owed,
       status.backup ? time(status.backup) : bad("never"),
     ]]),
     make("h2", {}, "Zones"),
@@ -328,6 +335,17 @@ async function traffic() {
   const pace = ({ rows, first, last }) =>
     number(Math.round(rows * 1000 / Math.max(1000, Date.parse(last) - Date.parse(first))));
   const isComing = (list) => Date.parse(at) - Date.parse(list.last) < 5000;
+  const lists = [
+    make("h2", {}, "Imported lists"),
+    table(["Tenant", "Started", "Rows so far", "Rows per second", "State"], imports.map((list) => [
+      list.tenant, time(list.first), number(list.rows), pace(list),
+      isComing(list) ? "receiving rows" : "idle",
+    ])),
+  ];
+  if (!isAdmin()) {
+    return [make("p", {}, "The node's traffic includes other tenants, so only admins see it. " +
+      "The Deliverability page has your own numbers."), lists];
+  }
   return [
     make("p", {}, "Requests to this node since it started, for up to 24 hours."),
     make("div", { class: "plots" },
@@ -342,11 +360,7 @@ async function traffic() {
       objective("Checks return allow or deny", 99.9, total("unknown"),
         total("allowed", "denied", "unknown")),
     ]),
-    make("h2", {}, "Imported lists"),
-    table(["Tenant", "Started", "Rows so far", "Rows per second", "State"], imports.map((list) => [
-      list.tenant, time(list.first), number(list.rows), pace(list),
-      isComing(list) ? "receiving rows" : "idle",
-    ])),
+    lists,
   ];
 }
 
@@ -364,6 +378,8 @@ async function person() {
     onsubmit: (event) => {
       event.preventDefault();
       say();
+      // If this lookup fails, the last recipient must not stay on the page with its buttons.
+      result.replaceChildren();
       const { tenant, address } = Object.fromEntries(new FormData(form));
       attempt(() => about(tenant, String(address).trim(), result), form.querySelector("button"));
     },
@@ -373,12 +389,50 @@ async function person() {
   return [form, result];
 }
 
-const scope = (mark) => `${mark.stream ?? "?"}:${mark.topic ?? "?"}`;
+/** The mail that a record, an event or a list is about. */
+function scope({ stream, topic }) {
+  if (stream === "*") return "All mail";
+  if (!stream || !topic) return "A list without a name";
+  return topic === "*" ? `All ${stream} mail` : `${topic} (${stream})`;
+}
+
+const reasons = {
+  unsubscribe: "Unsubscribed", complaint: "Spam complaint", hard_bounce: "Hard bounce",
+  soft_bounce: "Soft bounce", manual: "Stopped by staff", import: "Imported opt-out",
+  legal: "Legal block", erasure: "Erasure", pause: "Paused", consent: "Consent",
+};
+const reason = (name) => reasons[name] ?? name;
+const sources = {
+  "one-click": "One-click button", page: "Unsubscribe page", api: "API or console",
+  import: "Import", resp: "Redis protocol", function: "Webhook or function", mail: "Inbound mail",
+};
+const methods = {
+  "double-opt-in": "Double opt-in", "e-mail": "By email", phone: "By phone",
+  "in-person": "In person",
+};
+
+/** The evidence of a consent, such as "Method: By phone; record: ticket 7". */
+function evidenceWords(evidence) {
+  const text = (value) => value !== null && typeof value === "object"
+    ? Object.entries(value).map(([name, one]) => `${name}: ${text(one)}`).join(", ") : `${value}`;
+  const { method, ...rest } = evidence;
+  const more = Object.entries(rest).map(([name, value]) => `${name}: ${text(value)}`);
+  return [`Method: ${methods[method] ?? text(method)}`, ...more].join("; ");
+}
+
+/** What a check means for the recipient. */
+function decision({ decision: word, reason: cause }, isCapped) {
+  if (word === "allow") return good("Allowed");
+  if (word === "deny") return bad(cause ? "Stopped" : "Stopped by the check function");
+  return isCapped ? "Not suppressed; the check function decides when the message is sent"
+    : bad("Unknown; this node may be out of date");
+}
 
 async function about(tenant, address, result) {
-  const [{ streams }, { topics }, { marks }, past] = await Promise.all([
+  const [{ streams }, { topics }, { marks }, past, status] = await Promise.all([
     get("v1/streams", { tenant }), get("v1/topics", { tenant }),
     get("v1/suppressions", { tenant, address }), get("v1/history", { tenant, address }),
+    get("v1/status"),
   ]);
   const lists = streams.filter((one) => !one.deleted).flatMap((stream) => [
     { stream: stream.name, topic: "*" },
@@ -387,57 +441,245 @@ async function about(tenant, address, result) {
   ]);
   const verdicts = await Promise.all(lists.map(async (list) =>
     (await get("v1/check", { tenant, ...list, address })).results[0]));
-  const word = ({ decision }) => decision === "allow" ? good(decision) : bad(decision);
+  // A frequency cap counts messages, and a lookup sends none.
+  const isCapped = status.ready &&
+    status.functions.some((one) => one.name === "check" && one.source === "deployed");
+  const action = ({ target }) => change(tenant, address, lists, marks, result, target);
   result.replaceChildren(
-    make("h2", { tabindex: "-1" }, "Check results for ", address),
-    table(["Stream", "Topic", "Decision", "Reason", "Since"], lists.map((list, at) => [
-      list.stream, list.topic === "*" ? "any" : list.topic,
-      word(verdicts[at]), verdicts[at].reason, time(verdicts[at].since),
+    make("h2", { tabindex: "-1" }, "Mail for ", address),
+    mayChange() ? make("p", {}, button("Stop or resubscribe", action)) : "",
+    table(["Mail", "Decision", "Reason", "Since"], lists.map((list, at) => [
+      scope(list), decision(verdicts[at], isCapped), reason(verdicts[at].reason),
+      time(verdicts[at].since),
     ])),
     make("h2", {}, "Suppression records"),
     marks.length === 0 ? make("p", {}, "This address has no suppression records.")
-      : table(["Scope", "Reason", "State", "Since", "Action"], marks.map((mark) => [
-        scope(mark), mark.reason,
+      : table(["Mail", "Reason", "State", "Since", "Ends"], marks.map((mark) => [
+        scope(mark), reason(mark.reason),
         mark.suppressed ? bad("suppressed") : mark.until ? "expired" : "removed",
-        time(mark.since),
-        mark.suppressed && mark.ids.length > 0 && isAdmin()
-          ? button("Remove", (event) => lift(tenant, address, mark, result, event.target),
-            null, `${scope(mark)} ${mark.reason}`) : null,
+        time(mark.since), mark.until ? time(mark.until) : mark.suppressed ? "Never" : null,
       ])),
     make("h2", {}, "History"),
-    table(["Time", "Event", "Scope", "Reason", "Source or evidence", "By"],
+    table(["Time", "Event", "Mail", "Reason", "Source or evidence", "By"],
       past.history.map((one) => [
-        time(one.at), one.event, scope(one), one.reason,
-        one.source ?? (one.evidence ? JSON.stringify(one.evidence) : null),
-        one.admin ? `admin ${one.admin}` : one.key ? `key ${one.key}` : null,
+        time(one.at), one.event === "lifted" ? "Resubscribed" : "Suppressed", scope(one),
+        reason(one.reason),
+        one.evidence ? evidenceWords(one.evidence) : sources[one.source] ?? one.source,
+        one.admin ? `Admin ${one.admin}` : one.key ? `Key ${one.key}` : null,
       ])),
     past.whole_since
       ? make("p", {}, "This node has seen every change since ", time(past.whole_since), ".")
       : make("p", {}, "The history may be incomplete, for example after an erasure."),
   );
   result.querySelector("h2").focus();
+  return lists.filter((_, at) => verdicts[at].decision === "deny");
 }
 
-/** Only what the person agreed to: the ids name the writes that were shown here and none after. */
-async function lift(tenant, address, mark, result, source) {
-  const isErasure = mark.reason === "erasure";
-  const evidence = await confirmed(isErasure ? "Remove this erasure?" : "Remove this suppression?",
-    (isErasure ? "This recipient requested erasure. Continue only if they have signed up again."
-      : `Continue only if the recipient agreed to receive ${mark.stream}:${mark.topic} again.`)
-    + " Quell stores the evidence encrypted. Do not include addresses in it.", "Remove",
-    field("How they agreed", select("method", ["double-opt-in", "e-mail", "phone", "in-person"])),
+/** One dialog to stop mail and to remove suppressions; resolves to the choices, or to null. */
+async function choices(address, lists, marks) {
+  const ticks = (legend, name, texts) => make("fieldset", {}, make("legend", {}, legend),
+    texts.map((text, at) => make("label", { class: "tick" },
+      make("input", { type: "checkbox", name: name + at }), text)));
+  const stop = ticks("Stop this mail", "stop", lists.map(scope));
+  const remove = ticks("Resubscribe: remove these suppressions", "remove",
+    marks.map((mark) => `${scope(mark)}: ${reason(mark.reason)}`));
+  const evidence = make("fieldset", { disabled: true, hidden: true },
+    make("legend", {}, "Evidence of consent"),
+    make("p", {}, "Continue only if the recipient has agreed. Quell stores the evidence " +
+      "encrypted. Do not include addresses in it."),
+    field("How they agreed", make("select", { name: "method", required: true },
+      new Option("Choose", ""),
+      Object.entries(methods).map(([value, text]) => new Option(text, value)))),
     field("Where the consent is recorded", input("record")));
-  if (!evidence) return;
+  remove.addEventListener("change", () => {
+    const isUnused = !remove.querySelector(":checked");
+    for (const name of ["disabled", "hidden"]) evidence.toggleAttribute(name, isUnused);
+  });
+  const values = await confirmed("Stop or resubscribe", address, "Save",
+    stop, ...marks.length > 0 ? [remove, evidence] : []);
+  return values && {
+    stops: lists.filter((_, at) => values["stop" + at]),
+    removals: marks.filter((_, at) => values["remove" + at]),
+    evidence: { method: values.method, record: values.record },
+  };
+}
+
+/** A consent names the writes that were shown here, so a later opt-out remains in effect. */
+async function change(tenant, address, lists, marks, result, source) {
+  const removable = marks.filter((mark) => mark.suppressed && mark.ids.length > 0 &&
+    (isAdmin() || !["erasure", "legal"].includes(mark.reason)));
+  const chosen = await choices(address, [{ stream: "*", topic: "*" }, ...lists], removable);
+  if (!chosen) return;
   await attempt(async () => {
-    const { left } = await ask("POST", "v1/consents", { tenant }, {
-      address, stream: mark.stream, topic: mark.topic, reason: mark.reason, observed: mark.ids,
-      evidence,
-    });
-    await about(tenant, address, result);
-    if (left.length > 0) complain("A newer opt-out has arrived and remains in effect.");
-    else say(`Suppression removed: ${mark.stream}:${mark.topic}, ${mark.reason}.`);
+    const done = [];
+    let denied;
+    try {
+      // Stops come first, so a failure in between allows no mail that was to be stopped.
+      for (const list of chosen.stops) {
+        const { note } = await ask("POST", "v1/suppressions", { tenant }, { address, ...list });
+        done.push(`Stopped: ${scope(list)}.` + (note ? " Transactional mail continues." : ""));
+      }
+      for (const mark of chosen.removals) {
+        const { left } = await ask("POST", "v1/consents", { tenant }, {
+          address, stream: mark.stream, topic: mark.topic, reason: mark.reason,
+          observed: mark.ids, evidence: chosen.evidence,
+        });
+        done.push(left.length > 0 ? `A newer opt-out of ${scope(mark)} remains in effect.`
+          : `Removed: ${scope(mark)}, ${reason(mark.reason)}.`);
+      }
+    } finally {
+      denied = await about(tenant, address, result);
+    }
+    if (chosen.removals.length > 0 && denied.length > 0) {
+      done.push(`Still stopped: ${denied.map(scope).join(", ")}.`);
+    }
+    say(done.join(" ") || "Nothing was changed.");
   }, source);
 }
+
+// Deliverability.
+
+/** Gmail asks senders to stay below the first rate, and Gmail and Yahoo enforce the second. */
+const complaintLines = [0.1, 0.3];
+const providers = {
+  gmail: "Gmail", microsoft: "Microsoft", yahoo: "Yahoo", apple: "Apple", gmx: "GMX and Web.de",
+  proton: "Proton", other: "Other domains", unknown: "Not known",
+};
+const color = (name) => getComputedStyle(document.body).getPropertyValue("--" + name).trim();
+/** The charts on the page, which keep listeners until they are destroyed. */
+const charts = [];
+
+/** Adds up rows of `v1/counts` by one of their members. */
+function totals(rows, member) {
+  const all = new Map();
+  for (const row of rows) {
+    const total = all.get(row[member]) ?? emptyTotal();
+    total.allowed += row.allowed;
+    if (row.reason in total) total[row.reason] += row.suppressed;
+    all.set(row[member], total);
+  }
+  return all;
+}
+
+const emptyTotal = () =>
+  ({ allowed: 0, unsubscribe: 0, complaint: 0, hard_bounce: 0, soft_bounce: 0 });
+/** Complaints per hundred allowed messages; null if none was allowed. */
+const rate = ({ complaint, allowed }) => allowed > 0 ? 100 * complaint / allowed : null;
+
+function rateWords(total) {
+  const percent = rate(total);
+  if (percent === null) return null;
+  const line = complaintLines.filter((one) => percent >= one).pop();
+  const text = `${percent.toFixed(2)} %`;
+  return line ? bad(`${text}, at or above ${line} %`) : good(text);
+}
+
+const totalsTable = (title, rows) => table(
+  [title, "Allowed", "Opt-outs", "Complaints", "Hard bounces", "Soft bounces", "Complaint rate"],
+  rows.map(([name, one]) => [name, ...Object.values(one).map(number), rateWords(one)]));
+
+/** A chart over days; each series is a label, its values, a color and further options. */
+function chart(title, type, unit, days, series) {
+  const canvas = make("canvas", {
+    role: "img", "aria-label": `${title}. The table "By day" has the values.`,
+  });
+  const axis = (more) =>
+    ({ grid: { color: () => color("grid") }, stacked: type === "bar", ...more });
+  const ticks = { color: () => color("text") };
+  charts.push(new window["Chart"](canvas, {
+    type,
+    data: {
+      labels: days,
+      datasets: series.map(([label, data, name, more]) => ({
+        label, data, borderColor: () => color(name), backgroundColor: () => color(name), ...more,
+      })),
+    },
+    options: {
+      animation: false, maintainAspectRatio: false, color: color("text"), locale: "en",
+      interaction: { mode: "index", intersect: false },
+      plugins: { legend: { labels: { boxWidth: 12 } } },
+      scales: {
+        x: axis({ ticks: { ...ticks, maxRotation: 0, maxTicksLimit: 6, autoSkipPadding: 12 } }),
+        y: axis({
+          beginAtZero: true, ticks: { ...ticks, precision: type === "bar" ? 0 : 2 },
+          title: { display: true, text: unit, color: () => color("text") },
+        }),
+      },
+    },
+  }));
+  return make("figure", {}, make("figcaption", {}, make("b", {}, title)),
+    make("div", { class: "chart" }, canvas));
+}
+
+function dailyCharts(days, daily) {
+  for (const one of charts.splice(0)) one.destroy();
+  const of = (name) => daily.map((one) => one[name]);
+  const rates = daily.map(rate).map((one) => one === null ? null : Number(one.toFixed(3)));
+  const limits = complaintLines.map((line, at) => [`${line} % line`, days.map(() => line),
+    at === 0 ? "warn" : "bad", { pointRadius: 0, borderWidth: 2, borderDash: [3 + 6 * at, 4] }]);
+  return make("div", { class: "charts" },
+    chart("Opt-outs", "bar", "per day", days, [["Opt-outs", of("unsubscribe"), "link"]]),
+    chart("Bounces", "bar", "per day", days,
+      [["Hard", of("hard_bounce"), "bad"], ["Soft", of("soft_bounce"), "line"]]),
+    chart("Complaints", "bar", "per day", days, [["Complaints", of("complaint"), "bad"]]),
+    chart("Complaint rate", "line", "% of allowed messages", days,
+      [["Rate in %", rates, "link", { borderWidth: 2, pointRadius: 2 }], ...limits]));
+}
+
+async function showCounts({ tenant, days: length, tag, provider }, result) {
+  const date = (ago) => new Date(Date.now() - ago * day).toISOString().slice(0, 10);
+  const days = Array.from({ length: Number(length) }, (_, at) => date(length - 1 - at));
+  const filters = { ...tag && { tag }, ...provider && { provider } };
+  const [daily, byProvider, byTag] = await Promise.all(["day", "provider", "tag"].map(
+    async (member) => totals((await get("v1/counts", {
+      tenant, from: days[0], to: date(0), by: `${member},reason`, ...filters,
+    })).counts, member)));
+  const largest = (all) => [...all].sort(([, a], [, b]) =>
+    b.allowed - a.allowed || b.unsubscribe - a.unsubscribe);
+  result.replaceChildren(
+    dailyCharts(days, days.map((one) => daily.get(one) ?? emptyTotal())),
+    make("p", {}, "The rate divides complaints by the addresses that checks with a tag allowed. " +
+      "Providers divide by the mail that reached the inbox, so their figure can be higher. " +
+      "Gmail reports no single complaints; see its Postmaster Tools."),
+    make("h2", {}, "By mailbox provider"),
+    totalsTable("Provider", largest(byProvider).map(([name, one]) => [providers[name], one])),
+    make("h2", {}, byTag.size > 50 ? `The 50 largest of ${byTag.size} campaigns` : "By campaign"),
+    totalsTable("Tag", largest(byTag).slice(0, 50).map(([name, one]) => [name ?? "No tag", one])),
+    make("details", {}, make("summary", {}, "By day"), totalsTable("Day", [...daily].reverse())));
+}
+
+async function deliverability() {
+  const result = make("div");
+  const options = (name, all) =>
+    make("select", { name }, all.map(([value, text]) => new Option(text, value)));
+  const update = () => {
+    say();
+    // Numbers of the previous filter must not pass for those of this one.
+    const shown = make("div");
+    result.replaceChildren(shown);
+    return attempt(() => showCounts(/** @type {any} */ (
+      Object.fromEntries(new FormData(form))), shown));
+  };
+  const form = make("form", {
+    onchange: update,
+    onsubmit: (event) => {
+      event.preventDefault();
+      update();
+    },
+  }, field("Tenant", select("tenant", await tenants())),
+  field("Period", options("days", [90, 30, 7].map((count) => [count, `Last ${count} days`]))),
+  field("Mailbox provider", options("provider", [["", "All"], ...Object.entries(providers)])),
+  field("Campaign tag", input("tag", { required: false, placeholder: "All" })));
+  await update();
+  return [make("p", {}, "New suppressions in the whole cluster, by day in UTC."), form, result];
+}
+
+matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
+  for (const one of charts) {
+    one.options.color = color("text");
+    one.update();
+  }
+});
 
 // Functions.
 
@@ -456,13 +698,19 @@ async function functions() {
   return all.functions.map((one) => {
     const wanted = all.activations.find((other) => other.name === one.name);
     const failures = Object.entries(one.failures ?? {}).filter(([, count]) => count > 0);
+    const figures = all.figures
+      .filter((other) => other.name === one.name && other.digest === one.digest);
+    const [calls, failed] = ["calls", "failed"].map((name) => sum(figures.map((of) => of[name])));
     return make("section", { "aria-label": one.name },
       make("h2", {}, one.name),
       make("p", {}, "Active version: ", label(one.name, one.digest),
-        one.calls === undefined ? "" : `, ${one.calls} calls`, ". ",
-        one.error ? bad(`Error: ${one.error}.`) : good("No error.")),
+        figures.length === 0 ? "" : `, ${number(calls)} calls in the cluster`, ". ",
+        one.error ? bad(`Error: ${one.error}.`)
+          : failed > 0 ? bad(`${number(failed)} failed.`) : good("No error.")),
+      figures.length === 0 ? null : table(["Node", "Calls since its start", "Failed"],
+        figures.map((of) => [of.node, number(of.calls), number(of.failed)])),
       failures.length === 0 ? null
-        : table(["Failure", "Count"], failures.map(([cause, count]) => [cause, count])),
+        : table(["Failure on this node", "Count"], failures.map(([cause, count]) => [cause, count])),
       wanted?.trial ? trial(wanted, label(one.name, wanted.trial.digest)) : null,
       wanted?.reverted ? make("p", {}, bad(
         `The voters rolled back ${label(one.name, wanted.reverted.digest)} automatically.`)) : null,
@@ -595,6 +843,7 @@ async function repair(isDry, result, source) {
 const pages = {
   health: { title: "Health", content: health, isLive: true },
   traffic: { title: "Traffic", content: traffic, isLive: true },
+  deliverability: { title: "Deliverability", content: deliverability },
   person: { title: "Recipient", content: person },
   functions: { title: "Functions", content: functions },
   lists: { title: "Lists", content: lists },

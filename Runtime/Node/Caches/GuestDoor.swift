@@ -73,6 +73,7 @@ final class GuestDoor {
             case .rollout(.want(let digest, let offset)):
                 node.deploys.step(.received(peer.node, .want(digest, offset: offset)))
             case .rollout: break
+            case .counts(.rows(let rows)): node.counter.take(rows)
             case .testimony(let testimony): node.witnesses.hear(testimony, from: .cache)
             case let message: step(.received(CacheLink(raw: link.raw), message))
             }

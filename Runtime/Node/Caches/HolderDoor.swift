@@ -234,9 +234,16 @@ final class HolderDoor: PeerService {
             policy: .strict,
             offersUndo: write.offersUndo,
             actor: write.actor,
+            label: write.label,
             drafts: write.drafts
         )
         step(.requested(ticket, handed))
+    }
+
+    /// Reports counts to one upstream node, which passes them on.
+    func send(_ message: CountMessage) {
+        guard let link = linked.keys.first else { return }
+        send(.counts(message), over: CacheLink(raw: link.raw))
     }
 
     /// Says something of function versions to a holder.
@@ -346,6 +353,7 @@ final class HolderDoor: PeerService {
             guard let peer = linked[PeerLinkID(link)] else { return }
             node.deploys.step(.received(peer.node, message))
         case .testimony(let said): testimony = testimony?.joined(said) ?? said
+        case .counts: break
         case .written, .kept, .lookup, .write, .keep: step(.received(link, message))
         }
     }

@@ -105,6 +105,7 @@ final class NodeLoop: Turn {
     private(set) lazy var probation: BounceProbation = BounceProbation(on: self)
     private(set) lazy var recorder: TrafficRecorder = TrafficRecorder(on: self)
     private(set) lazy var sweeper: RetentionSweeper = RetentionSweeper(on: self)
+    private(set) lazy var counter: CountDriver = CountDriver(on: self)
     /// What the log has committed, on its way to whoever follows it.
     var feed: FeedDesk
     private(set) var digest: MarkDigest?
@@ -354,6 +355,7 @@ final class NodeLoop: Turn {
             recentImports.checkpointed(through: through)
             step(.checkpointed(through: through))
         case .historyMerged(let ticket, let counts): histories.merged(ticket: ticket, counts)
+        case .counted(let rows): counter.exchange.raised(rows)
         case .filled: keeper.filled()
         case .frozen(let sketch, let marks):
             desk.step(.frozen(sketch, marksCount: UInt64(marks)))
@@ -388,17 +390,20 @@ final class NodeLoop: Turn {
                 histories.received(message, number: number, from: node)
             }
             if case .departure(let message) = message { leaves.received(message, from: node) }
+            if case .counts(let message) = message { counter.received(message, from: node) }
             if case .confirm(let answer) = message { confirmed(answer, by: node) }
         case .linked(let peer):
             histories.unlinked(peer.origin.node)
             desk.relinked(peer.origin.node)
             deploys.step(.linked(peer.origin.node))
             state.linked(peer.origin.node)
+            counter.linked(peer.origin.node)
         case .unlinked(let node):
             histories.unlinked(node)
             desk.relinked(node)
             deploys.step(.unlinked(node))
             state.unlinked(node)
+            counter.unlinked(node)
         default: break
         }
     }
@@ -647,6 +652,7 @@ final class NodeLoop: Turn {
         upgrade.tick()
         keysTick(now: now)
         sweeper.tick(now: now)
+        counter.tick(now: now)
         desk.tick()
         backups.tick(now: now)
         deploys.tick(now: now)
@@ -712,6 +718,8 @@ final class NodeLoop: Turn {
     private func finish() {
         loop.turn = nil
         keepFeed()
+        counter.flush(all: false)
+        holders?.flush()
         backups.close()
         witnesses.thread?.close()
         deploys.close()

@@ -100,6 +100,10 @@ extension NodeLoop: NodeMonitor {
         (metrics.marks.now, holders?.owedCount ?? owedCount, probation.bounces.openCount)
     }
 
+    var functionFigures: [NodeID: [FunctionFigures]] {
+        counter.figures.merging([identity.nodeID: counter.ownFigures]) { $1 }
+    }
+
     func currentTraffic() -> TrafficHistory {
         recorder.noteTraffic()
         return recorder.traffic

@@ -18,7 +18,8 @@ extension NodeLoop {
             stamp: write.stamp,
             isResent: isAgain,
             offersUndo: write.offersUndo,
-            actor: write.actor
+            actor: write.actor,
+            label: write.label
         ) { .guest(number, undoable: $0) }
     }
 

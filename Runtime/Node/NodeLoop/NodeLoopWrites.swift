@@ -48,7 +48,8 @@ extension NodeLoop {
             stamp: write.stamp,
             offersUndo: write.offersUndo,
             actor: write.actor,
-            domain: write.domain
+            domain: write.domain,
+            label: write.label
         ) { .serving(loop: write.loop, write.caller, undoable: $0) }
     }
 
@@ -74,6 +75,7 @@ extension NodeLoop {
         offersUndo: Bool,
         actor askedActor: UInt64,
         domain: String? = nil,
+        label: CountLabel,
         waiter: ([Int]) -> Waiter
     ) {
         var remembered: Cluster.RememberedRequest?
@@ -96,7 +98,9 @@ extension NodeLoop {
             }
         }
         if let domain { probation.nameProbation(of: DomainTag(raw: askedActor), domain) }
-        let (drafts, actor) = probation.judgedBounce(asked, actor: askedActor)
+        let repeated: [Draft] =
+            asked.contains(where: \.mayEnd) ? asked.map(withRepeatedBounces) : asked
+        let (drafts, actor) = probation.judgedBounce(repeated, actor: askedActor)
         let standing = standing(drafts, offersUndo: offersUndo)
         request(
             drafts,
@@ -106,7 +110,8 @@ extension NodeLoop {
             remembered: remembered,
             isUndone: isUndone,
             standing: standing,
-            actor: actor
+            actor: actor,
+            label: counter.label(label, for: drafts)
         )
     }
 
@@ -119,7 +124,8 @@ extension NodeLoop {
         remembered: Cluster.RememberedRequest? = nil,
         isUndone: Bool = false,
         standing: [Standing] = [],
-        actor: UInt64 = 0
+        actor: UInt64 = 0,
+        label: CountLabel? = nil
     ) {
         let ticket: Ticket = newTicket()
         waiters[ticket] = waiter
@@ -133,7 +139,8 @@ extension NodeLoop {
                     remembered: remembered,
                     isUndone: isUndone,
                     standing: standing,
-                    actor: actor
+                    actor: actor,
+                    label: label
                 )
             )
         )

@@ -66,7 +66,7 @@ struct PeerProgress {
         case .heldHash(let hash):
             if known[node] != held, hash == held.fingerprint() { known[node] = held }
         case .changes, .ask, .pull, .page, .prepare, .promised, .accept, .accepted, .declined,
-            .doubted, .repair, .rollout, .relay, .clock, .history, .departure:
+            .doubted, .repair, .rollout, .relay, .clock, .history, .departure, .counts:
             break
         }
     }

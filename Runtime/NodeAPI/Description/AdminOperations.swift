@@ -16,6 +16,10 @@ extension AdminRoute: DescribedRoutes {
         case .page: Operation("Get the console's page.", as: "text/html")
         case .style: Operation("Get the console's style sheet.", as: "text/css")
         case .script: Operation("Get the console's script.", as: "text/javascript")
+        case .chart: Operation("Get the console's chart library.", as: "text/javascript")
+        case .counts: person(method)
+        case .softBounces: .softBounces
+        case .setSoftBounces: .setSoftBounces
         case .session, .logIn, .logOut: session
         case .check, .suppressions, .suppress, .consent, .history: person(method)
         case .facts: .facts
@@ -125,7 +129,8 @@ extension AdminRoute: DescribedRoutes {
     /// Log-ins of the console.
     private var session: Operation {
         let viewer: KeyValuePairs<String, Shape> = [
-            "role": .words(["admin", "view"]), "tenant": Shape.text.orNull,
+            "role": .words(["admin", "view", "support"]), "tenant": Shape.text.orNull,
+            "name": .text,
         ]
         return switch self {
         case .session: Operation("Get the caller's role and tenant.", answer: .object(viewer))
@@ -133,8 +138,8 @@ extension AdminRoute: DescribedRoutes {
             Operation(
                 "Log in. Sets a cookie; send it with the returned `proof` in `Quell-Session`.",
                 answer: .object([
-                    "role": .words(["admin", "view"]), "tenant": Shape.text.orNull,
-                    "until": .time, "proof": .text,
+                    "role": .words(["admin", "view", "support"]), "tenant": Shape.text.orNull,
+                    "name": .text, "until": .time, "proof": .text,
                 ])
             )
         default: Operation("Log out.", answer: .anyObject)
@@ -149,6 +154,7 @@ extension AdminRoute: DescribedRoutes {
             case .suppressions: .suppressions
             case .suppress: .suppress
             case .history: .history
+            case .counts: .counts
             default: .consent
             }
         let tenant = Parameter("tenant", .text, "The tenant.", isRequired: true)
@@ -353,7 +359,7 @@ extension AdminRoute: DescribedRoutes {
                 answer: .object([
                     "node": .text, "engine": Shape.text.orNull, "functions": .list(.function),
                     "activations": .list(.anyObject), "versions": .list(.anyObject),
-                    "banned": .list(.anyObject),
+                    "banned": .list(.anyObject), "figures": .list(.anyObject),
                 ])
             )
         }
@@ -543,8 +549,8 @@ extension Shape {
         "cloned": flag, "evicted": flag,
         "why": text.orNull,
         "lease": object(["valid": flag, "staleness_ms": count.orNull]),
-        "marks": object(["count": count, "digest": text.orNull]), "owed": count,
-        "probations": count, "backup": time.orNull,
+        "marks": object(["count": count.orNull, "digest": text.orNull]), "owed": count,
+        "probations": count.orNull, "backup": time.orNull,
         "format": object([
             "runs": count, "disk": count,
             "refused": list(object(["address": text, "speaks": text])),

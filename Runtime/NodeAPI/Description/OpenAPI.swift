@@ -171,7 +171,7 @@ extension Access {
         case .anybody, .link: .array([])
         case .key(let scopes): .array([Access.key(of: scopes.words)])
         case .staging(let scopes): .array([.object([]), Access.key(of: scopes.words)])
-        case .admin, .viewing, .deploying, .deployer: .array([Access.key(of: [])])
+        case .admin, .viewing, .supporting, .deploying, .deployer: .array([Access.key(of: [])])
         }
     }
 
@@ -185,7 +185,8 @@ extension Access {
             "anybody; where the function may stage suppressions, an API key of scope "
                 + "`\(scopes.words[0])`"
         case .admin: "an admin key"
-        case .viewing: "an admin key, or an API key of scope `view` for its own tenant"
+        case .viewing: "an admin key, or an API key of scope `view` or `support` for its own tenant"
+        case .supporting: "an admin key, or an API key of scope `support` for its own tenant"
         case .deploying: "an admin key, or an API key of scope `deploy` for that function"
         case .deployer: "an admin key or that one, with what a trusted deployer has signed"
         }
@@ -222,7 +223,7 @@ extension Operation {
         var all: [HTTPStatus] = [.badRequest, .requestTimeout, .uriTooLong, .headTooLarge]
         switch access {
         case .anybody, .link: break
-        case .key, .staging, .viewing, .deploying, .deployer:
+        case .key, .staging, .viewing, .supporting, .deploying, .deployer:
             all += [.unauthorized, .forbidden, .unavailable]
         case .admin: all += [.unauthorized, .unavailable]
         }

@@ -36,6 +36,8 @@ extension PublicRoute: DescribedRoutes {
         case .setPreferences: .setPreferences
         case .manageLink: .manageLink
         case .report: .report
+        case .counts: .counts
+        case .events: .events
         case .proof: .proof
         case .suppress:
             Operation(
@@ -46,6 +48,7 @@ extension PublicRoute: DescribedRoutes {
                     optional: [
                         "topic": Shape.text.orNull, "reason": .reason.orNull,
                         "until": Shape.text.orNull, "ref": Shape.ref.orNull,
+                        "tag": Shape.text.orNull, "occurred_at": .any,
                     ]
                 ),
                 answer: .object(
@@ -76,19 +79,30 @@ extension PublicRoute: DescribedRoutes {
             ).with { $0.isRepeatable = true }
         case .undo:
             Operation(
-                "Count a domain's hard bounces in a time window, or remove them with `apply`.",
-                json: .object(
-                    [
-                        "reason": .words(["hard_bounce"]), "domain": .text, "from": .text,
-                        "to": .text,
-                    ],
-                    optional: ["apply": .flag],
-                    isClosed: true
+                "Count a domain's hard bounces or a tag's page opt-outs; `apply` removes them.",
+                json: .either(
+                    .object(
+                        [
+                            "reason": .words(["hard_bounce"]), "domain": .text, "from": .text,
+                            "to": .text,
+                        ],
+                        optional: ["apply": .flag],
+                        isClosed: true
+                    ),
+                    .object(
+                        ["tag": .text, "from": .text, "to": .text],
+                        optional: ["apply": .flag],
+                        isClosed: true
+                    )
                 ),
-                answer: .object([
-                    "applied": .flag, "operation": Shape.id.orNull, "hard_bounces": .count,
-                    "on_probation": .count, "kept": .count, "outside": .count,
-                ]),
+                answer: .object(
+                    [
+                        "applied": .flag, "operation": Shape.id.orNull, "hard_bounces": .count,
+                        "on_probation": .count, "kept": .count, "outside": .count,
+                    ],
+                    optional: ["opt_outs": .count]
+                ),
+                .conflict,
                 .unprocessable
             )
         case .links:
@@ -101,11 +115,13 @@ extension PublicRoute: DescribedRoutes {
                     ],
                     optional: [
                         "topic": Shape.text.orNull, "refs": Shape.list(Shape.ref.orNull).orNull,
+                        "tag": Shape.text.orNull,
                     ]
                 ),
                 answer: .object(["links": .list(.link)]),
                 .notFound,
-                .conflict
+                .conflict,
+                .unprocessable
             )
         case .imports: .importList
         case .importOrder:
@@ -195,10 +211,13 @@ extension Operation {
             Parameter("topic", .text, "The topic. If omitted, any topic of the stream."),
             Parameter("address", .text, "The recipient. Can be repeated.", isRequired: true),
             Parameter("message", .text, "A message ID, so that a frequency cap counts it once."),
+            Parameter("tag", .text, "The campaign under which allows are counted."),
             .signed,
         ],
         answer: .checked,
-        .notFound
+        .notFound,
+        .conflict,
+        .unprocessable
     )
 
     fileprivate static let checkMany = Operation(
@@ -206,10 +225,12 @@ extension Operation {
         query: [.signed],
         json: .object(
             ["stream": .nameOrAll, "addresses": .list(.text, 1, Limits.batchAddressesCount)],
-            optional: ["topic": Shape.text.orNull, "message": .any]
+            optional: ["topic": Shape.text.orNull, "message": .any, "tag": Shape.text.orNull]
         ),
         answer: .checked,
-        .notFound
+        .notFound,
+        .conflict,
+        .unprocessable
     )
 
     fileprivate static let changes = Operation(

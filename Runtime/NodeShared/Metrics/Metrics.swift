@@ -47,6 +47,8 @@ package final class NodeMetrics: Sendable {
     package let marks = Gauge()
     package let filterBytes = Gauge()
     package let probations = Gauge()
+    /// Campaign counts, which are stored and replicated instead of exported.
+    package let counts: CountInbox = CountInbox()
     package let loopLag = Histogram()
     package let failed = Gauge()
     /// Of the file system of the data directory, for who is not root.

@@ -546,6 +546,14 @@ package struct View: ~Copyable {
         return try reader.recipientAct(of: dot)
     }
 
+    /// Reads this turn's snapshot of the state, without the overlay.
+    package mutating func read<Result>(
+        _ body: (borrowing ReadTransaction) throws -> Result
+    ) throws -> Result {
+        try renew()
+        return try body(reader)
+    }
+
     /// A page of the trail.
     package mutating func acts(
         after place: [UInt8],

@@ -4,6 +4,7 @@
 //     topic     which of the stream; missing, empty or `*` is any of it
 //     address   whom to; in JSON a list, `addresses`
 //     message   the sender's name for what it wants to send, where a function counts messages
+//     tag       the campaign under which the allows are counted
 //
 // A sender acts on the answer, so a part of the question must not get lost on its way. Names are
 // read in any case. A name that stands twice with two values is refused, since either reading would
@@ -29,6 +30,10 @@ struct CheckQuestion {
     private(set) var message: [UInt8]?
     /// The answer is signed as well.
     var record: CheckRecord?
+    /// The campaign; nil or empty for none.
+    private(set) var tag: [UInt8]?
+    /// Set once the tag has been accepted.
+    var tagged: TaggedCheck?
     private var stream: [UInt8]?
     private var topic: [UInt8]?
     private var others: [(name: [UInt8], value: [UInt8])] = []
@@ -62,7 +67,10 @@ struct CheckQuestion {
                 if try !take(value, where: name.equals) { others.append((name, value)) }
             } else if name.equals("message"), let number = member.value.integer {
                 _ = try take(Array("\(number)".utf8), where: name.equals)
-            } else if name.equals("stream") || name.equals("topic") && !member.value.isNull {
+            } else if name.equals("stream")
+                || !member.value.isNull
+                    && (name.equals("topic") || name.equals("tag"))
+            {
                 throw Refused(.badRequest, "`\(member.name)` is not a string.")
             } else if !member.value.isNull {
                 others.append((name, []))
@@ -115,6 +123,9 @@ struct CheckQuestion {
         } else if isNamed("message") {
             guard message == nil || message == value else { throw ambiguous("message") }
             message = value.isEmpty ? nil : value
+        } else if isNamed("tag") {
+            guard tag == nil || tag == value else { throw ambiguous("tag") }
+            tag = value
         } else {
             return false
         }

@@ -38,6 +38,10 @@ extension CheckService {
         let (tenant, key) = (asker.tenant, asker.key)
         let (scope, streamClass) = try question.place(in: tenant)
         question.record = try record(of: question, call, tenant, scope)
+        if let name = question.tag, !name.isEmpty {
+            let tag: TagHash = try worker.accept(tag: name, of: tenant)
+            question.tagged = TaggedCheck(tenant: tenant.id, scope: scope, tag: tag)
+        }
         let addresses = question.addresses
         guard addresses.count <= NodeShared.Limits.checksPerTurnCount else {
             guard jobs.hasRoom(for: tenant.id, into: &answer) else { return .answered }
@@ -69,11 +73,12 @@ extension CheckService {
                 of: queries,
                 tenant,
                 message: question.message,
-                .http(exchange, addresses, verdicts, question.record)
+                .http(exchange, addresses, verdicts, question.record, question.tagged)
             )
             return .later
         }
         tally(verdicts[...])
+        worker.countAllows(addresses, verdicts, of: question.tagged)
         answer.checks(addresses, verdicts, staleness, node: worker.config.name, question.record)
         return .answered
     }

@@ -48,7 +48,7 @@ struct CountedChecks {
     /// Where the answer goes.
     enum Answer {
         /// GET or POST /v1/check.
-        case http(Exchange, [[UInt8]], [(Verdict, isValid: Bool)], CheckRecord?)
+        case http(Exchange, [[UInt8]], [(Verdict, isValid: Bool)], CheckRecord?, TaggedCheck? = nil)
         /// A piece of a long one; its verdicts begin here.
         case job(CheckJob, first: Int)
         /// A run of commands.
@@ -175,11 +175,12 @@ extension CheckService {
     private func settle(_ checks: CountedChecks, _ refused: [(place: Int, Verdict)]) {
         let now = worker.now()
         switch checks.answer {
-        case .http(let exchange, let addresses, var verdicts, let record):
+        case .http(let exchange, let addresses, var verdicts, let record, let tagged):
             for (place, verdict) in refused { verdicts[place].0 = verdict }
             worker.view.confirm(checks.queries, now: now, &verdicts[...])
             let staleness = worker.view.stalenessNanos(now: now)
             tally(verdicts[...])
+            worker.countAllows(addresses, verdicts, of: tagged)
             worker.completeHTTP(exchange) {
                 $0.checks(addresses, verdicts, staleness, node: worker.config.name, record)
             }

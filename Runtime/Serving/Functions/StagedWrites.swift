@@ -32,7 +32,8 @@ import Wire
 struct StagedWrites {
     let response: Response
     let rule: RetryRule
-    fileprivate let drafts: [(draft: Draft, stamp: RequestStamp?, domain: NamedDomain?)]
+    fileprivate let drafts:
+        [(draft: Draft, stamp: RequestStamp?, domain: NamedDomain?, label: CountLabel)]
     fileprivate var next = 0
     fileprivate var waiting = 0
     /// The weakest of all acknowledgments.
@@ -67,7 +68,7 @@ extension FunctionService {
                     among: [address] + ListAddress.readings(address.span),
                     tenant
                 )
-                return (draft, stamp, domain)
+                return (draft, stamp, domain, label(of: key, address, tenant))
             }
         }
         guard !drafts.isEmpty else {
@@ -79,17 +80,27 @@ extension FunctionService {
         return .later
     }
 
+    /// The label of a report, which has a provider and no tag.
+    private func label(of key: MarkKey, _ address: [UInt8], _ tenant: KnownTenant) -> CountLabel {
+        func isOwn(_ text: [UInt8]) -> Bool {
+            worker.recipient(text.span, tenant) == key.person.recipient
+        }
+        let isFound = isOwn(address) || ListAddress.readings(address.span).contains(where: isOwn)
+        return isFound ? worker.labelOfLastAddress() : CountLabel()
+    }
+
     /// Sends as many writes as may be on their way.
     private func goOnStaging(_ exchange: Exchange) {
         guard var writes = staged[exchange] else { return }
         while writes.waiting < Limits.stagedWritesCount, writes.next < writes.drafts.count {
-            let (draft, stamp, domain) = writes.drafts[writes.next]
+            let (draft, stamp, domain, label) = writes.drafts[writes.next]
             self.writes.send(
                 [draft],
                 policy: worker.config.policy,
                 stamp: stamp,
                 caller: Caller(door: .staged, exchange: exchange, part: UInt32(writes.next)),
                 about: domain,
+                label: label,
                 pending: .staged
             )
             writes.next += 1

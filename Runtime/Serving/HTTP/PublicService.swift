@@ -295,6 +295,14 @@ final class PublicService: HTTPService {
         case .undo:
             try worker.needMarks()
             return try records.undo(call, by: asker, exchange, into: &answer)
+        case .counts:
+            let job = try CountsJob(call, of: asker.tenant, exchange, worker)
+            guard jobs.hasRoom(for: job.tenant, into: &answer) else { return .answered }
+            jobs[exchange] = job
+            return .later
+        case .events:
+            let job = try EventsJob(call, of: asker.tenant, exchange, worker)
+            return jobs.begin(job, into: &answer)
         // Served whole only when it has no body.
         case .imports:
             if let undo = try imports.beginUndoByID(call, by: asker, exchange, into: &answer) {
@@ -322,7 +330,7 @@ final class PublicService: HTTPService {
         case .key(let scope): asker = try authorize(head.bearer(in: bytes), scope)
         case .staging(let scope):
             asker = try staging(head, bytes, scope)
-        case .admin, .viewing, .deploying, .deployer: throw .noPath
+        case .admin, .viewing, .supporting, .deploying, .deployer: throw .noPath
         }
         try route.refuseOthers(head.method, path)
         return (route, asker)

@@ -11,7 +11,7 @@ import Suppression
 import Token
 import Wire
 
-/// The routes that turn addresses into links or recipient hashes, and store nothing.
+/// The routes that turn addresses into links or recipient hashes, and store no address.
 struct AddressRoutes {
     let worker: WorkerContext
     let jobs: JobQueue
@@ -30,13 +30,14 @@ struct AddressRoutes {
         )
         let addresses = try body.addresses()
         let refs = try worker.refs(body, count: addresses.count)
+        let tag: TagHash = try worker.accept(tagOf: body, of: tenant)
         guard addresses.count > Limits.linksPerTurnCount else {
-            let made = try worker.messages(for: addresses[...], refs, of: tenant, scope)
+            let made = try worker.messages(for: addresses[...], refs, tag, of: tenant, scope)
             answer.links(made, worker.config.listUnsubscribe, tenant.listName(scope))
             return .answered
         }
         guard jobs.hasRoom(for: tenant.id, into: &answer) else { return .answered }
-        jobs[exchange] = LinksJob(exchange, addresses, refs, of: tenant.id, scope)
+        jobs[exchange] = LinksJob(exchange, addresses, refs, tag, of: tenant.id, scope)
         return .later
     }
 }
@@ -46,6 +47,7 @@ extension WorkerContext {
     fileprivate func messages(
         for addresses: ArraySlice<String>,
         _ refs: [[UInt8]]?,
+        _ tag: TagHash,
         of tenant: KnownTenant,
         _ scope: Scope
     ) throws -> [SealedMessage] {
@@ -56,8 +58,9 @@ extension WorkerContext {
                 throw Refused(.badRequest, "`addresses[\(index)]` is not an e-mail address.")
             }
             let person = Person(tenant: tenant.id, recipient: recipient)
+            let label: CountLabel = labelOfLastAddress(tag)
             return try tenant.ring.seal(
-                LinkClaims(person: person, scope: scope, ref: refs?[index] ?? []),
+                LinkClaims(person: person, scope: scope, ref: refs?[index] ?? [], label: label),
                 hasMail: config.listUnsubscribe.mailDomain != nil,
                 nowMillis: millis
             )
@@ -73,6 +76,7 @@ private final class LinksJob: Job {
     var lastTurn: UInt64 = 0
     private let addresses: [String]
     private let refs: [[UInt8]]?
+    private let tag: TagHash
     private let scope: Scope
     private var made: [SealedMessage] = []
 
@@ -80,12 +84,14 @@ private final class LinksJob: Job {
         _ exchange: Exchange,
         _ addresses: [String],
         _ refs: [[UInt8]]?,
+        _ tag: TagHash,
         of tenant: TenantID,
         _ scope: Scope
     ) {
         self.exchange = exchange
         self.addresses = addresses
         self.refs = refs
+        self.tag = tag
         self.tenant = tenant
         self.scope = scope
         made.reserveCapacity(addresses.count)
@@ -97,7 +103,7 @@ private final class LinksJob: Job {
                 throw Refused(.unauthorized, "The tenant was deleted.")
             }
             let piece = addresses[made.count...].prefix(Limits.linksPerTurnCount)
-            made += try worker.messages(for: piece, refs, of: tenant, scope)
+            made += try worker.messages(for: piece, refs, tag, of: tenant, scope)
             guard made.count == addresses.count else { return false }
             let name = tenant.listName(scope)
             worker.completeHTTP(exchange) {

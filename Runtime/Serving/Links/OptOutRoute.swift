@@ -116,6 +116,7 @@ struct OptOutRoute {
             policy: worker.config.policy,
             isOptOut: true,
             caller: writes.caller(of: call, exchange, about: .link(link)),
+            label: claims.label,
             pending: .optOut(dressed(response, described, call), tenant: tenant.id, keys: keys)
         )
         return .later

@@ -133,7 +133,7 @@ final class InboundMailService: LMTPService {
             case .unproven(let why):
                 answer(exchange, part, LMTPReply(550, "5.7.1", "Quell: \(why)"))
             case .later(let why): answer(exchange, part, .later(why))
-            case .suppress(let key, let ref, let also):
+            case .suppress(let key, let ref, let also, let label):
                 letters[exchange]?.keys[part] = key
                 let tenant = worker.catalog.tenant(key.person.tenant)
                 let named = tenant.map { worker.drafts(naming: [(key, ref)], $0) } ?? []
@@ -143,6 +143,7 @@ final class InboundMailService: LMTPService {
                     isOptOut: true,
                     caller: Caller(door: .lmtp, exchange: exchange, part: UInt32(part)),
                     about: tenant.flatMap { worker.domain(of: key, among: reading.bounced, $0) },
+                    label: label,
                     pending: .mailed
                 )
             }

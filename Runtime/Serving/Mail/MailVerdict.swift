@@ -16,7 +16,7 @@ import Token
 /// What becomes of a mail for one recipient.
 enum MailVerdict {
     /// With what the sender calls the person, and the same person's other addresses.
-    case suppress(MarkKey, [UInt8], also: [MarkKey])
+    case suppress(MarkKey, [UInt8], also: [MarkKey], CountLabel)
     case nothing(String)
     case unproven(String)
     /// A person must read it.
@@ -29,7 +29,7 @@ enum MailVerdict {
     /// Nil while it has none.
     var outcome: MailOutcome? {
         switch self {
-        case .suppress(let key, _, _):
+        case .suppress(let key, _, _, _):
             switch key.reason {
             case .complaint: .complaint
             case .hardBounce: .bounce
@@ -92,11 +92,16 @@ extension InboundMailService {
 
     /// A mailbox that is sealed says who is meant.
     private func judge(_ reading: MailReading, _ found: MailClaims) -> MailVerdict {
-        switch (reading.kind, found.purpose) {
-        case (.complaint, _): suppress(found.claims, .complaint)
+        // The opt-out mailbox has no room for the tag and reference of its link.
+        let links: [LinkClaims] = found.purpose == .unsubscribe ? quoted(in: reading) : []
+        let own: LinkClaims =
+            links.first { $0.person == found.claims.person && $0.scope == found.claims.scope }
+            ?? found.claims
+        return switch (reading.kind, found.purpose) {
+        case (.complaint, _): suppress(own, .complaint)
         case (.noise, .unsubscribe) where reading.isAway: .nothing("automatic reply, ignored")
         case (.stop, _), (.other, .unsubscribe), (.noise, .unsubscribe):
-            suppress(found.claims, .unsubscribe)
+            suppress(own, .unsubscribe)
         case (.noise, .returnPath): .nothing("automatic message, ignored")
         case (.other, .returnPath): .review
         case (.deadAddress, .returnPath): suppress(found.claims, .hardBounce)
@@ -122,7 +127,8 @@ extension InboundMailService {
         }
         if let link = links.first {
             guard let person = author(reading, link.person.tenant) else { return unproven }
-            let own = LinkClaims(person: person, scope: link.scope)
+            let label: CountLabel = worker.labelOfLastAddress(link.label.tag)
+            let own = LinkClaims(person: person, scope: link.scope, label: label)
             // The message has reached its author under another address: both are to be left alone.
             return reading.tie == .answered
                 ? suppress(link, .unsubscribe, also: person) : suppress(own, .unsubscribe)
@@ -130,10 +136,11 @@ extension InboundMailService {
         switch MailPlace.find(MailPlace.name(in: mailbox), in: worker.catalog) {
         case .success(let place):
             guard let person = author(reading, place.tenant.id) else { return unproven }
+            let label: CountLabel = worker.labelOfLastAddress()
             // A link that does not open yet may name other mail than the mailbox does.
             return unless(
                 reading,
-                suppress(LinkClaims(person: person, scope: place.scope), .unsubscribe)
+                suppress(LinkClaims(person: person, scope: place.scope, label: label), .unsubscribe)
             )
         case .failure(let mistake):
             // Nobody but an alias writes to such a mailbox: the mail waits until that is mended.
@@ -163,7 +170,8 @@ extension InboundMailService {
         return .suppress(
             MarkKey(person: claims.person, scope: scope, reason: heard),
             claims.ref,
-            also: other.map { [MarkKey(person: $0, scope: scope, reason: heard)] } ?? []
+            also: other.map { [MarkKey(person: $0, scope: scope, reason: heard)] } ?? [],
+            claims.label
         )
     }
 

@@ -39,6 +39,7 @@ struct PreferenceRoutes {
         ])
         let stream = try stream(named: Array(try body.required("stream").utf8), tenant)
         let subject: RecordSubject = try worker.subject(in: body, tenant)
+        let label: CountLabel = worker.labelOfLastAddress()
         let change: PreferenceChange = try change(in: body, of: subject.person, stream, tenant)
         // Opt-outs need no knowledge of the present state.
         var known = RecipientRecords([], of: subject.person, nowSeconds: 0)
@@ -56,7 +57,7 @@ struct PreferenceRoutes {
             tenant
         )
         let caller = Caller(door: call.door, exchange: exchange)
-        writes.send(steps: steps[...], caller: caller, by: asker.key) { outcome in
+        writes.send(steps: steps[...], caller: caller, by: asker.key, label: label) { outcome in
             worker.respond(to: caller) { answer in
                 finish(outcome, subject, stream, tenant, call, into: &answer)
             }

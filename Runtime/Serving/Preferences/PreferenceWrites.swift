@@ -75,6 +75,7 @@ extension WriteQueue {
         steps: ArraySlice<[Draft]>,
         caller: Caller,
         by key: KnownKey?,
+        label: CountLabel = CountLabel(),
         offersUndo: Bool = false,
         done: @escaping (WriteOutcome) -> Void
     ) {
@@ -87,9 +88,17 @@ extension WriteQueue {
         }
         let step = PendingWrite.Answer.step(undoing: keys) { [unowned self] outcome in
             guard case .durable = outcome, steps.count > 1 else { return done(outcome) }
-            send(steps: steps.dropFirst(), caller: caller, by: key, done: done)
+            send(steps: steps.dropFirst(), caller: caller, by: key, label: label, done: done)
         }
-        send(drafts, policy: .strict, isOptOut: isOptOut, caller: caller, by: key, pending: step)
+        send(
+            drafts,
+            policy: .strict,
+            isOptOut: isOptOut,
+            caller: caller,
+            by: key,
+            label: label,
+            pending: step
+        )
     }
 }
 

@@ -54,9 +54,7 @@ struct RecordRoutes {
         if subject.rule != nil, !DomainRules.reasons.contains(mark.reason) {
             throw Refused(.badRequest, "A domain rule's `reason` is manual, legal or unsubscribe.")
         }
-        let until = try body.optional("until").map {
-            try mark.reason.end(until: $0, nowMillis: worker.now().wallMillis)
-        }
+        let until = try mark.reason.end(of: body, nowMillis: worker.now().wallMillis)
         let stamp = try stamp(call, body, tenant, asker.key)
         let ref = try worker.ref(body)
         guard subject.rule == nil || ref.isEmpty else {
@@ -66,12 +64,15 @@ struct RecordRoutes {
         let about: AskedReceipt.Subject =
             try subject.rule.map { .domain($0.text) } ?? .address(body.required("address"))
         let isWeak = tenant.isWeak(mark.reason, in: try scope(of: body, tenant))
+        let tag: TagHash = try worker.accept(tagOf: body, of: tenant)
+        let label = subject.rule == nil ? worker.labelOfLastAddress(tag) : CountLabel(tag: tag)
         writes.send(
             named + [worker.draft(mark, .api, until: until)],
             policy: .strict,
             stamp: stamp,
             caller: writes.caller(of: call, exchange, about: about),
             by: asker.key,
+            label: label,
             pending: .suppression(tenant: tenant.id, mark, isWeak: isWeak)
         )
         return .later

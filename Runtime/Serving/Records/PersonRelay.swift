@@ -24,6 +24,15 @@ struct RelayedRoutes {
     let worker: WorkerContext
     let checks: CheckService
     let records: RecordRoutes
+    /// Apart from the public listener's jobs, because each listener numbers its own requests.
+    let jobs: JobQueue
+
+    init(worker: WorkerContext, checks: CheckService, records: RecordRoutes) {
+        self.worker = worker
+        self.checks = checks
+        self.records = records
+        jobs = JobQueue(worker: worker)
+    }
 
     /// Answers for the admin listener.
     func take(_ relayed: RelayedCall) {
@@ -39,6 +48,10 @@ struct RelayedRoutes {
             case .check: try checkOne(call, by: asker, relayed.exchange, into: &answer)
             case .suppressions: try records.suppressions(call, by: asker, into: &answer)
             case .history: try HistoryRoute(worker: worker).history(call, by: asker, into: &answer)
+            case .counts:
+                let job = try CountsJob(call, of: tenant, relayed.exchange, worker)
+                guard jobs.hasRoom(for: tenant.id, into: &answer) else { break }
+                return jobs[relayed.exchange] = job
             case .suppress:
                 _ = try records.suppress(call, by: asker, relayed.exchange)
                 return

@@ -5,7 +5,7 @@
 // Without `apply` they are only counted. Each consent names the dots that it lifts and carries the
 // operation as its evidence, so every person's history tells who took what back. Nothing but
 // reported bounces can be meant: no other suppression has a domain. Asking again is harmless, and
-// finishes an undo that broke off.
+// finishes an undo that broke off. With `tag`, the same walk removes page opt-outs (TagUndo.swift).
 
 import Cluster
 import EventLoop
@@ -25,33 +25,35 @@ extension RecordRoutes {
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
         let body = try call.json()
-        let names: Set<String> = ["reason", "domain", "from", "to", "apply"]
+        let isByTag: Bool = body["tag"] != nil
+        let names: Set<String> =
+            isByTag ? ["tag", "from", "to", "apply"] : ["reason", "domain", "from", "to", "apply"]
         guard body.members?.allSatisfy({ names.contains($0.name) }) == true,
             case .bool(let applies) = body["apply"] ?? .bool(false)
         else {
-            throw Refused(.badRequest, "Send `reason`, `domain`, `from`, `to`, and `apply`: true.")
+            throw Refused(
+                .badRequest,
+                "Send `reason` and `domain`, or `tag`; and `from`, `to` and `apply`: true."
+            )
         }
-        guard try body.required("reason") == Reason.hardBounce.name else {
+        guard try isByTag || body.required("reason") == Reason.hardBounce.name else {
             throw Refused(
                 .badRequest,
                 "`reason` must be `hard_bounce`, also for bounces on probation."
             )
         }
-        let name = try body.required("domain")
-        let domain = name == "*" ? nil : worker.tag(ofDomain: name.utf8, asker.tenant)
-        guard domain != nil || name == "*" else {
+        let name = try body.required(isByTag ? "tag" : "domain")
+        let domain = isByTag || name == "*" ? nil : worker.tag(ofDomain: name.utf8, asker.tenant)
+        guard isByTag || domain != nil || name == "*" else {
             throw Refused(
                 .unprocessable,
                 "`domain` must be the part of an address after the @, or `*`."
             )
         }
-        let from = try body.moment("from", ofDay: "T00:00:00Z")
-        // A second, like a day, counts to its end.
-        let rest: UInt64 = try body.required("to").contains(".") ? 0 : 999
-        let to = try body.moment("to", ofDay: "T23:59:59Z") + rest
-        guard from <= to else { throw Refused(.unprocessable, "`to` is earlier than `from`.") }
+        let millis = try timeRange(from: body.required("from"), to: body.required("to"))
+        let byTag = isByTag ? try TagUndo(name, millis, of: asker.tenant, on: worker) : nil
         guard worker.view.mayAllow(worker.now()) else {
-            throw Refused(.unavailable, "This node may lack bounces; try a node that is ready.")
+            throw Refused(.unavailable, "This node may lack writes; try a node that is ready.")
         }
         let id = hexText(UInt64.random(in: .min ... .max))
         var evidence: [UInt8] = []
@@ -61,19 +63,22 @@ extension RecordRoutes {
             json.field("operation", id)
             json.field("key", asker.key.name)
             json.field("tenant", String(decoding: asker.tenant.name, as: UTF8.self))
-            json.field("domain", name)
-            json.field("from", Timestamp.text(millis: from))
-            json.field("to", Timestamp.text(millis: to))
+            json.field(isByTag ? "tag" : "domain", name)
+            json.field("from", Timestamp.text(millis: millis.lowerBound))
+            json.field("to", Timestamp.text(millis: millis.upperBound))
             json.endObject()
         }
         let record = applies ? (id: id, evidence: evidence, key: asker.key) : nil
-        let job = UndoJob(exchange, asker.tenant.id, domain, from...to, record, writes: writes)
+        let job = UndoJob(exchange, asker.tenant.id, domain, millis, record, writes: writes)
+        job.byTag = byTag
         return jobs.begin(job, into: &answer)
     }
 }
 
 /// One walk.
 final class UndoJob: RemovalJob {
+    /// Selects page opt-outs instead of bounces.
+    fileprivate var byTag: TagUndo?
     /// Nil for any.
     private let domain: DomainTag?
     private let millis: ClosedRange<UInt64>
@@ -83,6 +88,7 @@ final class UndoJob: RemovalJob {
     private var isRead: Bool = false
     private var hardCount: Int = 0
     private var probationCount: Int = 0
+    private var optOutCount: Int = 0
     private var keptCount: Int = 0
     private var outsideCount: Int = 0
 
@@ -130,8 +136,10 @@ final class UndoJob: RemovalJob {
         return !isWaiting
     }
 
-    private func isOfDomain(_ said: SuppressingDot) -> Bool {
+    /// A soft bounce without expiry stands for repeated bounces, and is not on probation.
+    private func isOfDomain(_ said: SuppressingDot, isHard: Bool) -> Bool {
         said.domain != nil && (domain == nil || said.domain == domain)
+            && (isHard || said.expiresSeconds > 0)
     }
 
     private func walk(_ tenant: KnownTenant, on worker: WorkerContext) throws {
@@ -142,11 +150,20 @@ final class UndoJob: RemovalJob {
         last = marks.last?.key
         isRead = marks.count < Limits.exportPerTurnCount
         for case (let key, let mark?) in marks {
+            if let byTag {
+                let decision: TagUndo.Decision = try byTag.decide(key, mark, on: worker)
+                if decision == .keep { keptCount += 1 }
+                guard decision == .remove else { continue }
+                optOutCount += 1
+                try remove(mark.suppressions, of: key, tenant, on: worker)
+                continue
+            }
             let isHard = key.reason == .hardBounce
             guard isHard || key.reason == .softBounce else { continue }
             let inWindow = mark.suppressions.filter { millis.contains($0.time.wallMillis) }
-            let meant = inWindow.filter(isOfDomain)
-            if !isHard, meant.count < mark.suppressions.count(where: isOfDomain),
+            let meant = inWindow.filter { isOfDomain($0, isHard: isHard) }
+            if !isHard,
+                meant.count < mark.suppressions.count(where: { isOfDomain($0, isHard: false) }),
                 mark.isSuppressed(atSeconds: worker.now().wallMillis / 1_000)
             {
                 outsideCount += 1
@@ -159,14 +176,24 @@ final class UndoJob: RemovalJob {
             }
             if meant.isEmpty { continue }
             if isHard { hardCount += 1 } else { probationCount += 1 }
-            guard let record else { continue }
-            if hardCount + probationCount == 1 {
-                part.append(.undoAct(record.evidence, atMillis: worker.now().wallMillis))
-            }
-            let sealed = try tenant.ring.sealEvidence(record.evidence, of: key)
-            let evidence = worker.catalog.attributed(sealed, to: record.key, isBulk: true)
-            part.append(.consent(key, covers: meant.map(\.dot), evidence: evidence))
+            try remove(meant, of: key, tenant, on: worker)
         }
+    }
+
+    /// Adds a consent to the next part, unless this is a preview.
+    private func remove(
+        _ meant: [SuppressingDot],
+        of key: MarkKey,
+        _ tenant: KnownTenant,
+        on worker: WorkerContext
+    ) throws {
+        guard let record else { return }
+        if hardCount + probationCount + optOutCount == 1 {
+            part.append(.undoAct(record.evidence, atMillis: worker.now().wallMillis))
+        }
+        let sealed = try tenant.ring.sealEvidence(record.evidence, of: key)
+        let evidence = worker.catalog.attributed(sealed, to: record.key, isBulk: true)
+        part.append(.consent(key, covers: meant.map(\.dot), evidence: evidence))
     }
 
     private func write(into answer: inout HTTPAnswer) {
@@ -176,6 +203,7 @@ final class UndoJob: RemovalJob {
             json.field("operation", record?.id)
             json.field("hard_bounces", hardCount)
             json.field("on_probation", probationCount)
+            if byTag != nil { json.field("opt_outs", optOutCount) }
             json.field("kept", keptCount)
             json.field("outside", outsideCount)
             json.endObject()
@@ -183,10 +211,18 @@ final class UndoJob: RemovalJob {
     }
 }
 
-extension JSONValue {
+/// The milliseconds from one time or day to another; a second, like a day, counts to its end.
+func timeRange(from: String, to: String) throws -> ClosedRange<UInt64> {
+    let first: UInt64 = try from.moment("from", ofDay: "T00:00:00Z")
+    let last: UInt64 = try to.moment("to", ofDay: "T23:59:59Z") + (to.contains(".") ? 0 : 999)
+    guard first <= last else { throw Refused(.unprocessable, "`to` is earlier than `from`.") }
+    return first...last
+}
+
+extension String {
     /// A time in milliseconds since 1970; a day alone means this time of it.
     fileprivate func moment(_ name: String, ofDay time: String) throws -> UInt64 {
-        var text = try required(name)
+        var text = self
         // The log writes its offset without a colon.
         if text.count == 24, text.dropLast(4).last.map({ "+-".contains($0) }) == true {
             text.insert(":", at: text.index(text.endIndex, offsetBy: -2))

@@ -150,6 +150,7 @@ final class ServingLoop: Turn {
         http.imports.shareImports()
         for server in servers { server.serveReady() }
         if http.jobs.step() { loop.again() }
+        if relayed.jobs.step() { loop.again() }
         if http.feed.tellFollowers() { loop.again() }
         http.imports.goOnImporting(retries: false)
         if worker.cache?.endTurn() == true { loop.again() }

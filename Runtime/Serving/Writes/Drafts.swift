@@ -76,6 +76,29 @@ extension Reason {
         defaultLifeSeconds.map { nowSeconds() + $0 } ?? 0
     }
 
+    /// The expiry that a request asks for with `until` or `occurred_at`; nil for the default.
+    func end(of body: JSONValue, nowMillis: UInt64) throws -> UInt64? {
+        let until: String? = try body.optional("until")
+        guard self == .softBounce, let text = try body.optional("occurred_at") else {
+            return try until.map { try end(until: $0, nowMillis: nowMillis) }
+        }
+        guard until == nil, let millis = Timestamp.parse(text) else {
+            throw Refused(
+                .badRequest,
+                "`occurred_at` must be a time such as 2030-01-31T12:00:00Z, and excludes `until`."
+            )
+        }
+        // A clock that is ahead must not lengthen the suppression.
+        let seconds: UInt64 = end(nowSeconds: min(millis, nowMillis) / 1_000)
+        guard seconds > nowMillis / 1_000 else {
+            throw Refused(
+                .unprocessable,
+                "`occurred_at` is more than 14 days ago, so this soft bounce has already expired."
+            )
+        }
+        return seconds
+    }
+
     /// Reads the `until` of a mark of this reason.
     ///
     /// - Parameters:

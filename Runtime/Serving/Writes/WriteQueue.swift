@@ -73,6 +73,7 @@ final class WriteQueue {
         by key: KnownKey? = nil,
         about domain: NamedDomain? = nil,
         importID: ImportID? = nil,
+        label: CountLabel = CountLabel(),
         pending answer: PendingWrite.Answer
     ) {
         let message = WriteMessage(
@@ -84,7 +85,8 @@ final class WriteQueue {
             isOptOut: isOptOut,
             offersUndo: answer.offersUndo,
             actor: key?.principal ?? domain?.tag.raw ?? importID?.raw ?? 0,
-            domain: domain?.name
+            domain: domain?.name,
+            label: label
         )
         unsent.append(.write(message))
         pending[caller] = PendingWrite(

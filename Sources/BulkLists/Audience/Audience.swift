@@ -41,10 +41,19 @@ final class AudienceAsker: Sendable {
     private let stream: String
     private let topic: String
     private let message: String?
+    private let tag: String?
     private let left: LeftByList
     private let state = Mutex(State())
 
-    init(_ doors: Endpoints, stream: String, topic: String, message: String?, left: LeftByList) {
+    init(
+        _ doors: Endpoints,
+        stream: String,
+        topic: String,
+        message: String?,
+        tag: String?,
+        left: LeftByList
+    ) {
+        self.tag = tag
         self.left = left
         self.doors = doors
         self.stream = stream
@@ -90,7 +99,8 @@ final class AudienceAsker: Sendable {
                 stream: stream,
                 topic: topic,
                 addresses: open.flatMap { people[$0].spellings },
-                message: message
+                message: message,
+                tag: tag
             )
         } catch { throw Failure(error) }
         if let fault = found.failure {

@@ -18,6 +18,8 @@ package struct AudienceCheck {
     let topic: String
     /// The sender's ID for the message, for frequency caps.
     let message: String?
+    /// The campaign under which allows are counted.
+    let tag: String?
     /// The directory for the three result files.
     let into: String?
     /// Prints the summary as JSON.
@@ -31,6 +33,7 @@ package struct AudienceCheck {
         stream: String,
         topic: String,
         message: String?,
+        tag: String?,
         into: String?,
         json: Bool
     ) {
@@ -40,6 +43,7 @@ package struct AudienceCheck {
         self.stream = stream
         self.topic = topic
         self.message = message
+        self.tag = tag
         self.into = into
         self.json = json
     }
@@ -63,6 +67,7 @@ package struct AudienceCheck {
             stream: stream,
             topic: topic,
             message: message,
+            tag: tag,
             left: LeftByList(file: file, column: column, choices: choices)
         )
         let sender = PieceSender { piece, _, isWanted throws(Failure) in

@@ -106,7 +106,7 @@ public struct PersonReport: Sendable {
     /// Milliseconds that the statements of one report may lie apart.
     private static let spanMillis: UInt64 = 600_000
 
-    private let statements: [Statement]
+    let statements: [Statement]
     /// The newest of nodes that have stated nothing as late as the others.
     private let outdated: [Statement]
     /// What happened.

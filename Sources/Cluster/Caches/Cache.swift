@@ -510,7 +510,7 @@ public struct Cache: Sendable {
             written(id, outcome, marks, at, now, &effects)
         case .kept(let id): copied(id, now, &effects)
         // For another machine of the node.
-        case .rollout, .testimony: break
+        case .rollout, .testimony, .counts: break
         case .lookup, .write, .keep: effects.append(.end(link))
         }
     }

@@ -3,7 +3,7 @@
 //     version u8 = 1 | kind u8, 64 to 73 | body
 //
 // The kinds are those of no other message, so a frame on the wrong link is malformed and not
-// another word; function versions alone travel as between members. Counts are checked before
+// another word; function versions and counts travel as between members. Counts are checked before
 // anything is allocated, and numbers against what a correct sender can mean: they are counted on
 // from.
 
@@ -22,7 +22,7 @@ extension CacheMessage {
         case .keep: 71
         case .kept: 72
         case .testimony: 73
-        case .rollout: nil
+        case .rollout, .counts: nil
         }
     }
 
@@ -60,6 +60,7 @@ extension CacheMessage {
         case .kept(let id): out.append(recipient: id)
         case .testimony(let testimony): testimony.encode(into: &out)
         case .rollout(let message): message.encode(into: &out)
+        case .counts(let message): message.encode(into: &out)
         }
     }
 
@@ -113,6 +114,7 @@ extension CacheMessage {
             self = .keep(write)
         case 72: self = .kept(try cursor.recipient(bytes))
         case 73: self = .testimony(try Testimony(bytes, at: &cursor))
+        case 96: self = .counts(try CountMessage(kind: 96, bytes, at: &cursor))
         case let kind where RolloutMessage.kinds.contains(kind):
             self = .rollout(try RolloutMessage(kind: kind, bytes, at: &cursor))
         default: throw .malformed
@@ -161,8 +163,9 @@ extension HandedWrite {
         out.append(stamp.meaning == nil ? 0 : 1)
         if let meaning = stamp.meaning { out.append(bigEndian: meaning) }
         out.append(policy.rawValue)
-        out.append((offersUndo ? 1 : 0) | (actor == 0 ? 0 : 2))
+        out.append((offersUndo ? 1 : 0) | (actor == 0 ? 0 : 2) | (label.raw == 0 ? 0 : 4))
         if actor != 0 { out.append(bigEndian: actor) }
+        label.encode(into: &out)
         out.append(bigEndian: UInt16(drafts.count))
         for draft in drafts { draft.encode(into: &out) }
     }
@@ -179,7 +182,8 @@ extension HandedWrite {
         let flags = try cursor.u8(bytes)
         offersUndo = flags & 1 != 0
         actor = flags & 2 == 0 ? 0 : try cursor.u64(bytes)
-        guard flags >> 1 == (actor == 0 ? 0 : 1) else { throw .malformed }
+        label = flags & 4 == 0 ? CountLabel() : try CountLabel(bytes, at: &cursor)
+        guard (flags & ~4) >> 1 == (actor == 0 ? 0 : 1) else { throw .malformed }
         let count = Int(try cursor.u16(bytes))
         guard (1...Limits.changesPerWriteCount).contains(count) else { throw .malformed }
         var drafts: [Draft] = []

@@ -111,6 +111,8 @@ public struct HandedWrite: Equatable, Sendable {
     public let offersUndo: Bool
     /// As that of a `WriteRequest`.
     public let actor: UInt64
+    /// The tag and provider of its suppressions; empty before format 4.
+    public let label: CountLabel
     /// What to write.
     public let drafts: [Draft]
 
@@ -120,12 +122,14 @@ public struct HandedWrite: Equatable, Sendable {
         policy: Policy,
         offersUndo: Bool = false,
         actor: UInt64 = 0,
+        label: CountLabel = CountLabel(),
         drafts: [Draft]
     ) {
         self.stamp = stamp
         self.policy = policy
         self.offersUndo = offersUndo
         self.actor = actor
+        self.label = label
         self.drafts = drafts
     }
 
@@ -202,6 +206,8 @@ public enum CacheMessage: Equatable, Sendable {
     case rollout(RolloutMessage)
     /// What was durable: from a holder as it grows, and back to each holder first on a link.
     case testimony(Testimony)
+    /// The allows and tag names that a cache node has counted.
+    case counts(CountMessage)
 }
 
 extension CacheMessage {

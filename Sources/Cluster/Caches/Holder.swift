@@ -239,7 +239,7 @@ public struct Holder: Sendable {
         case .write(let write, let isAgain): hand(write, isAgain: isAgain, link, &effects)
         case .keep(let write): keep(write, link, now, &effects)
         // For another machine of the node.
-        case .rollout: break
+        case .rollout, .counts: break
         case .testimony: break  // for the node's Hearing
         case .marks, .news, .registers, .beat, .written, .kept: effects.append(.end(link))
         }

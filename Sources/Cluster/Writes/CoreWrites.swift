@@ -122,14 +122,19 @@ extension Core {
         case .suppress(let key, let source, let asked):
             let standing = request.standing(nth)
             let end = asked > 0 ? end(asked, of: key, standing, after: changes) : 0
-            let since = standing.sinceMillis(of: own, nowSeconds: lastTime.wallMillis / 1_000)
+            let seconds: UInt64 = lastTime.wallMillis / 1_000
+            let since = standing.sinceMillis(of: own, nowSeconds: seconds)
+            let label: CountLabel? = request.label.map {
+                CountRules().label($0, source: source, onto: standing.mark, atSeconds: seconds)
+            }
             let suppression = SuppressingDot(
                 dot: dot,
                 time: lastTime,
                 source: source,
                 evidence: request.actor,
                 expiresSeconds: end,
-                repeatsSinceMillis: since
+                repeatsSinceMillis: since,
+                label: label ?? CountLabel()
             )
             return .suppress(key, suppression)
         case .list(let list): return .list(list)

@@ -17,6 +17,8 @@ public struct Addition: Sendable {
     public fileprivate(set) var marksCount = 0
     /// What those marks amount to.
     public fileprivate(set) var digest = MarkDigest()
+    /// Counts of earlier days are left out.
+    public var firstCountDay: UInt16 = 0
 }
 
 extension ReadTransaction {
@@ -92,6 +94,10 @@ extension ReadTransaction {
                     try body(table, row.key, row.value)
                 }
             }
+        }
+        for row in try rows(of: .counts, under: []) {
+            let day: UInt16? = CountRow(key: row.key, value: CountValue(row.value).reported).day
+            if day ?? 0 >= addition.firstCountDay { try body(.counts, row.key, row.value) }
         }
     }
 

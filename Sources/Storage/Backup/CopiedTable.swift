@@ -1,7 +1,7 @@
 // What of a state belongs to the cluster and not to this node, row by row: for a backup.
 //
 //     held, registers, marks, index, evidence,
-//     history                                      copied as they lie there, checksums compared
+//     history, counts                              copied as they lie there, checksums compared
 //     meta, requests, aside                        stay: identity, promises, idempotency keys, and
 //                                                  what only a damaged state has
 //
@@ -24,6 +24,8 @@ public enum CopiedTable: UInt8, CaseIterable, Sendable {
     case evidence = 5
     /// Mark key and dot of a suppression that the mark names no more -> what it was.
     case history = 9
+    /// Tenant, day and dimensions -> the largest count of any replica.
+    case counts = 10
 
     var path: KeyPath<StateTables, Table> {
         switch self {
@@ -33,6 +35,7 @@ public enum CopiedTable: UInt8, CaseIterable, Sendable {
         case .index: \.index
         case .evidence: \.evidence
         case .history: \.history
+        case .counts: \.counts
         }
     }
 }
@@ -57,11 +60,14 @@ extension ReadTransaction {
             guard count >= 0,
                 value.word(at: count) == SipHash.checksum.hash(key, then: value, count: count)
             else {
+                // A missing count allows no mail, and repair would not replace it.
+                if table == .counts { return true }
                 onCorruptRow?()
                 isDamaged = onCorruptRow == nil
                 return !isDamaged
             }
-            return body(key, value.extracting(0..<count))
+            // A node's own count follows the reported one, and stays behind.
+            return body(key, value.extracting(0..<(table == .counts ? min(count, 8) : count)))
         }
         guard !isDamaged else {
             throw .corrupt("a value of the table `\(table)` does not match its checksum")

@@ -128,11 +128,13 @@ public struct Refill {
     ///   - key: of the cluster that the rows come from.
     ///   - expected: what its marks amount to; anything else leaves the directory as it is,
     ///     unusable. Nil where several sources were merged, and nobody can know.
+    ///   - recounts: also rebuilds the own counts and the event index, for a node that will run.
     /// - Returns: how many marks there are.
     /// - Throws: `.corrupt` for other marks than expected.
     public mutating func finish(
         _ key: SketchKey,
-        expecting expected: MarkDigest?
+        expecting expected: MarkDigest?,
+        recounts: Bool = false
     ) throws(StorageError) -> Int {
         try flush()
         var scan = MarkScan(filter: nil, key: key, verifies: true)
@@ -147,8 +149,11 @@ public struct Refill {
             throw .corrupt("the restored records differ from those in the backup")
         }
         let meta = opening.state.tables.meta
+        let erasure = try WriteTransaction(opening.state.environment)
+        try erasure.eraseAll(opening.state.tables, isMerged: expected == nil)
+        try erasure.commit()
+        if recounts { try opening.state.recount() }
         let transaction = try WriteTransaction(opening.state.environment)
-        try transaction.eraseAll(opening.state.tables, isMerged: expected == nil)
         try transaction.set(.sketchKey0, to: key.k0, in: meta)
         try transaction.set(.sketchKey1, to: key.k1, in: meta)
         try transaction.set(scan.digest, in: meta)
@@ -194,6 +199,9 @@ extension CopiedTable {
             if case .whole = DotTarget(stored) { return stored.value }
             return value
         case .history: return stored.value
+        case .counts:
+            let isHigher: Bool = CountValue(value).reported > CountValue(stored.value).reported
+            return isHigher ? value : stored.value
         case .evidence:
             // Under a mark alone lies what the sender calls the person: the last word counts.
             guard stored.keyCount == MarkKey.encodedBytes, let ours = KeptRef(stored),

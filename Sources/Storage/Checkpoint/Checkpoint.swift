@@ -27,7 +27,7 @@ struct Checkpoint {
 
     let environment: Environment
     let tables: StateTables
-    private let wallMillis: @Sendable () -> UInt64
+    let wallMillis: @Sendable () -> UInt64
     var record = Record()
     var buffer = Unsealed()
     /// For tests: leaves of marks, or rows of another table, in one transaction.
@@ -54,6 +54,8 @@ struct Checkpoint {
     private var hasLearned = false
     /// Changes enter the feed: not while a directory that began empty is filled.
     var isFed = true
+    /// Counts that have risen since the checkpointer last reported them.
+    var raisedCounts: [CountRow] = []
 
     /// Goes on after `watermark`.
     init(
@@ -249,6 +251,7 @@ struct Checkpoint {
         var at = order.startIndex
         var encoded: [UInt8] = []
         var room = SliceRoom(leaves: leaves)
+        var counts = try CountBatch(transaction, tables)
         let cursor = try transaction.cursor(tables.marks)
         while at < order.endIndex, !room.isUsedUp {
             let key = order[at].key
@@ -275,13 +278,18 @@ struct Checkpoint {
             if let asks = passage.asks, let print = Fingerprint.print(of: key, asks: asks) {
                 toggles.prints.append(print)
             }
-            if key.reason == .erasure {
+            if key.reason == .erasure,
                 try transaction.erase(key.person, (passage.before, passage.after), tables)
+            {
+                counts.erased(key.person)
             }
             // The first opt-out of a person is its own history.
             let isAlone = at - first == 1 && !changes[Int(order[first].at)].change.isNote
             if isAlone, passage.before.isEmpty {
                 if key.reason != .erasure { address = cursor.address }
+                if case .suppress = changes[Int(order[first].at)].change.body {
+                    try counts.add(newRecord: passage.after, under: key, transaction)
+                }
                 continue
             }
             let happened = MarkPassage(
@@ -291,8 +299,10 @@ struct Checkpoint {
                 after: passage.after
             )
             try keepPast(happened, transaction)
+            try counts.add(happened, transaction)
             hasLearned = hasLearned || happened.hasLearned
         }
+        raisedCounts += try counts.write(transaction)
         return order[at...]
     }
 

@@ -122,6 +122,9 @@ struct Checkpointer {
         case .expire(var expiry):
             let hasMore = try expiry.step(state, limit: Limits.expiryMarksCount)
             if hasMore { handover.putBack(.expire(expiry)) }
+        case .counts(let change):
+            let rows: [CountRow] = try change.run(state, nowMillis: checkpoint.wallMillis())
+            if !rows.isEmpty { outlet.send(.counted(rows)) }
         case .erase(let tenant): if try state.eraseRows(of: tenant) { handover.putBack(errand) }
         }
     }
@@ -186,6 +189,10 @@ struct Checkpointer {
         defer { if checkpoint.damage.marks > damagedCount { checkpoint.tally.suspect() } }
         let isDone = try checkpoint.merge(changes, through: through) {
             handover.isPastDeadline
+        }
+        if !checkpoint.raisedCounts.isEmpty {
+            outlet.send(.counted(checkpoint.raisedCounts))
+            checkpoint.raisedCounts = []
         }
         if isDone {
             log.segments.free(through: checkpoint.watermark)

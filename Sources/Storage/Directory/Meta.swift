@@ -63,6 +63,8 @@ enum MetaName: String {
     case feedCuts = "feed_cuts"
     /// State only: since when every change was seen here by itself.
     case historyFrom = "history_from"
+    /// State only: when the index of events began, if the directory is older than the index.
+    case eventsFrom = "events_from"
     /// State only: for which marks the table `prints` is whole.
     case prints
     /// Log only: the highest number ever deleted.

@@ -1,6 +1,6 @@
 // Erasure: while a mark of that reason stands against somebody, nothing is kept but their marks.
 //
-//     the mark comes     their rows of `evidence` and `history` go, in the same transaction
+//     the mark comes     their rows of `evidence`, `history` and `events` go, in that transaction
 //     while it stands    no such row is written, whoever brings it
 //
 // The mark is the order. It reaches every node as marks do, by push, pull, repair or a restore, so
@@ -32,15 +32,19 @@ extension WriteTransaction {
     /// Erases where a person's erasure mark has changed from one state to the other.
     ///
     /// A node that was off may learn of an erasure and of its end at once; it erases as well.
+    ///
+    /// - Returns: whether it has erased.
     func erase(
         _ person: Person,
         _ passage: (before: Mark, after: Mark),
         _ tables: StateTables
-    ) throws(StorageError) {
+    ) throws(StorageError) -> Bool {
         let wasMissed = passage.after.covered.contains { !passage.before.hasSeen($0) }
-        guard wasMissed || !passage.after.suppressions.isEmpty else { return }
+        guard wasMissed || !passage.after.suppressions.isEmpty else { return false }
+        try deleteEvents(of: person, tables)
         try deleteRows(of: person, in: tables.evidence)
         try deleteRows(of: person, in: tables.history)
+        return true
     }
 
     /// Erases everybody against whom an erasure stands: sources of a restore may differ in age.
@@ -112,13 +116,13 @@ extension WriteTransaction {
 }
 
 extension StateFile {
-    /// Deletes some rows of a tenant from `history` and `evidence`; true while more may be left.
+    /// Deletes some rows of a tenant's history, evidence and events; true while more may be left.
     func eraseRows(of tenant: TenantID) throws(StorageError) -> Bool {
         var prefix: [UInt8] = []
         prefix.append(bigEndian: tenant.raw)
         let transaction = try WriteTransaction(environment)
         var count: Int = 0
-        for table in [tables.history, tables.evidence] {
+        for table in [tables.history, tables.evidence, tables.events] {
             while count < Limits.erasedRowsCount,
                 let key = try transaction.firstKey(from: prefix, in: table),
                 key.starts(with: prefix)
@@ -138,12 +142,12 @@ extension Store {
 }
 
 extension ReadTransaction {
-    /// Whether `evidence` or `history` has a row of one of the tenant's recipients.
+    /// Whether `evidence`, `history` or `events` has a row of one of the tenant's recipients.
     public func hasPersonalRows(of tenant: TenantID) throws(StorageError) -> Bool {
         var prefix: [UInt8] = []
         prefix.append(bigEndian: tenant.raw)
         var hasRows: Bool = false
-        for table in [\StateTables.evidence, \StateTables.history] {
+        for table in [\StateTables.evidence, \StateTables.history, \StateTables.events] {
             _ = try walk(table, after: prefix) { key, _ in
                 if key.copied.starts(with: prefix) { hasRows = true }
                 return false

@@ -87,6 +87,9 @@ extension WriteTransaction {
             ]
             guard ends.contains(where: { $0 > 1 && $0 < horizon }) else { continue }
             try delete(key + one.suppression.dot.key, in: tables.history)
+            if !mark.suppressions.contains(where: { $0.dot == one.suppression.dot }) {
+                try delete(one.suppression.eventKey(one.key.person.tenant), in: tables.events)
+            }
             isAnyGone = true
         }
         let stops: [UInt64] = (mark.suppressions + past.map(\.suppression))
@@ -100,7 +103,7 @@ extension WriteTransaction {
     }
 
     /// The rows under a mark's key and a dot that can be read.
-    private func rows<Row>(
+    func rows<Row>(
         of key: [UInt8],
         in table: Table,
         _ row: (Unsealed) -> Row?

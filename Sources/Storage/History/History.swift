@@ -3,6 +3,7 @@
 //     key     mark key 33 B | dot of the suppression 24 B
 //     value   hybrid time u64 | source u8 | evidence u64 | expires u64
 //                 | when a consent lifted it u64, ms since 1970, 0 for not known or for not lifted
+//                 | since format 4, if the suppression has one: label u32
 //
 // A mark keeps the newest suppression of each life of a node, with its time and its door, until a
 // consent covers it. So the first opt-out of a person, which is nearly all there are, is its own
@@ -28,6 +29,10 @@ public struct PastSuppression: Equatable, Sendable {
     public let liftedMillis: UInt64
 
     static let keyBytes = MarkKey.encodedBytes + Dot.encodedBytes
+    /// Bytes of the value before the label.
+    private static let fixedBytes: Int = 33
+    /// A record with this many rows may have lost later suppressions.
+    public static let perRecordCount: Int = Limits.pastOfMarkCount
 
     init(key: MarkKey, suppression: SuppressingDot, liftedMillis: UInt64) {
         self.key = key
@@ -42,15 +47,23 @@ public struct PastSuppression: Equatable, Sendable {
             var cursor = ByteCursor()
             key = try MarkKey(span, at: &cursor)
             let dot = try Dot(span, at: &cursor)
+            var end = ByteCursor(at: cursor.offset + PastSuppression.fixedBytes)
             suppression = SuppressingDot(
                 dot: dot,
                 time: HybridTime(raw: try cursor.u64(span)),
                 source: Source(raw: try cursor.u8(span)),
                 evidence: try cursor.u64(span),
-                expiresSeconds: try cursor.u64(span)
+                expiresSeconds: try cursor.u64(span),
+                label: end.remaining(span) >= 4 ? try CountLabel(span, at: &end) : CountLabel()
             )
             liftedMillis = try cursor.u64(span)
         } catch { return nil }
+    }
+
+    /// The UTC day on which it expires, if it is a soft bounce that does.
+    fileprivate var bounceExpiryDay: UInt64? {
+        let seconds: UInt64 = suppression.expiresSeconds
+        return key.reason == .softBounce && seconds > 0 ? seconds / 86_400 : nil
     }
 
     fileprivate func write(into record: inout Record) {
@@ -64,6 +77,7 @@ public struct PastSuppression: Equatable, Sendable {
             $0.append(bigEndian: suppression.evidence)
             $0.append(bigEndian: suppression.expiresSeconds)
             $0.append(bigEndian: liftedMillis)
+            suppression.label.encode(into: &$0)
         }
     }
 }
@@ -131,6 +145,7 @@ extension Checkpoint {
     ///
     /// A replay drops the same again and finds it there. A list that is imported every night would
     /// fill the disk: of its repeats, the first that stands is kept, and the mark has the last.
+    /// Beyond the limit, one soft bounce is kept for each day, because they are counted by day.
     mutating func keepPast(
         _ passage: MarkPassage,
         _ transaction: borrowing WriteTransaction
@@ -139,8 +154,13 @@ extension Checkpoint {
         guard !dropped.isEmpty, try !transaction.isErased(passage.key.person, tables) else {
             return
         }
-        var (count, isImported) = try past(of: passage, transaction)
-        for one in dropped where count < Limits.pastOfMarkCount {
+        var (count, isImported, days) = try past(of: passage, transaction)
+        for one in dropped {
+            let day: UInt64? = one.bounceExpiryDay
+            let isNewDay: Bool = day.map { days.insert($0).inserted } ?? false
+            guard count < (isNewDay ? Limits.pastBouncesCount : Limits.pastOfMarkCount) else {
+                continue
+            }
             let stands =
                 one.suppression.source == .imported && !passage.after.covers(one.suppression.dot)
             if stands, isImported { continue }
@@ -151,15 +171,15 @@ extension Checkpoint {
         }
     }
 
-    /// How many are kept of a mark, and whether an imported one is among them that no consent has
-    /// lifted.
+    /// How many are kept of a mark, whether an imported one is among them that no consent has
+    /// lifted, and the days on which its soft bounces expire.
     private func past(
         of passage: MarkPassage,
         _ transaction: borrowing WriteTransaction
-    ) throws(StorageError) -> (count: Int, isImported: Bool) {
+    ) throws(StorageError) -> (count: Int, isImported: Bool, days: Set<UInt64>) {
         var prefix: [UInt8] = []
         passage.key.encode(into: &prefix)
-        var found = (count: 0, isImported: false)
+        var found = (count: 0, isImported: false, days: Set<UInt64>())
         var isOfMark = true
         var buffer = Unsealed()
         let take = { (key: Span<UInt8>, value: Span<UInt8>) in
@@ -168,7 +188,9 @@ extension Checkpoint {
             guard isOfMark else { return }
             found.count += 1
             do { try buffer.open(key: key, value: value) } catch { return }
-            guard let one = PastSuppression(buffer)?.suppression else { return }
+            guard let past = PastSuppression(buffer) else { return }
+            if let day = past.bounceExpiryDay { found.days.insert(day) }
+            let one: SuppressingDot = past.suppression
             if one.source == .imported, !passage.after.covers(one.dot) { found.isImported = true }
         }
         let cursor = try transaction.cursor(tables.history)

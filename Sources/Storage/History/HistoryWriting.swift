@@ -71,6 +71,7 @@ extension StateFile {
         for row in rows {
             let record = Record(key: Array(row.position.dropFirst()), value: row.value)
             try transaction.put(record, in: row.position[0] == 0 ? tables.history : tables.evidence)
+            if row.kind == .pastSuppression { try transaction.listPast(record, tables) }
         }
         try transaction.commit()
     }

@@ -9,7 +9,7 @@ struct Table: Sendable {
 struct StateTables: Sendable {
     static let names = [
         "meta", "marks", "aside", "index", "held", "registers", "requests", "requests_by_time",
-        "evidence", "feed", "history", "prints",
+        "evidence", "feed", "history", "prints", "counts", "events",
     ]
 
     /// Format, identity, epoch, watermark.
@@ -36,6 +36,10 @@ struct StateTables: Sendable {
     let history: Table
     /// Row number -> fingerprints of marks, for the recipient filter.
     let prints: Table
+    /// Tenant, day and dimensions -> how many suppressions or allows; and the names of tags.
+    let counts: Table
+    /// Tenant, time and dot of a suppression, as an index of `marks` and `history`.
+    let events: Table
 
     /// Takes the handles in the order of `names`.
     init(_ tables: [Table]) {
@@ -52,6 +56,8 @@ struct StateTables: Sendable {
         feed = tables[9]
         history = tables[10]
         prints = tables[11]
+        counts = tables[12]
+        events = tables[13]
     }
 }
 

@@ -88,6 +88,8 @@ final class Handover: Sendable {
         case history(HistoryChange)
         /// Go on deleting a tenant's evidence and history.
         case erase(TenantID)
+        /// Change the table `counts`. These never replace one another.
+        case counts(CountChange)
 
         /// Whether it waits until no merge is due: there may be a million changes to forget.
         var isPatient: Bool {

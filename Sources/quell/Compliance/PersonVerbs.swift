@@ -18,20 +18,36 @@ struct ReportVerb: ParsableCommand {
 
             EXAMPLE
               quell report ada@example.com --out ada.txt
+              quell report ada@example.com --format html > ada.html
             """
     )
 
     @OptionGroup var given: AddressArgument
+    @Option(name: .long, help: "Output format; html is a page that the recipient can read.")
+    var format: Format = .text
     @Option(name: .long, help: "New file to write the signed statements to.")
     var out: String?
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
 
+    enum Format: String, CaseIterable, ExpressibleByArgument {
+        case text, html
+    }
+
+    func validate() throws {
+        if json, format == .html { throw ValidationError("Pass either --json or --format html.") }
+    }
+
     func run() throws {
         let signed = try SignedReport(try target.publicDoors(), about: try given.one())
         try signed.refuseTaken(out) { !$0.missing.isEmpty }
-        try signed.finish(out, isJSON: json)
+        if format == .html {
+            try signed.save(out)
+            print(signed.report.html)
+        } else {
+            try signed.finish(out, isJSON: json)
+        }
         if !signed.report.missing.isEmpty { finish(.unknown) }
     }
 }
@@ -135,11 +151,15 @@ private struct SignedReport {
     /// Prints it, and keeps the statements where a file is named.
     func finish(_ path: String?, isJSON: Bool) throws(Failure) {
         if !isJSON { report.write() }
-        if let path {
-            try Files.replace(path, Array((texts.joined(separator: "\n") + "\n").utf8), mode: 0o600)
-            if !isJSON { print("anybody checks it with: quell verify \(path) --key \(key)") }
-        }
+        try save(path)
+        if let path, !isJSON { print("anybody checks it with: quell verify \(path) --key \(key)") }
         if isJSON { print(json(path)) }
+    }
+
+    /// Writes the signed statements, if a file is named.
+    func save(_ path: String?) throws(Failure) {
+        guard let path else { return }
+        try Files.replace(path, Array((texts.joined(separator: "\n") + "\n").utf8), mode: 0o600)
     }
 
     private func json(_ path: String?) -> String {

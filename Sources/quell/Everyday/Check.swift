@@ -55,6 +55,8 @@ struct Check: ParsableCommand {
             """
     )
     var message: String?
+    @Option(name: .long, help: "Campaign under which `quell stats` counts the allowed addresses.")
+    var tag: String?
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
@@ -104,6 +106,7 @@ struct Check: ParsableCommand {
             stream: scope.stream,
             topic: scope.topic,
             message: message,
+            tag: tag,
             into: into,
             json: json
         )
@@ -123,7 +126,8 @@ struct Check: ParsableCommand {
                 stream: scope.stream,
                 topic: scope.topic,
                 addresses: batch,
-                message: message
+                message: message,
+                tag: tag
             )
             if let failure = answer.failure { throw failure }
             return answer

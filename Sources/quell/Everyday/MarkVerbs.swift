@@ -317,6 +317,8 @@ struct MakeLink: ParsableCommand {
             """
     )
     var ref: String?
+    @Option(name: .long, help: "Campaign under which `quell stats` counts the link's opt-outs.")
+    var tag: String?
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
@@ -332,7 +334,8 @@ struct MakeLink: ParsableCommand {
                 stream: scope.stream,
                 topic: scope.topic,
                 addresses: asked,
-                refs: ref.map { [$0] }
+                refs: ref.map { [$0] },
+                tag: tag
             )
         }
         if json { return print(listing.json) }

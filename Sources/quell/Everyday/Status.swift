@@ -60,7 +60,8 @@ struct Status: ParsableCommand {
             let state = node.isReady ? "ready" : "NOT READY"
             print(
                 "\(node.name)\t\(state)\t\(node.role)\t\(node.zone)\t\(lease)\t"
-                    + "\(node.marksCount) marks\t\(debts(of: node))\tid \(node.nodeID)"
+                    + "\(node.marksCount.map(String.init) ?? "-") marks\t"
+                    + "\(debts(of: node))\tid \(node.nodeID)"
             )
             if let why = node.why { print("\t\(why)") }
             if let joining = node.joining {
@@ -126,7 +127,7 @@ struct Survey {
 
     /// Those that answered hold the same marks.
     var isEqual: Bool {
-        verdict == 0 || Set(stores.map { "\($0.marksCount) \($0.digest ?? "")" }).count <= 1
+        verdict == 0 || Set(stores.map { "\($0.marksCount ?? 0) \($0.digest ?? "")" }).count <= 1
     }
 
     /// Cache nodes store no records, so there is nothing to compare them with.

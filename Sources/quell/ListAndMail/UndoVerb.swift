@@ -1,4 +1,5 @@
-// `quell undo`: takes back the hard bounces of a provider that called everybody unknown.
+// `quell undo`: takes back the hard bounces of a provider that called everybody unknown, or the
+// page opt-outs of a scanner that pressed every button.
 
 import ArgumentParser
 import Client
@@ -7,22 +8,26 @@ import CommandSupport
 struct UndoVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "undo",
-        abstract: "Remove false hard bounces reported for a domain in a time range.",
+        abstract: "Remove a domain's false hard bounces, or a scanner's opt-outs.",
         discussion: """
-            Use this after a mailbox provider has wrongly rejected valid addresses. Without \
-            --apply, the command only counts the bounces. Opt-outs, complaints and other \
-            suppressions are not affected. Exit code 1: no bounce matches.
+            Use --reason and --domain after a mailbox provider has wrongly rejected valid \
+            addresses. Use --tag after a mail scanner has pressed the buttons on a campaign's \
+            unsubscribe pages; one-click opt-outs remain. Without --apply, the command only \
+            counts. Other suppressions are not affected. Exit code 1: nothing matches.
 
             EXAMPLE
               quell undo --reason hard_bounce --domain example.net \\
                 --from 2030-12-14T21:00:00Z --to 2030-12-15T04:00:00Z --apply
+              quell undo --tag xmas-2030 --from 2030-12-14T09:00:00Z --to 2030-12-14T09:05:00Z
             """
     )
 
     @Option(name: .long, help: "Reason of the suppressions to remove; must be hard_bounce.")
-    var reason: String
+    var reason: String?
     @Option(name: .long, help: "Recipient domain; * means every domain.")
-    var domain: String
+    var domain: String?
+    @Option(name: .long, help: "Campaign whose page opt-outs to remove, instead of bounces.")
+    var tag: String?
     @Option(
         name: .long,
         help: "Start of the range: the time of the first bounce, or a date in UTC."
@@ -30,15 +35,22 @@ struct UndoVerb: ParsableCommand {
     var from: String
     @Option(name: .long, help: "End of the range: a minute after the last bounce, or its date.")
     var to: String
-    @Flag(name: .long, help: "Remove the bounces instead of only counting them.")
+    @Flag(name: .long, help: "Remove the suppressions instead of only counting them.")
     var apply: Bool = false
     @Flag(name: .long, help: "Print the result as JSON.")
     var json: Bool = false
     @OptionGroup var target: Target
 
+    func validate() throws {
+        guard (reason == nil) == (domain == nil), (domain == nil) != (tag == nil) else {
+            throw ValidationError("Pass either --reason and --domain, or --tag.")
+        }
+    }
+
     func run() throws {
         var limits = ClientLimits()
         limits.answerMillis = 1_800_000  // the node reads every mark of the tenant
+        guard let reason, let domain else { return try undoOptOuts(of: tag ?? "", limits) }
         let done = try target.publicDoors().call(limits: limits) { client throws(ClientError) in
             try client.undo(reason: reason, domain: domain, from: from, to: to, applies: apply)
         }
@@ -67,5 +79,24 @@ struct UndoVerb: ParsableCommand {
             }
         }
         if isNone { finish(.no) }
+    }
+
+    private func undoOptOuts(of tag: String, _ limits: ClientLimits) throws {
+        let done = try target.publicDoors().call(limits: limits) { client throws(ClientError) in
+            try client.undo(tag: tag, from: from, to: to, applies: apply)
+        }
+        if json {
+            print(done.json)
+        } else if done.removed == 0 {
+            print("no page opt-out of \(tag) from that time can be removed")
+        } else if let operation = done.operation {
+            print("removed \(done.removed) page opt-outs, operation \(operation)")
+        } else {
+            print("\(done.removed) page opt-outs would be removed; pass --apply to remove them")
+        }
+        if !json, done.kept > 0 {
+            print("\(done.kept) remain, because the recipient may also have opted out another way")
+        }
+        if done.removed == 0 { finish(.no) }
     }
 }

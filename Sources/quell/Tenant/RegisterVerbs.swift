@@ -48,7 +48,9 @@ struct TenantVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "tenant",
         abstract: "Add, list or delete tenants.",
-        subcommands: [Add.self, List.self, Remove.self, DomainRulesVerb.self]
+        subcommands: [
+            Add.self, List.self, Remove.self, DomainRulesVerb.self, SoftBouncesVerb.self,
+        ]
     )
 
     struct Add: ParsableCommand {

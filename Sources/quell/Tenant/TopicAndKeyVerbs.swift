@@ -92,7 +92,7 @@ struct KeyVerb: ParsableCommand {
             name: .long,
             help: """
                 What the key may do, separated by commas: check, suppress, consent, import, \
-                export, link, changes, view. For a key that deploys functions: deploy.
+                export, link, changes, view, support. For a key that deploys functions: deploy.
                 """
         )
         var scopes: String

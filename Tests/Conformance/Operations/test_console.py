@@ -17,7 +17,11 @@ from planted import delete, linked
 ENTER = "\ue007"
 """The Enter key in the WebDriver protocol."""
 
-PAGES = ["Health", "Traffic", "Recipient", "Functions", "Lists", "Voters and repair"]
+DOWN = "\ue015"
+"""The down arrow."""
+
+PAGES = ["Health", "Traffic", "Deliverability", "Recipient", "Functions", "Lists",
+         "Voters and repair"]
 
 
 @pytest.fixture(scope="module")
@@ -66,7 +70,7 @@ def enter(browser, node, key):
     browser.driver.get(f"http://{node.admin}/")
     browser.driver.execute_script("localStorage.clear()")
     browser.driver.get(f"http://{node.admin}/")
-    browser.write("Admin key, or an API key of scope view", key + ENTER)
+    browser.write("Admin key, or an API key of scope view or support", key + ENTER)
     browser.named("button", "Log out")
 
 
@@ -112,7 +116,8 @@ def test_log_in_ends_with_its_key(three):
     """A key that is revoked opens nothing any more, whatever cookie it is in."""
     done = quell("key", "add", "guest", "--scopes", "view", "--cluster", three.file, "--json")
     _, headers = log_in(three.node, json.loads(done.stdout)["key"])
-    assert ask(three.node, headers, "/v1/session").json() == {"role": "view", "tenant": "demo"}
+    assert ask(three.node, headers, "/v1/session").json() == {
+        "role": "view", "tenant": "demo", "name": "guest"}
     assert quell("key", "rm", "guest", "--cluster", three.file).returncode == 0
     problem(ask(three.node, headers), 401)
 
@@ -180,7 +185,7 @@ def test_every_page_is_accessible(browser, three, width):
             reader = address()
             Api(three.node).suppress(reader)
             browser.write("Address", reader + ENTER)
-            browser.reads("Suppression records", "suppressed")
+            browser.reads("Suppression records", "Unsubscribed")
         browser.keep_picture(f"{page.split()[0].lower()}-{width}")
         assert not browser.overflows(), page
         assert browser.complaints() == [], page
@@ -211,21 +216,25 @@ def test_lift_a_person_with_evidence(browser, three):
     """Ask, look, lift with evidence; what people wrote stays text."""
     reader, api = address(), Api(three.node)
     api.suppress(reader)
-    enter(browser, three.node, three.admin_key)
+    enter(browser, three.node, three.add_key("support"))
     go(browser, "Recipient")
     browser.write("Address", reader + ENTER)
-    browser.reads("deny", "unsubscribe", "marketing:news")
-    browser.press("Remove marketing:news unsubscribe")
+    browser.reads("Stopped", "Unsubscribed", "news (marketing)")
+    browser.press("Stop or resubscribe")
     browser.press("Cancel")
     assert api.decision(reader) == "deny"
-    browser.press("Remove marketing:news unsubscribe")
+    browser.press("Stop or resubscribe")
+    browser.named("input", "news (marketing): Unsubscribed").send_keys(" ")
+    browser.named("select", "How they agreed").send_keys(DOWN)
     browser.write("Where the consent is recorded", "<img src=x onerror=alert(1)>")
-    browser.press("Remove")
-    browser.reads("Suppression removed: marketing:news, unsubscribe.")
+    browser.keep_picture("support-dialog")
+    assert browser.findings() == []
+    browser.press("Save")
+    browser.reads("Removed: news (marketing), Unsubscribed.")
     eventually(lambda: api.decision(reader) == "allow", "lifted")
     eventually(lambda: api.marks(reader)[0].get("consents"), "the evidence is there")
     browser.write("Address", reader + ENTER)
-    browser.reads("<img src=x onerror=alert(1)>", "double-opt-in", "History")
+    browser.reads("<img src=x onerror=alert(1)>", "History")
     assert browser.driver.execute_script("return document.images.length") == 0
 
 
@@ -239,7 +248,7 @@ def test_team_finds_no_button_that_changes(browser, three):
         go(browser, page)
         if page == "Recipient":
             browser.write("Address", reader + ENTER)
-            browser.reads("suppressed")
+            browser.reads("Unsubscribed")
         buttons = browser.driver.execute_script(
             "return [...document.querySelectorAll('button')].map(one => one.textContent)")
         assert set(buttons) <= {"Log out", "Look up"}, (page, buttons)
@@ -290,7 +299,7 @@ def test_traffic(browser, fresh):
     assert quell("import", "-", "--stream", "marketing", "--cluster", one.file,
                  stdin="".join(f"list.{n}@people.example\n" for n in range(2_500))).returncode == 0
     browser.resize(1280)
-    enter(browser, one.node, one.add_key("view"))
+    enter(browser, one.node, one.admin_key)
     go(browser, "Traffic")
     browser.reads("Opt-outs by link\n3 in total", "Checks allowed\n1,200 in total", "0 of 1,203",
                   "100 %", "2,500")
@@ -301,7 +310,55 @@ def test_traffic(browser, fresh):
     assert quell("tenant", "add", "rival", "--cluster", one.file).returncode == 0
     rival = json.loads(quell("key", "add", "look", "--tenant", "rival", "--scopes", "view",
                              "--json", "--cluster", one.file).stdout)["key"]
-    assert ask(one.node, bearer(rival), "/v1/traffic").json()["imports"] == []
+    traffic = ask(one.node, bearer(rival), "/v1/traffic").json()
+    assert traffic["imports"] == [] and traffic["minutes"] == []
+    assert ask(one.node, bearer(rival), "/v1/counts", tenant="rival").json()["rows"] == []
+    problem(ask(one.node, bearer(rival), "/v1/counts", tenant="demo"), 403)
+
+
+def test_support_changes_recipients_only(three):
+    """Scope `support` stops mail for its own tenant, and cannot erase or operate."""
+    node, headers = three.node, bearer(three.add_key("support"))
+    stop = {"address": address(), "stream": "marketing", "reason": "manual"}
+    assert ask(node, headers, "/v1/suppressions", "POST", stop, tenant="demo").status == 200
+    problem(ask(node, headers, "/v1/suppressions", "POST", stop, tenant="rival"), 403)
+    for reason in ("legal", "erasure"):
+        body = {"address": address(), "reason": reason}
+        problem(ask(node, headers, "/v1/suppressions", "POST", body, tenant="demo"), 403)
+    problem(ask(node, headers, "/v1/repair", "POST", {}), 403)
+
+
+@pytest.mark.integration
+def test_deliverability(browser, fresh, tmp_path):
+    """The page plots a tenant's counts; it and the HTML report pass axe-core in both schemes."""
+    one = fresh()
+    api = Api(one.node)
+    for tag, domain in (("spring", "gmail.com"), ("<b>sale</b>", "yahoo.com")):
+        people = [f"p{n}@{domain}" for n in range(1_000)]
+        place = {"stream": "marketing", "topic": "news", "tag": tag}
+        api.ok("POST", "/v1/check", {"addresses": people, **place})
+        for person, reason in zip(people, ["unsubscribe"] * 5 + ["complaint", "hard_bounce"]):
+            where = place if reason == "unsubscribe" else {"tag": tag}
+            api.ok("POST", "/v1/suppressions", {"address": person, "reason": reason, **where})
+    eventually(lambda: [(row["suppressed"], row["allowed"]) for row in api.ok(
+        "GET", "/v1/counts?by=tag")["rows"]] == [(7, 1_000)] * 2, "the counts")
+    report = tmp_path / "report.html"
+    report.write_text(quell("report", people[0], "--format", "html", "--cluster", one.file).stdout)
+    key = one.add_key("view")
+    for scheme, width in (("dark", 390), ("dark", 1280), ("light", 390), ("light", 1280)):
+        browser.driver.execute_cdp_cmd("Emulation.setEmulatedMedia", {
+            "features": [{"name": "prefers-color-scheme", "value": scheme}]})
+        browser.resize(width)
+        browser.driver.get(report.as_uri())
+        browser.reads(people[0])
+        browser.keep_picture(f"report-{scheme}-{width}")
+        assert browser.findings() == [] and not browser.overflows()
+        enter(browser, one.node, key)
+        browser.complaints()
+        go(browser, "Deliverability")
+        browser.reads("By mailbox provider", "Gmail", "<b>sale</b>")
+        browser.keep_picture(f"deliverability-{scheme}-{width}")
+        assert browser.findings() == [] and browser.complaints() == [] and not browser.overflows()
 
 
 @pytest.mark.integration

@@ -21,7 +21,7 @@ PAGE = ROOT / "Docs" / "concepts" / "security-model.md"
 MARKS = (
     "<!-- table: QUELL_REWRITE=1 pytest Tests/Conformance/Security/test_security.py -->\n",
     "<!-- end -->")
-SCOPES = ["check", "suppress", "consent", "import", "export", "link", "changes", "view"]
+SCOPES = ["check", "suppress", "consent", "import", "export", "link", "changes", "view", "support"]
 SET = "marketing:news"
 COMMANDS = {
     "AUTH": "{key}", "HELLO": "2 AUTH default {key}", "QUIT": "", "RESET": "",

@@ -21,6 +21,7 @@ enum FuzzLink {
         if found.count > MangledLink.candidatesCount { return "\(found.count) texts to try" }
         for text in found {
             let lengths = [LinkToken.characterCount, LinkToken.longCharacterCount]
+                .flatMap { [$0, $0 + LinkToken.tagCharacterCount] }
             let isToken = lengths.contains(text.count) && text.allSatisfy(letters.contains)
             if !isToken { return "a text to try that is no token" }
             if text == bytes { return "the text itself is tried again" }

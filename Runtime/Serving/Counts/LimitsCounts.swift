@@ -1,0 +1,12 @@
+// Limits of the routes that read counts and events.
+
+extension Limits {
+    /// Rows of the table `counts` that one turn adds up: about a millisecond.
+    static let countsPerTurnCount: Int = 2_048
+    /// Rows in a response of `GET /v1/counts`: 10 MB with every dimension.
+    static let countGroupsCount: Int = 50_000
+    /// Events that one page of `GET /v1/events` reads, with three lookups each.
+    static let eventsPerPageCount: Int = 1_000
+    /// Days that `GET /v1/counts` covers without `from`.
+    static let defaultCountDays: UInt16 = 30
+}

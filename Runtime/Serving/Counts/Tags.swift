@@ -1,0 +1,98 @@
+// Campaign tags in requests: what a tag may be, the labels of writes, and the counting of allows.
+
+import Address
+import Cluster
+import NodeAPI
+import NodeCatalog
+import NodeShared
+import Suppression
+import Wire
+
+/// What the allows of a check with a tag are counted under.
+struct TaggedCheck {
+    let tenant: TenantID
+    let scope: Scope
+    let tag: TagHash
+}
+
+extension TagHash {
+    /// The name under which tags beyond a node's daily limit are counted.
+    static let otherName: String = "other"
+
+    /// Hashes a campaign's name; refuses one that no link could have.
+    init(validating name: [UInt8]) throws(Refused) {
+        guard (1...Suppression.Limits.tagBytes).contains(name.count) else {
+            throw Refused(
+                .badRequest,
+                "`tag` must have 1 to \(Suppression.Limits.tagBytes) bytes, not \(name.count)."
+            )
+        }
+        guard let text = String(validating: name, as: UTF8.self),
+            !text.unicodeScalars.contains(where: { $0.properties.generalCategory == .control })
+        else { throw Refused(.badRequest, "`tag` must be UTF-8 without control characters.") }
+        guard !name.contains(UInt8(ascii: "@")) else {
+            throw Refused(.badRequest, "`tag` must have no `@`. Name a campaign, not a person.")
+        }
+        guard text != TagHash.otherName else {
+            throw Refused(.badRequest, "The tag `other` is reserved. Choose another name.")
+        }
+        self.init(name: name.span)
+    }
+}
+
+extension WorkerContext {
+    /// Refuses tags, counts and events until the cluster is finalized.
+    func needCounts() throws(Refused) {
+        guard !catalog.keepsCounts else { return }
+        throw Refused(
+            .conflict,
+            "Tags and counts are available only after `quell upgrade finalize`, because nodes of "
+                + "the previous release may still be running."
+        )
+    }
+
+    /// Accepts a request's tag and stores its name; call it after all other validation.
+    func accept(tag name: [UInt8], of tenant: KnownTenant) throws(Refused) -> TagHash {
+        guard !name.isEmpty else { return .untagged }
+        let tag = try TagHash(validating: name)
+        try needCounts()
+        let day: UInt16 = CountKey.day(ofMillis: now().wallMillis)
+        guard counts.admit(name, of: tenant.id, day: day) else {
+            throw Refused(
+                .unprocessable,
+                "This tenant has used \(NodeShared.Limits.tagsPerDayCount) different tags on this "
+                    + "node today. Use one tag for each campaign, not for each recipient."
+            )
+        }
+        return tag
+    }
+
+    /// The same for the member `tag` of a body.
+    func accept(tagOf body: JSONValue, of tenant: KnownTenant) throws -> TagHash {
+        try accept(tag: Array((try body.optional("tag") ?? "").utf8), of: tenant)
+    }
+
+    /// The label for the address that `recipient` has read last; empty until finalization.
+    func labelOfLastAddress(_ tag: TagHash = .untagged) -> CountLabel {
+        catalog.keepsCounts ? CountLabel(tag: tag, provider: scratch.provider) : CountLabel()
+    }
+
+    /// Counts the allows of a response, by provider.
+    func countAllows(
+        _ addresses: [[UInt8]],
+        _ verdicts: [(Verdict, isValid: Bool)],
+        of check: TaggedCheck?
+    ) {
+        guard let check else { return }
+        var totals: [CountLabel: UInt64] = [:]
+        var canonical = CanonicalAddress()
+        for (address, (verdict, _)) in zip(addresses, verdicts) where verdict.decision == .allow {
+            do { try canonical.read(address.span) } catch { continue }
+            totals[CountLabel(tag: check.tag, provider: canonical.provider), default: 0] += 1
+        }
+        let day: UInt16 = CountKey.day(ofMillis: now().wallMillis)
+        for (label, total) in totals {
+            counts.allowed(total, of: check.tenant, day: day, check.scope, label)
+        }
+    }
+}

@@ -1,0 +1,145 @@
+// The counts and events that one transaction of the checkpointer derives from its merges.
+//
+// They are written in the transaction that merges the records, so a replay of the log finds the
+// writes already merged and counts nothing twice. They are collected first because records are
+// merged in the order of their recipients, and events are stored in the order of their times.
+
+internal import Suppression
+
+extension Format {
+    /// Since this one, suppressions carry labels, and nodes keep counts and events.
+    public static let counts: UInt64 = 4
+}
+
+/// Collects counts and events until `write`.
+struct CountBatch {
+    private struct Entry {
+        let person: Person
+        let time: HybridTime
+        let dot: Dot
+        var isListed: Bool
+        /// The row that it adds one to.
+        let count: CountKey?
+    }
+
+    private let rules: CountRules = CountRules()
+    private let tables: StateTables
+    private let listsUnlabelled: Bool
+    private var entries: [Entry] = []
+
+    init(_ transaction: borrowing WriteTransaction, _ tables: StateTables) throws(StorageError) {
+        self.tables = tables
+        // A label shows that the cluster is finalized, even before this node's format says so.
+        listsUnlabelled = try transaction.number(.format, in: tables.meta) ?? 0 >= Format.counts
+    }
+
+    /// Adds the single write that has created a record.
+    mutating func add(
+        newRecord record: Mark,
+        under key: MarkKey,
+        _ transaction: borrowing WriteTransaction
+    ) throws(StorageError) {
+        guard let one = record.suppressions.first else { return }
+        let isCounted: Bool = rules.counted(record, onto: Mark()) != nil
+        let isListed: Bool = lists(one, key) ? try !transaction.isErased(key.person, tables) : false
+        add(one, key, isListed: isListed, isCounted: isCounted)
+    }
+
+    /// Adds any other merge; the history must already have what the record dropped.
+    mutating func add(
+        _ passage: MarkPassage,
+        _ transaction: borrowing WriteTransaction
+    ) throws(StorageError) {
+        let key: MarkKey = passage.key
+        let before: [SuppressingDot] = passage.before.suppressions.filter { lists($0, key) }
+        guard !before.isEmpty || passage.arrivals.contains(where: { !$0.change.isImport }) else {
+            return
+        }
+        for one in before where try !isKept(one, passage, transaction) {
+            try transaction.delete(one.eventKey(key.person.tenant), in: tables.events)
+        }
+        let isErased: Bool = try transaction.isErased(key.person, tables)
+        var record: Mark = passage.before
+        for (change, nth) in passage.arrivals {
+            let arrival: Mark = change.mark(nth)
+            let counted: Dot? = rules.counted(arrival, onto: record)?.dot
+            record.merge(arrival)
+            if case .list = change.body { continue }
+            for one in arrival.suppressions {
+                let isListed: Bool =
+                    !isErased && lists(one, key) ? try isKept(one, passage, transaction) : false
+                add(one, key, isListed: isListed, isCounted: one.dot == counted)
+            }
+        }
+    }
+
+    /// Drops the events of a recipient who has just been erased; they were added last.
+    mutating func erased(_ person: Person) {
+        for at in entries.indices.reversed() {
+            guard entries[at].person == person else { return }
+            entries[at].isListed = false
+        }
+    }
+
+    /// Writes the events and increments the counts; returns the rows that have risen.
+    mutating func write(
+        _ transaction: borrowing WriteTransaction
+    ) throws(StorageError) -> [CountRow] {
+        guard !entries.isEmpty else { return [] }
+        // The counted entry of a write comes before any duplicate of it.
+        entries.sort {
+            $0.time != $1.time ? $0.time < $1.time : $0.count != nil && $1.count == nil
+        }
+        var increments: [CountKey: UInt64] = [:]
+        var record = Record()
+        let cursor = try transaction.cursor(tables.events)
+        for entry in entries {
+            if entry.isListed {
+                record.begin { $0.appendEventKey(entry.person.tenant, entry.time, entry.dot) }
+                record.seal { _ in }
+                // Repair has brought back a record that this node counted before it was lost.
+                guard try cursor.putIfAbsent(record) else { continue }
+            }
+            if let key = entry.count { increments[key, default: 0] += 1 }
+        }
+        var raised: [CountRow] = []
+        for (key, count) in increments {
+            let row = try transaction.updateCount(key.encoded, tables) {
+                rules.increment(&$0, by: count)
+            }
+            if let row { raised.append(row) }
+        }
+        return raised
+    }
+
+    private mutating func add(
+        _ one: SuppressingDot,
+        _ key: MarkKey,
+        isListed: Bool,
+        isCounted: Bool
+    ) {
+        guard isListed || isCounted else { return }
+        let count: CountKey? = isCounted ? CountKey(key, one) : nil
+        let person: Person = key.person
+        entries.append(
+            Entry(person: person, time: one.time, dot: one.dot, isListed: isListed, count: count)
+        )
+    }
+
+    private func lists(_ one: SuppressingDot, _ key: MarkKey) -> Bool {
+        (listsUnlabelled || one.label != CountLabel()) && rules.isListed(one, of: key)
+    }
+
+    /// Whether the record or its history has the suppression.
+    private func isKept(
+        _ one: SuppressingDot,
+        _ passage: MarkPassage,
+        _ transaction: borrowing WriteTransaction
+    ) throws(StorageError) -> Bool {
+        if passage.after.suppressions.contains(where: { $0.dot == one.dot }) { return true }
+        var key: [UInt8] = []
+        passage.key.encode(into: &key)
+        var buffer = Unsealed()
+        return try transaction.read(key + one.dot.key, in: tables.history, into: &buffer) != .absent
+    }
+}

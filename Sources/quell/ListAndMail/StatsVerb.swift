@@ -1,0 +1,133 @@
+// `quell stats`: opt-outs, complaints and bounces by campaign, as counts or one by one.
+
+import ArgumentParser
+import Client
+import CommandSupport
+
+struct StatsVerb: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "stats",
+        abstract: "Count opt-outs, complaints and bounces by day, campaign or provider.",
+        discussion: """
+            `suppressed` counts new suppressions in the whole cluster. `allowed` counts the \
+            addresses that checks with a tag allowed. With --events, the command lists the \
+            suppressions themselves, merged from all nodes; exit code 2 means that a node's \
+            events may be missing. The API key needs the scope export.
+
+            EXAMPLE
+              quell stats --by tag,reason
+              quell stats --tag xmas-2030 --by provider --csv
+              quell stats --events --from 2030-12-14 --reason complaint
+            """
+    )
+
+    private static let dimensions: [String] = [
+        "day", "stream", "topic", "reason", "source", "tag", "provider",
+    ]
+    private static let eventColumns: [String] = [
+        "at", "person", "stream", "topic", "reason", "source", "tag", "counted", "id",
+    ]
+
+    @Option(name: .long, help: "First day in UTC, or a time with --events. (default: 29 days ago)")
+    var from: String?
+    @Option(name: .long, help: "Last day in UTC, or a time with --events. (default: today)")
+    var to: String?
+    @Option(
+        name: .long,
+        help: """
+            Columns to group by, separated by commas: day, stream, topic, reason, source, tag, \
+            provider. (default: day,reason)
+            """
+    )
+    var by: String?
+    @Option(name: .long, help: "Only this stream; * selects suppressions of all mail.")
+    var stream: String?
+    @Option(name: .long, help: "Only this topic of the stream.")
+    var topic: String?
+    @Option(name: .long, help: "Only this reason, such as unsubscribe or complaint.")
+    var reason: String?
+    @Option(name: .long, help: "Only this source: one-click, page, api, function or mail.")
+    var source: String?
+    @Option(name: .long, help: "Only this campaign.")
+    var tag: String?
+    @Option(name: .long, help: "Only this mailbox provider, such as gmail or yahoo.")
+    var provider: String?
+    @Flag(name: .long, help: "List each suppression instead of counting; requires --from.")
+    var events: Bool = false
+    @Flag(name: .long, help: "Print the result as CSV.")
+    var csv: Bool = false
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json: Bool = false
+    @OptionGroup var target: Target
+
+    func validate() throws {
+        if csv, json { throw ValidationError("Pass either --csv or --json.") }
+        if events, by != nil { throw ValidationError("--events does not take --by.") }
+        if events, from == nil { throw ValidationError("--events requires --from.") }
+    }
+
+    func run() throws {
+        let given: [(StaticString, String?)] = [
+            ("from", from), ("to", to), ("by", by), ("stream", stream), ("topic", topic),
+            ("reason", reason), ("source", source), ("tag", tag), ("provider", provider),
+        ]
+        let query: [(StaticString, String)] = given.compactMap { name, value in
+            value.map { (name, $0) }
+        }
+        let doors: Endpoints = try target.publicDoors()
+        if events { return try listEvents(query, doors) }
+        let counts = try doors.call { client throws(ClientError) in try client.counts(query) }
+        if json { return print(counts.json) }
+        var asked: [String] = (by ?? "day,reason").split { $0 == "," || $0 == " " }.map(String.init)
+        if asked.contains("topic") { asked.append("stream") }
+        write(counts.rows, StatsVerb.dimensions.filter(asked.contains) + ["suppressed", "allowed"])
+    }
+
+    private func listEvents(_ query: [(StaticString, String)], _ doors: Endpoints) throws {
+        let nodes = try EveryNode(doors)
+        var byID: [String: StatsRow] = [:]
+        var wholeSince: String?
+        try nodes.each { client throws(ClientError) in
+            let found: NodeEvents = try client.events(query)
+            for row in found.rows { byID[row["id"] ?? ""] = row }
+            wholeSince = [wholeSince, found.wholeSince].compactMap { $0 }.min()
+        }
+        let rows: [StatsRow] = byID.map { (order: ($0.value["at"] ?? "") + $0.key, row: $0.value) }
+            .sorted { $0.order < $1.order }.map(\.row)
+        if json {
+            let members: [(String, JSONText.Value)] = [
+                ("events", .list(rows.map(\.json))), ("whole_since", .maybe(wholeSince)),
+                ("unreached", .texts(nodes.unreached)),
+            ]
+            print(JSONText.object(members))
+        } else {
+            write(rows, StatsVerb.eventColumns)
+            note(wholeSince.map { "complete since \($0)" } ?? "events may be missing")
+        }
+        guard nodes.unreached.isEmpty else {
+            note("not reached: \(nodes.unreached.joined(separator: ", ")); try again later")
+            finish(.unknown)
+        }
+    }
+
+    private func write(_ rows: [StatsRow], _ columns: [String]) {
+        print(columns.joined(separator: csv ? "," : "\t"))
+        for row in rows {
+            let cells: [String] = columns.map { name in
+                csv ? StatsVerb.cell(row[name] ?? "") : Terminal.column(row[name] ?? "-")
+            }
+            print(cells.joined(separator: csv ? "," : "\t"))
+        }
+    }
+
+    /// A CSV field that a spreadsheet reads as text, never as a formula.
+    private static func cell(_ text: String) -> String {
+        let first: Unicode.Scalar? = text.unicodeScalars.first { !$0.properties.isWhitespace }
+        let isFormula: Bool = first.map { "=+-@".unicodeScalars.contains($0) } ?? false
+        let scalars = ((isFormula ? "'" : "") + text).unicodeScalars
+        guard scalars.contains(where: { "\",;".unicodeScalars.contains($0) }) else {
+            return String(scalars)
+        }
+        return "\"" + scalars.map { $0 == "\"" ? "\"\"" : String($0) }.joined() + "\""
+    }
+}
