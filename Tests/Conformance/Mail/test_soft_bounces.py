@@ -1,0 +1,87 @@
+"""Docs/sending/bounces.md: soft bounces on several days stop marketing mail until a consent."""
+
+import datetime
+import time
+
+import pytest
+
+from api import Api, problem
+from cluster import Cluster, address, eventually, quell
+from fn import deploy, shipped
+from mails import bounce, hand
+
+DAY = 86_400
+
+
+@pytest.fixture(scope="module", name="three")
+def _three(tmp_path_factory):
+    """Three voters with the rule "3 in 60 days"."""
+    folder = tmp_path_factory.mktemp("soft")
+    with Cluster(folder / "dev", "--loops", "1", "--mail-domain", "m.example.com",
+                 nodes=3) as cluster:
+        assert rule(cluster, "--count", "3", "--window", "60d").returncode == 0
+        deploy(cluster, shipped("webhook", folder))
+        yield cluster
+
+
+def rule(cluster, *flags):
+    """Sets or prints the tenant's rule."""
+    return quell("tenant", "soft-bounces", "demo", *flags, "--cluster", cluster.file)
+
+
+def report(node, reader, days_ago):
+    """Reports a soft bounce through the API."""
+    at = datetime.datetime.fromtimestamp(time.time() - days_ago * DAY, datetime.timezone.utc)
+    return Api(node).send("POST", "/v1/suppressions", {
+        "address": reader, "reason": "soft_bounce", "occurred_at": f"{at:%Y-%m-%dT%H:%M:%SZ}"})
+
+
+def lasts(node, reader):
+    """Whether the recipient's suppression has no end."""
+    (mark,) = Api(node).marks(reader)
+    assert mark["suppressed"] and mark["reason"] == "soft_bounce"
+    return not mark.get("until")
+
+
+def test_the_third_day_lasts_and_redeliveries_do_not(three):
+    reader = address()
+    for node, days_ago in zip(three.nodes * 2, (9, 9, 5, 5, 9, 5)):
+        assert report(node, reader, days_ago).status == 200
+        three.settle()
+        assert not lasts(node, reader)
+    assert report(three.node, reader, 1).status == 200
+    api = Api(three.node)
+    assert lasts(three.node, reader) and api.decision(reader) == "deny"
+    assert api.decision(reader, "transactional", None) == "allow"
+    api.ok("POST", "/v1/consents", {
+        "address": reader, "reason": "soft_bounce", "observed": api.marks(reader)[0]["ids"],
+        "evidence": {"method": "phone"}})
+    assert report(three.node, reader, 0).status == 200
+    assert not lasts(three.node, reader), "days up to a consent do not count"
+
+
+def test_the_api_a_webhook_and_a_mail_count_together(three):
+    reader, api = address(), Api(three.node)
+    assert report(three.node, reader, 8).status == 200
+    event = {"event": "bounce", "type": "blocked", "email": reader, "status": "4.2.2",
+             "reason": "452 4.2.2 Mailbox full", "timestamp": int(time.time()) - 4 * DAY}
+    for _ in range(2):
+        eventually(lambda: api.send("POST", "/f/webhook/marketing", [event]).status == 200, "200")
+    assert not lasts(three.node, reader)
+    text = bounce("552 5.2.2 Mailbox full", "5.2.2").replace("reader@example.net", reader)
+    assert hand(three.node, text, api.links([reader])[0]["return_path"]) == [250]
+    assert lasts(three.node, reader)
+
+
+def test_without_a_rule_nothing_lasts(node):
+    reader = address()
+    for days_ago in range(5):
+        assert report(node, reader, days_ago).status == 200
+    assert not lasts(node, reader)
+
+
+def test_refusals(three):
+    problem(report(three.node, address(), 15), 422)
+    for count, window in (("1", "60d"), ("21", "365d"), ("3", "28d"), ("3", "366d")):
+        assert rule(three, "--count", count, "--window", window).returncode != 0
+    assert "60" in rule(three).stdout

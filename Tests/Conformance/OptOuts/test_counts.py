@@ -1,0 +1,190 @@
+"""Docs/sending/campaigns.md: tags, counts, events and the undo of a campaign's clicks.
+
+`QUELL_LIVE=full` sends 100,000 clicks.
+"""
+
+import collections
+import os
+import shutil
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import lmdb
+import pytest
+
+from api import Api, one_click, problem
+from cluster import Cluster, address, eventually, quell
+from mails import bounce, hand
+
+CLICKS = 100_000 if os.environ.get("QUELL_LIVE") == "full" else 2_000
+NEWS = {"stream": "marketing", "topic": "news"}
+EVER = {"from": "2020-01-01T00:00:00Z", "to": "2099-01-01T00:00:00Z"}
+
+
+@pytest.fixture(scope="module", name="three")
+def _three(tmp_path_factory):
+    """Three voters and a cache node that take mails."""
+    with Cluster(tmp_path_factory.mktemp("counts") / "dev", "--loops", "1",
+                 "--mail-domain", "m.example.com", nodes=3, caches=1) as cluster:
+        yield cluster
+
+
+def links(node, people, tag):
+    """The links of a campaign."""
+    return Api(node).ok("POST", "/v1/links", {"addresses": people, **NEWS, "tag": tag})["links"]
+
+
+def click(node, link):
+    """Presses the button of a mail program."""
+    assert one_click(node, link["url"].rsplit("/", 1)[1]).status == 200
+
+
+def counted(node, by, field="suppressed", **filters):
+    """The counts that are not zero, by one dimension."""
+    query = "".join(f"&{name}={value}" for name, value in filters.items())
+    answer = Api(node).send("GET", f"/v1/counts?by={by}{query}")
+    rows = answer.json()["rows"] if answer.status == 200 else []
+    return {row[by]: row[field] for row in rows if row[field]}
+
+
+def events(node, tag):
+    """The first page of a campaign's events."""
+    return Api(node).ok("GET", f"/v1/events?tag={tag}")["events"]
+
+
+def table(node, name):
+    """The rows of a table of a stopped node."""
+    with lmdb.open(str(node.data / "state.mdb"), subdir=False, max_dbs=64, readonly=True) as state:
+        rows = state.open_db(name.encode(), create=False)
+        with state.begin() as read:
+            return list(read.cursor(rows))
+
+
+def test_opt_outs_and_allows_are_counted_once_on_every_node(three):
+    people = [f"{name}@{domain}" for name in "ab" for domain in ("gmail.com", "own.example")]
+    for node in three.nodes:
+        Api(node).ok("POST", "/v1/check", {"addresses": people, **NEWS, "tag": "spring"})
+    for link in links(three.node, people[:3], "spring"):
+        click(three.nodes[3], link)
+        click(three.nodes[3], link)
+    for node in three.nodes[:3]:
+        eventually(lambda: counted(node, "provider", tag="spring") == {"gmail": 2, "other": 1},
+                   "the opt-outs")
+        eventually(lambda: counted(node, "tag", "allowed", tag="spring") == {"spring": 16},
+                   "the allows")
+    listed = events(three.node, "spring")
+    assert sum(event["counted"] for event in listed) == 3
+    assert "gmail.com" not in str(listed)
+    done = quell("stats", "--by", "tag,reason", "--tag", "spring", "--csv", "--cluster", three.file)
+    assert "spring,unsubscribe,3" in done.stdout, done
+
+
+def test_mails_keep_the_tag(three):
+    leaves, gone = address(), address()
+    first, second = links(three.node, [leaves, gone], "autumn")
+    mailto = first["headers"]["List-Unsubscribe"].partition("<mailto:")[2]
+    mailbox, subject = mailto.removesuffix(">").split("?subject=")
+    assert hand(three.node, f"Subject: {subject}\n\nstop\n", mailbox, sender=leaves) == [250]
+    report = bounce("550 5.1.1 No such user", "5.1.1").replace("reader@example.net", gone)
+    assert hand(three.node, report, second["return_path"]) == [250]
+    eventually(lambda: counted(three.node, "reason", tag="autumn")
+               == {"unsubscribe": 1, "hard_bounce": 1}, "both are counted")
+
+
+@pytest.mark.parametrize("tag", ["", "x" * 65, "ada@example.com", "a\nb", "other", 7])
+def test_a_malformed_tag_is_refused(three, tag):
+    body = {"addresses": [address()], **NEWS, "tag": tag}
+    for path in ("/v1/links", "/v1/check"):
+        problem(Api(three.node).send("POST", path, body), 400)
+
+
+@pytest.mark.parametrize("query", ["by=colour", "from=yesterday", "colour=red", "provider=x"])
+def test_a_malformed_query_is_refused(three, query):
+    problem(Api(three.node).send("GET", f"/v1/counts?{query}"), 400)
+
+
+def test_undo_removes_the_clicks_of_one_campaign(three):
+    scanned, both, other = people = [address() for _ in range(3)]
+    for link in links(three.node, [scanned, both], "scanned") * 2:
+        click(three.node, link)
+    for link in links(three.node, [both, other], "wanted"):
+        click(three.node, link)
+    api, undo = Api(three.node), {"tag": "scanned", **EVER}
+    eventually(lambda: len(events(three.node, "wanted")) == 2, "the index")
+    planned = api.ok("POST", "/v1/undo", undo)
+    assert (planned["opt_outs"], planned["kept"]) == (1, 1) and api.decision(scanned) == "deny"
+    api.ok("POST", "/v1/undo", {**undo, "apply": True})
+    eventually(lambda: [api.decision(one) for one in people] == ["allow", "deny", "deny"], "undone")
+
+
+def test_erasure_deletes_events_and_keeps_counts(fresh):
+    one, people = fresh(), [address(), address()]
+    for link in links(one.node, people, "winter"):
+        click(one.node, link)
+    eventually(lambda: len(events(one.node, "winter")) == 2, "the index")
+    assert quell("erase", people[0], "--cluster", one.file).returncode == 0
+    eventually(lambda: len(events(one.node, "winter")) == 1, "one event is left")
+    assert counted(one.node, "tag", tag="winter") == {"winter": 2}
+    one.node.stop()
+    assert len(table(one.node, "events")) == 1
+
+
+def test_too_many_tags_are_refused(fresh):
+    api = Api(fresh().node)
+    answers = [api.send("GET", f"/v1/check?address=a@b.example&stream=marketing&tag=t{n}").status
+               for n in (*range(1_001), 0)]
+    assert answers == [200] * 1_000 + [422, 200]
+
+
+def test_refused_until_the_upgrade_is_finalized(fresh):
+    old = fresh(release=3)
+    api, reader = Api(old.node), address()
+    earlier = api.links([reader])[0]
+    rule = ("tenant", "soft-bounces", "demo", "--count", "3", "--window", "60d")
+    verbs = (rule, ("key", "add", "desk", "--scopes", "support"), ("stats",))
+    for path in ("/v1/links", "/v1/check"):
+        problem(api.send("POST", path, {"addresses": [reader], **NEWS, "tag": "t"}), 409)
+    for verb in verbs:
+        assert "finalize" in quell(*verb, "--cluster", old.file).stderr, verb
+    old.finalize()
+    eventually(lambda: quell(*rule, "--cluster", old.file).returncode == 0, "the rule")
+    click(old.node, earlier)
+    eventually(lambda: counted(old.node, "provider") == {"unknown": 1}, "an earlier link counts")
+    for verb in verbs:
+        assert quell(*verb, "--cluster", old.file).returncode == 0, verb
+
+
+def test_counts_survive_retries_a_kill_and_a_new_disk(fresh):
+    three = fresh(nodes=3)
+    domains = ("gmail.com", "outlook.com", "yahoo.com", "icloud.com", "own.example")
+    every, expected = [], collections.Counter()
+    for start in range(0, CLICKS, 100):
+        tag = f"campaign-{start // 100 % 20}"
+        people = [f"p{n}@{domains[n % 5]}" for n in range(start, start + 100)]
+        every += links(three.node, people, tag)
+        expected[tag] += 100
+
+    def send(batch, nodes):
+        with ThreadPoolExecutor(24) as pool:
+            list(pool.map(lambda at: click(nodes[at % len(nodes)], batch[at]), range(len(batch))))
+
+    began, third, (first, second, last) = time.monotonic(), CLICKS // 3, three.nodes
+    send(every[:third], three.nodes)
+    second.kill()
+    send(every[third:2 * third] + every[:third:10], [first, last])
+    second.run()
+    three.settle()
+    last.kill()
+    shutil.rmtree(last.data)
+    last.run(wait=False)
+    eventually(lambda: quell("voters", "replace", "n3", "--cluster", three.file).returncode == 0,
+               "the new disk is a voter")
+    last.wait_ready()
+    send(every[2 * third:] + every[third:2 * third:10], three.nodes)
+    for node in three.nodes:
+        eventually(lambda: counted(node, "tag") == expected, f"exact at {node.name}", every=0.2)
+    first.stop()
+    sizes = {name: sum(len(key) + len(value) for key, value in table(first, name))
+             for name in ("counts", "events")}
+    print(f"{CLICKS} clicks in {time.monotonic() - began:.0f} s; bytes of keys and values: {sizes}")
+    assert sizes["counts"] < 6_000 * 2, "a run may cross midnight"
