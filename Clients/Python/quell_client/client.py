@@ -104,28 +104,30 @@ class AsyncClient:
 
     def check(
             self, address: str, *, stream: str, topic: str = "*",
-            message: Optional[str] = None) -> Awaited[Answer]:
+            message: Optional[str] = None, tag: Optional[str] = None) -> Awaited[Answer]:
         """May this person get this message now?
 
         `topic` `*` asks about any mail of the stream. `message` names what is to be sent, where a
-        function counts messages: one that is asked about again counts once.
+        function counts messages: one that is asked about again counts once. `tag` names the
+        campaign under which the check is counted.
         """
         if not isinstance(address, str):
             raise TypeError("`check` takes one address; `check_many` takes several")
 
         async def work() -> Answer:
-            return (await self._check([address], stream, topic, message))[0]
+            return (await self._check([address], stream, topic, message, tag))[0]
         return Awaited(work())
 
     def check_many(
             self, addresses: Iterable[str], *, stream: str, topic: str = "*",
-            message: Optional[str] = None) -> Awaited[Answers]:
+            message: Optional[str] = None, tag: Optional[str] = None) -> Awaited[Answers]:
         """As `check`, for any number of people; the answers come in the order of the addresses."""
-        return Awaited(self._check(listed(addresses), stream, topic, message))
+        return Awaited(self._check(listed(addresses), stream, topic, message, tag))
 
     def links(
             self, addresses: Iterable[str], *, stream: str, topic: str = "*",
-            refs: Optional[Iterable[Optional[str]]] = None) -> Awaited[List[Link]]:
+            refs: Optional[Iterable[Optional[str]]] = None,
+            tag: Optional[str] = None) -> Awaited[List[Link]]:
         """An unsubscribe link for each address, in their order. Raises `QuellError`.
 
         `refs` are your own names for these people, told with each change; None for nothing.
@@ -134,7 +136,7 @@ class AsyncClient:
         names = None if refs is None else list(refs)
         if names is not None and len(names) != len(people):
             raise ValueError("`refs` has one entry for each address")
-        return Awaited(self._links(people, stream, topic, names))
+        return Awaited(self._links(people, stream, topic, names, tag))
 
     def people(self, addresses: Iterable[str]) -> Awaited[List[Optional[str]]]:
         """The `person` of each address, as changes name it; None for what is no address.
@@ -182,10 +184,12 @@ class AsyncClient:
 
     async def _check(
             self, addresses: List[str], stream: str, topic: str,
-            message: Optional[str]) -> Answers:
+            message: Optional[str], tag: Optional[str]) -> Answers:
         asked: Dict[str, str] = {"stream": stream, "topic": topic}
         if message is not None:
             asked["message"] = message
+        if tag is not None:
+            asked["tag"] = tag
         answers: List[Answer] = []
         for batch in batches(addresses):
             answers += await self._check_batch(batch, asked)
@@ -202,8 +206,8 @@ class AsyncClient:
             for index, address in enumerate(addresses) if not is_unicode(address)}
         patience = self._hedge_after + PATIENCE_PER_ADDRESS * len(addresses)
         kept: Found = {}
-        # RESP has no room for a message's name, and would count it each time.
-        if self._kept and "message" not in asked:
+        # RESP has no room for a tag or a message's name, and would count a message each time.
+        if self._kept and "message" not in asked and "tag" not in asked:
             kept = await self._kept.look(
                 addresses, asked["stream"], asked["topic"], min(patience, self._deadline / 2),
                 self._fresh_for)
@@ -231,12 +235,14 @@ class AsyncClient:
 
     async def _links(
             self, addresses: List[str], stream: str, topic: str,
-            refs: Optional[List[Optional[str]]]) -> List[Link]:
+            refs: Optional[List[Optional[str]]], tag: Optional[str]) -> List[Link]:
         links: List[Link] = []
         for batch in batches(addresses):
             def read(body: bytes, batch: List[str] = batch) -> List[Link]:
                 return read_links(body, batch)
             asked: Dict[str, object] = {"stream": stream, "topic": topic, "addresses": batch}
+            if tag is not None:
+                asked["tag"] = tag
             if refs is not None:
                 asked["refs"] = refs[len(links):len(links) + len(batch)]
             patience = self._hedge_after + PATIENCE_PER_ADDRESS * len(batch)

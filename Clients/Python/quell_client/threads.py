@@ -116,32 +116,34 @@ class Client:
 
     def check(
             self, address: str, *, stream: str, topic: str = "*",
-            message: Optional[str] = None) -> Answer:
+            message: Optional[str] = None, tag: Optional[str] = None) -> Answer:
         """May this person get this message now? Never raises for what a node or a network does.
 
         `topic` `*` asks about any mail of the stream. `message` names what is to be sent, where a
         function counts messages: one that is asked about again counts once.
         """
         return self._background().run(
-            lambda client: client.check(address, stream=stream, topic=topic, message=message))
+            lambda client: client.check(
+                address, stream=stream, topic=topic, message=message, tag=tag))
 
     def check_many(
             self, addresses: Iterable[str], *, stream: str, topic: str = "*",
-            message: Optional[str] = None) -> Answers:
+            message: Optional[str] = None, tag: Optional[str] = None) -> Answers:
         """As `check`, for any number of people; the answers come in the order of the addresses."""
         return self._background().run(
             lambda client: client.check_many(
-                addresses, stream=stream, topic=topic, message=message))
+                addresses, stream=stream, topic=topic, message=message, tag=tag))
 
     def links(
             self, addresses: Iterable[str], *, stream: str, topic: str = "*",
-            refs: Optional[Iterable[Optional[str]]] = None) -> List[Link]:
+            refs: Optional[Iterable[Optional[str]]] = None,
+            tag: Optional[str] = None) -> List[Link]:
         """An unsubscribe link for each address, in their order. Raises `QuellError`.
 
         `refs` are your own names for these people, told with each change; None for nothing.
         """
         return self._background().run(
-            lambda client: client.links(addresses, stream=stream, topic=topic, refs=refs))
+            lambda client: client.links(addresses, stream=stream, topic=topic, refs=refs, tag=tag))
 
     def suppress(
             self, address: str, *, stream: str, topic: str = "*", reason: Optional[str] = None,
