@@ -33,7 +33,8 @@ def report(node, reader, days_ago):
     """Reports a soft bounce through the API."""
     at = datetime.datetime.fromtimestamp(time.time() - days_ago * DAY, datetime.timezone.utc)
     return Api(node).send("POST", "/v1/suppressions", {
-        "address": reader, "reason": "soft_bounce", "occurred_at": f"{at:%Y-%m-%dT%H:%M:%SZ}"})
+        "address": reader, "stream": "*", "reason": "soft_bounce",
+        "occurred_at": f"{at:%Y-%m-%dT%H:%M:%SZ}"})
 
 
 def lasts(node, reader):
@@ -52,10 +53,10 @@ def test_the_third_day_lasts_and_redeliveries_do_not(three):
     assert report(three.node, reader, 1).status == 200
     api = Api(three.node)
     assert lasts(three.node, reader) and api.decision(reader) == "deny"
-    assert api.decision(reader, "transactional", None) == "allow"
+    assert api.decision(reader, "transactional", "*") == "allow"
     api.ok("POST", "/v1/consents", {
-        "address": reader, "reason": "soft_bounce", "observed": api.marks(reader)[0]["ids"],
-        "evidence": {"method": "phone"}})
+        "address": reader, "stream": "*", "reason": "soft_bounce",
+        "observed": api.marks(reader)[0]["ids"], "evidence": {"method": "phone"}})
     assert report(three.node, reader, 0).status == 200
     assert not lasts(three.node, reader), "days up to a consent do not count"
 

@@ -311,8 +311,8 @@ def test_traffic(browser, fresh):
     rival = json.loads(quell("key", "add", "look", "--tenant", "rival", "--scopes", "view",
                              "--json", "--cluster", one.file).stdout)["key"]
     traffic = ask(one.node, bearer(rival), "/v1/traffic").json()
-    assert traffic["imports"] == [] and traffic["minutes"] == []
-    assert ask(one.node, bearer(rival), "/v1/counts", tenant="rival").json()["rows"] == []
+    assert traffic["imports"] == [] and not any(traffic["minutes"].values())
+    assert ask(one.node, bearer(rival), "/v1/counts", tenant="rival").json()["counts"] == []
     problem(ask(one.node, bearer(rival), "/v1/counts", tenant="demo"), 403)
 
 
@@ -323,7 +323,7 @@ def test_support_changes_recipients_only(three):
     assert ask(node, headers, "/v1/suppressions", "POST", stop, tenant="demo").status == 200
     problem(ask(node, headers, "/v1/suppressions", "POST", stop, tenant="rival"), 403)
     for reason in ("legal", "erasure"):
-        body = {"address": address(), "reason": reason}
+        body = {"address": address(), "stream": "*", "reason": reason}
         problem(ask(node, headers, "/v1/suppressions", "POST", body, tenant="demo"), 403)
     problem(ask(node, headers, "/v1/repair", "POST", {}), 403)
 
@@ -338,10 +338,10 @@ def test_deliverability(browser, fresh, tmp_path):
         place = {"stream": "marketing", "topic": "news", "tag": tag}
         api.ok("POST", "/v1/check", {"addresses": people, **place})
         for person, reason in zip(people, ["unsubscribe"] * 5 + ["complaint", "hard_bounce"]):
-            where = place if reason == "unsubscribe" else {"tag": tag}
+            where = place if reason == "unsubscribe" else {"stream": "*", "tag": tag}
             api.ok("POST", "/v1/suppressions", {"address": person, "reason": reason, **where})
     eventually(lambda: [(row["suppressed"], row["allowed"]) for row in api.ok(
-        "GET", "/v1/counts?by=tag")["rows"]] == [(7, 1_000)] * 2, "the counts")
+        "GET", "/v1/counts?by=tag")["counts"]] == [(7, 1_000)] * 2, "the counts")
     report = tmp_path / "report.html"
     report.write_text(quell("report", people[0], "--format", "html", "--cluster", one.file).stdout)
     key = one.add_key("view")

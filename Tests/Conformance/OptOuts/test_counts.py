@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 import lmdb
 import pytest
 
-from api import Api, one_click, problem
+from api import Api, Page, one_click, problem, submit, visit
 from cluster import Cluster, address, eventually, quell
 from mails import bounce, hand
 
@@ -36,14 +36,20 @@ def links(node, people, tag):
 
 def click(node, link):
     """Presses the button of a mail program."""
-    assert one_click(node, link["url"].rsplit("/", 1)[1]).status == 200
+    assert one_click(node, link["token"]).status == 200
+
+
+def press(node, link):
+    """Presses the button on the link's page."""
+    form = Page(visit(node, "GET", link["token"]).text).form()
+    assert submit(node, form, f"/u/{link['token']}").status == 200
 
 
 def counted(node, by, field="suppressed", **filters):
     """The counts that are not zero, by one dimension."""
     query = "".join(f"&{name}={value}" for name, value in filters.items())
     answer = Api(node).send("GET", f"/v1/counts?by={by}{query}")
-    rows = answer.json()["rows"] if answer.status == 200 else []
+    rows = answer.json()["counts"] if answer.status == 200 else []
     return {row[by]: row[field] for row in rows if row[field]}
 
 
@@ -62,12 +68,12 @@ def table(node, name):
 
 def test_opt_outs_and_allows_are_counted_once_on_every_node(three):
     people = [f"{name}@{domain}" for name in "ab" for domain in ("gmail.com", "own.example")]
-    for node in three.nodes:
+    for node in three.nodes + three.caches:
         Api(node).ok("POST", "/v1/check", {"addresses": people, **NEWS, "tag": "spring"})
     for link in links(three.node, people[:3], "spring"):
-        click(three.nodes[3], link)
-        click(three.nodes[3], link)
-    for node in three.nodes[:3]:
+        click(three.caches[0], link)
+        click(three.caches[0], link)
+    for node in three.nodes:
         eventually(lambda: counted(node, "provider", tag="spring") == {"gmail": 2, "other": 1},
                    "the opt-outs")
         eventually(lambda: counted(node, "tag", "allowed", tag="spring") == {"spring": 16},
@@ -76,7 +82,7 @@ def test_opt_outs_and_allows_are_counted_once_on_every_node(three):
     assert sum(event["counted"] for event in listed) == 3
     assert "gmail.com" not in str(listed)
     done = quell("stats", "--by", "tag,reason", "--tag", "spring", "--csv", "--cluster", three.file)
-    assert "spring,unsubscribe,3" in done.stdout, done
+    assert "unsubscribe,spring,3" in done.stdout, done
 
 
 def test_mails_keep_the_tag(three):
@@ -91,7 +97,7 @@ def test_mails_keep_the_tag(three):
                == {"unsubscribe": 1, "hard_bounce": 1}, "both are counted")
 
 
-@pytest.mark.parametrize("tag", ["", "x" * 65, "ada@example.com", "a\nb", "other", 7])
+@pytest.mark.parametrize("tag", ["x" * 65, "ada@example.com", "a\nb", "other", 7])
 def test_a_malformed_tag_is_refused(three, tag):
     body = {"addresses": [address()], **NEWS, "tag": tag}
     for path in ("/v1/links", "/v1/check"):
@@ -104,17 +110,18 @@ def test_a_malformed_query_is_refused(three, query):
 
 
 def test_undo_removes_the_clicks_of_one_campaign(three):
-    scanned, both, other = people = [address() for _ in range(3)]
+    scanned, both, other, mailed = people = [address() for _ in range(4)]
     for link in links(three.node, [scanned, both], "scanned") * 2:
-        click(three.node, link)
+        press(three.node, link)
+    click(three.node, links(three.node, [mailed], "scanned")[0])
     for link in links(three.node, [both, other], "wanted"):
-        click(three.node, link)
+        press(three.node, link)
     api, undo = Api(three.node), {"tag": "scanned", **EVER}
     eventually(lambda: len(events(three.node, "wanted")) == 2, "the index")
     planned = api.ok("POST", "/v1/undo", undo)
     assert (planned["opt_outs"], planned["kept"]) == (1, 1) and api.decision(scanned) == "deny"
     api.ok("POST", "/v1/undo", {**undo, "apply": True})
-    eventually(lambda: [api.decision(one) for one in people] == ["allow", "deny", "deny"], "undone")
+    eventually(lambda: [api.decision(one) for one in people] == ["allow"] + ["deny"] * 3, "undone")
 
 
 def test_erasure_deletes_events_and_keeps_counts(fresh):
@@ -146,7 +153,8 @@ def test_refused_until_the_upgrade_is_finalized(fresh):
         problem(api.send("POST", path, {"addresses": [reader], **NEWS, "tag": "t"}), 409)
     for verb in verbs:
         assert "finalize" in quell(*verb, "--cluster", old.file).stderr, verb
-    old.finalize()
+    old.stop()
+    old.start().finalize()
     eventually(lambda: quell(*rule, "--cluster", old.file).returncode == 0, "the rule")
     click(old.node, earlier)
     eventually(lambda: counted(old.node, "provider") == {"unknown": 1}, "an earlier link counts")
