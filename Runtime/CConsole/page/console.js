@@ -599,7 +599,7 @@ function chart(title, type, unit, days, series) {
       interaction: { mode: "index", intersect: false },
       plugins: { legend: { labels: { boxWidth: 12 } } },
       scales: {
-        x: axis({ ticks: { ...ticks, maxRotation: 0, maxTicksLimit: 6, autoSkipPadding: 12 } }),
+        x: axis({ ticks: { ...ticks, maxRotation: 0, maxTicksLimit: 3, autoSkipPadding: 12 } }),
         y: axis({
           beginAtZero: true, ticks: { ...ticks, precision: type === "bar" ? 0 : 2 },
           title: { display: true, text: unit, color: () => color("text") },
