@@ -223,6 +223,7 @@ def test_another_tenants_key(tenants):
         "manageLink-post": ("", {"stream": "marketing", "address": reader}, 404),
         "links-post": ("", {**place, "addresses": [reader]}, 404),
         "imports-post": ("?stream=marketing", [reader], 404), "export-get": ("", None, 200),
+        "counts-get": ("", None, 200), "events-get": ("", None, 200),
         "importOrder-post": ("", [reader], 415),
         "changes-get": ("", None, 200), "people-post": ("", {"addresses": [reader]}, 200)}
     for method, path, operation in tenants.operations("public"):
@@ -234,6 +235,8 @@ def test_another_tenants_key(tenants):
             assert answer.status == status, (operation["operationId"], answer)
             if operation["operationId"] == "changes-get":
                 assert set(answer.json()) == {"cursor", "staleness_ms"}, "no line, only the end"
+            elif operation["operationId"] in ("counts-get", "events-get"):
+                assert answer.json()[operation["operationId"].removesuffix("-get")] == []
             elif operation["operationId"] == "people-post":
                 assert answer.json() != own.send("POST", "/v1/people", body).json()
             elif operation["operationId"] == "report-get":
