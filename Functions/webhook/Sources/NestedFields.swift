@@ -63,7 +63,15 @@ extension Event {
         found = found ?? first(postal(.message)) ?? first(postal(.originalMessage))
         // A tag has at most 64 bytes, and an escape takes six for each.
         guard let found, walk.content(at: found).count <= 6 * 64 else { return [] }
-        return walk.text(at: found)
+        let text: [UInt8] = walk.text(at: found)
+        guard found == parts.tag, text.first == 0x5b else { return text }
+        // Brevo's `tag` is a JSON list inside a string. `isWhole` needs an object around it.
+        let opening: [UInt8] = [0x7b, 0x22, 0x22, 0x3a]
+        var inner: JSONWalk = JSONWalk(opening + text + [0x7d])
+        guard inner.isWhole() else { return text }
+        var items: Items = Items(at: opening.count, in: inner)
+        guard let item = items.next() else { return [] }
+        return inner.bytes[item] == 0x22 ? inner.text(at: item) : text
     }
 
     /// The position of an object's member; -1 if there is none.

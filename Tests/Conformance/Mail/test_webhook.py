@@ -274,7 +274,7 @@ def test_the_log_says_so_once(hooked):
 
 def tagged_events(tag):
     """A complaint or bounce of each provider, with the tag where that provider returns it."""
-    to = [address() for _ in range(11)]
+    to = [address() for _ in range(12)]
     return [
         {"event": "spamreport", "email": to[0], "category": [tag, "second"]},
         {"event": "spamreport", "email": to[1], "category": tag, "tag": "a custom argument"},
@@ -288,7 +288,8 @@ def tagged_events(tag):
             "type": "spam_complaint", "rcpt_to": to[7], "campaign_id": tag}}},
         {"type": "email.complained", "data": {"to": [to[8]], "tags": {"campaign": tag}}},
         {"event": "MessageBounced", "payload": {"original_message": {"to": to[9], "tag": tag}}},
-        {"event": "spam", "msg": {"email": to[10], "tags": [tag]}}]
+        {"event": "spam", "msg": {"email": to[10], "tags": [tag]}},
+        {"event": "spam", "email": to[11], "tag": json.dumps([tag, "second"])}]
 
 
 def by_tag(cluster):
@@ -300,8 +301,12 @@ def by_tag(cluster):
 def test_reports_are_counted_under_the_providers_tag(hooked):
     """A tag that Quell would refuse costs the report nothing, and is not stored."""
     for tag in ("Frühling 26", "x" * 65, "ada@example.com", ""):
-        assert post(hooked, tagged_events(tag)).text == "11 staged.\n"
-    eventually(lambda: by_tag(hooked).get("Frühling 26") == 11, "every provider's tag")
+        assert post(hooked, tagged_events(tag)).text == "12 staged.\n"
+    eventually(lambda: by_tag(hooked).get("Frühling 26") == 12, "every provider's tag")
+    for tag in ("[EU] sale", "[26]", '["cut', "[]"):
+        assert post(hooked, {"event": "spam", "email": address(), "tag": tag}).status == 200
+    eventually(lambda: by_tag(hooked).get('["cut') == 1, "a tag that only looks like a list")
+    assert {tag for tag in by_tag(hooked) if tag and "[" in tag} == {"[EU] sale", "[26]", '["cut'}
     assert not [tag for tag in by_tag(hooked) if tag and ("@" in tag or "xxx" in tag)]
 
 
