@@ -51,6 +51,11 @@ extension PageLook {
     /// How a logo begins; a page that has one may load it.
     package static let logoStart: StaticString = "<img class=\"logo\" src=\""
     private static let darkMode: StaticString = "@media(prefers-color-scheme:dark)"
+    /// The usual ways in which a page's styles declare a dark mode.
+    private static let darkSigns: [StaticString] = [
+        "prefers-color-scheme:dark", "prefers-color-scheme: dark", "color-scheme:light dark",
+        "color-scheme: light dark",
+    ]
 
     /// The page with this tenant's logo, colours and contact.
     fileprivate func branded(_ plain: [UInt8], of tenant: [UInt8]) -> [UInt8] {
@@ -65,7 +70,8 @@ extension PageLook {
             image.append("\">")
             page = page.inserting(image, before: "<h1>")
         }
-        let style: String = style(hasDarkMode: plain.offset(of: PageLook.darkMode) != nil)
+        let hasDarkMode: Bool = PageLook.darkSigns.contains { plain.offset(of: $0) != nil }
+        let style: String = style(hasDarkMode: hasDarkMode)
         return page.inserting(Array(style.utf8), before: "</style>")
     }
 

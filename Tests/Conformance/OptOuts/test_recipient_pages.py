@@ -6,7 +6,7 @@ import pytest
 
 from api import FORM, Api, Page
 from cluster import Cluster, address, call, eventually
-from scripts import deploy, needs_engine, project
+from scripts import deploy, example, needs_engine, project
 from subscriber import add_topic, manage_path, read, run
 
 LANGUAGES = ["de", "fr", "es", "it", "pt", "pt-BR", "nl", "pl", "ar", "ja"]
@@ -126,14 +126,11 @@ def test_words_replace_whole_sentences(fresh, tmp_path):
     assert "Avsluta from" not in text and "Unsubscribe from" in text
 
 
-@pytest.mark.integration
-@pytest.mark.parametrize("scheme", ["light", "dark"])
-def test_in_a_browser(shop, tmp_path, scheme):
-    """axe-core finds nothing, nothing overflows, and a tick on a manage link resubscribes."""
+@pytest.fixture(params=["light", "dark"])
+def window(request, shop, tmp_path):
+    """A browser in one color scheme, and a function that checks its page at both widths."""
     from browser import Browser
-    api, reader, browser = Api(shop.node), address(), Browser(tmp_path)
-    api.suppress(reader, topic="offers")
-    link = f"/u/{api.token(reader)}"
+    browser = Browser(tmp_path / "browser")
 
     def look(name, path=None, language="en"):
         browser.driver.execute_cdp_cmd(
@@ -143,39 +140,78 @@ def test_in_a_browser(shop, tmp_path, scheme):
         for width in (1280, 390):
             browser.resize(width)
             assert browser.findings() == [] and not browser.overflows(), name
-            browser.keep_picture(f"recipient-{name}-{scheme}-{width}")
+            browser.keep_picture(f"recipient-{name}-{request.param}-{width}")
     try:
         browser.driver.execute_cdp_cmd("Emulation.setEmulatedMedia", {
-            "features": [{"name": "prefers-color-scheme", "value": scheme}]})
-        look("arabic", link + "?preferences", "ar")
-        look("german", link, "de")
-        look("expired", "/u/m/none")
-        look("broken", link[:40])
-        look("choices", link + "?preferences")
-        look("manage", manage_path(api, reader))
-        browser.named("input", "Offers & sales At most twice a month.").click()
-        browser.press("Save my choices")
-        browser.reads("Your choice is saved")
-        look("saved")
-        assert api.decision(reader, topic="offers") == "allow"
-        look("unsubscribe", link)
-        browser.press("Unsubscribe from Weekly news")
-        browser.reads("15 minutes")
-        look("done")
-        browser.driver.execute_script("document.querySelector('[name=undo]').form.submit()")
-        eventually(lambda: "15 minutes" not in browser.text(), "the page after the undo")
-        look("undone")
-        browser.driver.get(f"http://{shop.node.http}{link}?preferences")
-        browser.press("Pause for 30 days")
-        browser.reads("Your choice is saved")
-        look("paused")
-        browser.driver.execute_script(
-            "const undo = document.querySelector('[name=undo]'); undo.value = 'A'; "
-            "undo.form.submit()")
-        eventually(lambda: "Your choice is saved" not in browser.text(), "the refusal")
-        look("too-late")
-        look("while-paused", link)
-        api.suppress(reader)
-        look("already", link)
+            "features": [{"name": "prefers-color-scheme", "value": request.param}]})
+        yield browser, look
     finally:
         browser.close()
+
+
+@pytest.mark.integration
+def test_in_a_browser(shop, window):
+    """axe-core finds nothing, nothing overflows, and a tick on a manage link resubscribes."""
+    api, reader, (browser, look) = Api(shop.node), address(), window
+    api.suppress(reader, topic="offers")
+    link = f"/u/{api.token(reader)}"
+    look("arabic", link + "?preferences", "ar")
+    look("german", link, "de")
+    look("expired", "/u/m/none")
+    look("broken", link[:40])
+    look("choices", link + "?preferences")
+    look("manage", manage_path(api, reader))
+    browser.named("input", "Offers & sales At most twice a month.").click()
+    browser.press("Save my choices")
+    browser.reads("Your choice is saved")
+    look("saved")
+    assert api.decision(reader, topic="offers") == "allow"
+    look("unsubscribe", link)
+    browser.press("Unsubscribe from Weekly news")
+    browser.reads("15 minutes")
+    look("done")
+    browser.driver.execute_script("document.querySelector('[name=undo]').form.submit()")
+    eventually(lambda: "15 minutes" not in browser.text(), "the page after the undo")
+    look("undone")
+    browser.driver.get(f"http://{shop.node.http}{link}?preferences")
+    browser.press("Pause for 30 days")
+    browser.reads("Your choice is saved")
+    look("paused")
+    browser.driver.execute_script(
+        "const undo = document.querySelector('[name=undo]'); undo.value = 'A'; "
+        "undo.form.submit()")
+    eventually(lambda: "Your choice is saved" not in browser.text(), "the refusal")
+    look("too-late")
+    look("while-paused", link)
+    api.suppress(reader)
+    look("already", link)
+
+
+@pytest.mark.integration
+@needs_engine
+def test_a_survey_in_a_browser(shop, window, tmp_path):
+    """The example's pages, and the built-in page for an answer that arrives after its removal."""
+    api, (browser, look) = Api(shop.node), window
+
+    def answer():
+        look("survey-question", f"/u/{api.token(address())}")
+        browser.press("Unsubscribe from Weekly news")
+        browser.named("input", "Not relevant").click()
+        look("survey")
+        # axe-core cannot judge contrast against the browser's own background.
+        color, is_dark = browser.driver.execute_script(
+            "return [getComputedStyle(document.links[0]).color, "
+            "matchMedia('(prefers-color-scheme: dark)').matches]")
+        assert (color == "rgb(255, 212, 0)") == is_dark, "the brand's yellow, only on black"
+    deploy(shop, example(tmp_path, "survey"))
+    try:
+        answer()
+        browser.press("Send")
+        browser.reads("Thank you")
+        look("survey-thanks")
+        answer()
+    finally:
+        run(shop, "fn", "rm", "unsubscribe")
+    browser.press("Send")
+    browser.reads("Your answer was not saved", "This page does not accept answers.")
+    look("unsaved")
