@@ -2,6 +2,8 @@
 
 import struct
 
+import lmdb
+import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
@@ -10,8 +12,10 @@ from api import Api
 from cluster import address, eventually, outlast
 from joining import joiner
 from member import Member, field
+from planted import sealed
 from statements import said
 from test_import_undo import post
+from test_upgrade import become
 
 LISTED_MILLIS = 1_580_702_706_000
 """2020-02-03T04:05:06Z"""
@@ -40,6 +44,30 @@ def test_past_writes_and_imported_dates_leave_the_index(fresh):
     new = joiner(one, "n2", "z2", node.entry["peer"])
     eventually(lambda: table(new, b"marks") == table(node, b"marks"), "equal records")
     assert Api(new).marks(other)[0]["ref"] == "o" and Api(new).decision(gone) == "deny"
+
+
+@pytest.mark.parametrize(("erasures_before", "left"), [(1, 3), (0, 1)])
+def test_an_interrupted_sweep_goes_on(fresh, erasures_before, left):
+    """A sweep that is past a recipient's writes reads them again only for a later erasure."""
+    one, gone = fresh(release=3), address()  # Nothing is swept before finalize.
+    node, api = one.node, Api(one.node)
+    for _ in range(3):
+        api.suppress(gone)
+    (key,) = eventually(lambda: table(node, b"marks"), "the record in the state")
+    api.suppress(gone, stream="*", topic="*", reason="erasure")
+    eventually(lambda: b"erasures" in table(node, b"meta"), "the erasure in the state")
+    node.stop()
+    position = struct.pack(">Q", erasures_before) + max(table(node, b"index"))
+    with lmdb.open(str(node.data / "state.mdb"), subdir=False, max_dbs=64) as state:
+        with state.begin(db=state.open_db(b"meta", create=False), write=True) as writing:
+            writing.put(b"erasures_sweep", sealed(b"erasures_sweep", position))
+    become(node)
+    node.wait_ready()
+    one.finalize()
+    eventually(lambda: table(node, b"meta").get(b"erasures_swept", b"")[:8] == struct.pack(">Q", 1),
+               "the sweep's end")
+    assert sum(key in value for value in table(node, b"index").values()) == left
+    assert b"erasures_sweep" not in table(node, b"meta")
 
 
 def test_an_untrusted_order_erases_no_tenant(fresh):
