@@ -285,8 +285,12 @@ package protocol RouteTable: CaseIterable, Sendable {
 
 extension RouteTable {
     /// The route that a request means; where its path has other methods only, one of those.
-    @_specialize(where Self == PublicRoute)
     package static func find(_ path: Span<UInt8>, _ method: HTTPMethod) -> Self? {
+        search(path, method)
+    }
+
+    @inline(__always)
+    fileprivate static func search(_ path: Span<UInt8>, _ method: HTTPMethod) -> Self? {
         var other: Self?
         for route in all where route.row.isAt(path) {
             if route.row.methods.contains(method) { return route }
@@ -302,6 +306,13 @@ extension RouteTable {
         var allowed: Methods = []
         for route in Self.all where route.row.isAt(path) { allowed.formUnion(route.row.methods) }
         throw .method(allowed.words)
+    }
+}
+
+extension PublicRoute {
+    /// The same as for any table, without the type lookups of a generic call from another module.
+    package static func find(_ path: Span<UInt8>, _ method: HTTPMethod) -> PublicRoute? {
+        search(path, method)
     }
 }
 

@@ -194,21 +194,27 @@ package struct NameTable<Value: Sendable>: Sendable {
         body(&byHash.values[place].entry)
     }
 
-    // Checks call this from another module, where a generic function would run unspecialized.
-    @_specialize(where Value == KnownStream)
-    @_specialize(where Value == KnownTopic)
-    package func find(_ name: Span<UInt8>) -> Value? {
+    fileprivate func entry(named name: Span<UInt8>) -> Value? {
         guard let found = byHash[SipHash.checksum.hash(name)], found.name.count == name.count
         else { return nil }
         for i in name.indices where found.name[i] != name[i] { return nil }
         return found.entry
     }
 
-    @_specialize(where Value == KnownStream)
-    @_specialize(where Value == KnownTopic)
-    package func first(where matches: (Value) -> Bool) -> Value? {
+    fileprivate func entry(where matches: (Value) -> Bool) -> Value? {
         byHash.values.first { matches($0.entry) }?.entry
     }
+}
+
+// Requests call these from another module. A generic function would look up its type on each call.
+extension NameTable<KnownStream> {
+    package func find(_ name: Span<UInt8>) -> Value? { entry(named: name) }
+    package func first(where matches: (Value) -> Bool) -> Value? { entry(where: matches) }
+}
+
+extension NameTable<KnownTopic> {
+    package func find(_ name: Span<UInt8>) -> Value? { entry(named: name) }
+    package func first(where matches: (Value) -> Bool) -> Value? { entry(where: matches) }
 }
 
 /// Everything that the registers say, immutable.

@@ -320,7 +320,7 @@ struct OptOutRoute {
 }
 
 /// A token's content with the words that a page shows.
-struct Described {
+final class Described {
     let page: LinkPage
     let tenant: KnownTenant
 

@@ -288,7 +288,7 @@ struct Checkpoint {
             if isAlone, passage.before.isEmpty {
                 if key.reason != .erasure { address = cursor.address }
                 if case .suppress = changes[Int(order[first].at)].change.body {
-                    try counts.add(newRecord: passage.after, under: key, transaction)
+                    try counts.add(newRecord: passage.after, under: key, at: cursor, transaction)
                 }
                 continue
             }

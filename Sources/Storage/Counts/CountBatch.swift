@@ -26,6 +26,7 @@ struct CountBatch {
     private let tables: StateTables
     private let listsUnlabelled: Bool
     private var entries: [Entry] = []
+    private var erasureKey: [UInt8] = []
 
     init(_ transaction: borrowing WriteTransaction, _ tables: StateTables) throws(StorageError) {
         self.tables = tables
@@ -33,15 +34,19 @@ struct CountBatch {
         listsUnlabelled = try transaction.number(.format, in: tables.meta) ?? 0 >= Format.counts
     }
 
-    /// Adds the single write that has created a record.
+    /// Adds the single write that has created a record, at which `cursor` stands.
     mutating func add(
         newRecord record: Mark,
         under key: MarkKey,
+        at cursor: borrowing Cursor,
         _ transaction: borrowing WriteTransaction
     ) throws(StorageError) {
         guard let one = record.suppressions.first else { return }
         let isCounted: Bool = rules.counted(record, onto: Mark()) != nil
-        let isListed: Bool = lists(one, key) ? try !transaction.isErased(key.person, tables) : false
+        var isListed: Bool = lists(one, key)
+        if isListed, try hasErasureRecord(key.person, cursor) {
+            isListed = try !transaction.isErased(key.person, tables)
+        }
         add(one, key, isListed: isListed, isCounted: isCounted)
     }
 
@@ -87,13 +92,16 @@ struct CountBatch {
     ) throws(StorageError) -> [CountRow] {
         guard !entries.isEmpty else { return [] }
         // The counted entry of a write comes before any duplicate of it.
-        entries.sort {
-            $0.time != $1.time ? $0.time < $1.time : $0.count != nil && $1.count == nil
+        // Sorting positions avoids moving the large entries.
+        var order: [(time: UInt64, isDuplicate: UInt8, at: UInt32)] = entries.indices.map {
+            (entries[$0].time.raw, entries[$0].count == nil ? 1 : 0, UInt32($0))
         }
+        order.sort { $0 < $1 }
         var increments: [CountKey: UInt64] = [:]
         var record = Record()
         let cursor = try transaction.cursor(tables.events)
-        for entry in entries {
+        for place in order {
+            let entry: Entry = entries[Int(place.at)]
             if entry.isListed {
                 record.begin { $0.appendEventKey(entry.person.tenant, entry.time, entry.dot) }
                 record.seal { _ in }
@@ -124,6 +132,16 @@ struct CountBatch {
         entries.append(
             Entry(person: person, time: one.time, dot: one.dot, isListed: isListed, count: count)
         )
+    }
+
+    /// A recipient's records are adjacent, so the cursor seldom has to search from the root.
+    private mutating func hasErasureRecord(
+        _ person: Person,
+        _ cursor: borrowing Cursor
+    ) throws(StorageError) -> Bool {
+        erasureKey.removeAll(keepingCapacity: true)
+        person.erasure.encode(into: &erasureKey)
+        return try cursor.has(erasureKey)
     }
 
     private func lists(_ one: SuppressingDot, _ key: MarkKey) -> Bool {

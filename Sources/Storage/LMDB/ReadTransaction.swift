@@ -340,7 +340,7 @@ extension Person {
 }
 
 extension Span<UInt8> {
-    fileprivate func equals(_ other: [UInt8]) -> Bool {
+    func equals(_ other: [UInt8]) -> Bool {
         guard count == other.count else { return false }
         for i in 0..<count where self[i] != other[i] { return false }
         return true

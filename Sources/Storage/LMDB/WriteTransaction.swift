@@ -188,6 +188,13 @@ func lookUp(
         return try unsafe deliver(code, found, value, body)
     }
 
+    /// Whether the key exists; the cursor moves to it or next to it.
+    func has(_ key: [UInt8]) throws(StorageError) -> Bool {
+        var isEqual: Bool = false
+        _ = try seek(key) { found, _ in isEqual = found.equals(key) }
+        return isEqual
+    }
+
     /// As the transaction's, and with no way down the tree for a key of the leaf where it stands.
     func putIfAbsent(_ record: borrowing Record) throws(StorageError) -> Bool {
         let code = unsafe record.asValues {

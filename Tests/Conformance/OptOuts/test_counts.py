@@ -180,8 +180,12 @@ def test_erasure_deletes_events_and_keeps_counts(fresh):
     assert quell("erase", people[0], "--cluster", one.file).returncode == 0
     eventually(lambda: len(events(one.node, "winter")) == 1, "one event is left")
     assert counted(one.node, "tag", tag="winter") == {"winter": 2}
+    # The erased recipient's next record is a new one, and gets no event either.
+    for reader in people:
+        Api(one.node).suppress(reader, topic="offers")
+    eventually(lambda: len(Api(one.node).ok("GET", "/v1/events")["events"]) == 2, "the other's")
     one.node.stop()
-    assert len(table(one.node, "events")) == 1
+    assert len(table(one.node, "events")) == 2
 
 
 def test_too_many_tags_are_refused(fresh):
