@@ -46,25 +46,29 @@ def test_past_writes_and_imported_dates_leave_the_index(fresh):
     assert Api(new).marks(other)[0]["ref"] == "o" and Api(new).decision(gone) == "deny"
 
 
-@pytest.mark.parametrize(("erasures_before", "left"), [(1, 3), (0, 1)])
-def test_an_interrupted_sweep_goes_on(fresh, erasures_before, left):
+@pytest.mark.parametrize(("erasures_since", "left"), [(0, 3), (1, 1)])
+def test_an_interrupted_sweep_goes_on(fresh, erasures_since, left):
     """A sweep that is past a recipient's writes reads them again only for a later erasure."""
     one, gone = fresh(release=3), address()  # Nothing is swept before finalize.
     node, api = one.node, Api(one.node)
-    for _ in range(3):
-        api.suppress(gone)
+    api.suppress(gone)
     (key,) = eventually(lambda: table(node, b"marks"), "the record in the state")
+    for _ in range(2):
+        api.suppress(gone)
     api.suppress(gone, stream="*", topic="*", reason="erasure")
     eventually(lambda: b"erasures" in table(node, b"meta"), "the erasure in the state")
     node.stop()
-    position = struct.pack(">Q", erasures_before) + max(table(node, b"index"))
+    # An opt-out that shares a checkpoint with the erasure raises the counter too.
+    erasures = table(node, b"meta")[b"erasures"][:8]
+    position = struct.pack(">Q", int.from_bytes(erasures, "big") - erasures_since)
+    position += max(table(node, b"index"))
     with lmdb.open(str(node.data / "state.mdb"), subdir=False, max_dbs=64) as state:
         with state.begin(db=state.open_db(b"meta", create=False), write=True) as writing:
             writing.put(b"erasures_sweep", sealed(b"erasures_sweep", position))
     become(node)
     node.wait_ready()
     one.finalize()
-    eventually(lambda: table(node, b"meta").get(b"erasures_swept", b"")[:8] == struct.pack(">Q", 1),
+    eventually(lambda: table(node, b"meta").get(b"erasures_swept", b"")[:8] == erasures,
                "the sweep's end")
     assert sum(key in value for value in table(node, b"index").values()) == left
     assert b"erasures_sweep" not in table(node, b"meta")
