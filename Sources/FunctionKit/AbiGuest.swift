@@ -216,10 +216,15 @@ struct AbiWriter {
     }
 
     mutating func bytes(_ out: inout MutableSpan<UInt8>, _ bytes: [UInt8]) {
-        for byte in bytes {
-            out[offset] = byte
-            offset += 1
+        let range: Range<Int> = offset..<offset + bytes.count
+        precondition(range.upperBound <= out.count)
+        // In a guest, only a raw copy becomes `memory.copy`; typed ones go byte by byte.
+        unsafe out.withUnsafeMutableBytes { window in
+            unsafe bytes.withUnsafeBytes {
+                unsafe UnsafeMutableRawBufferPointer(rebasing: window[range]).copyMemory(from: $0)
+            }
         }
+        offset = range.upperBound
     }
 }
 
