@@ -322,8 +322,7 @@ final class ImportService {
         let isNew: Bool = standing == nil || endsException(key)
         if !isNew, postpone(record, standing, session) { return .already }
         let isFirst = session.stage(record, standing: standing)
-        guard isFirst, isNew, !session.isUnacknowledged(key) else { return .already }
-        session.noteNew(key)
+        guard isFirst, isNew, session.noteNew(key) else { return .already }
         if consent != .absent, !row.isAlternative { session.beforeConsent.add(line: row.line) }
         return .accepted
     }
@@ -389,7 +388,7 @@ final class ImportService {
         switch outcome {
         case .durable:
             session.inFlight[caller.part] = nil
-            session.forgetNew(of: caller.part)
+            session.forgetAcknowledged()
             session.progressNanos = Clock.bootNanoseconds()
             finishIfDone(session)
         case .refused(let refusal) where refusal == .busy || refusal == .notDurable:

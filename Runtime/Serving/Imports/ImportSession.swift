@@ -18,6 +18,8 @@ private struct ImportKey: Hashable {
     let recipient: Recipient
     /// Index of the group, which stands for scope, reason and door.
     let group: Int
+
+    func hash(into hasher: inout Hasher) { hasher.combine(recipient.low) }
 }
 
 /// People of the part that is being filled, who share scope, reason and door.
@@ -151,9 +153,7 @@ final class ImportSession {
     /// Rows that are older than a consent: those that were suppressed, and those that were skipped.
     var beforeConsent = ListTally()
     var resubscribed = ListTally()
-    /// Records that were counted as new and that the view may not show yet, by part.
-    private var newKeys: [UInt32: [MarkKey]] = [:]
-    private var unacknowledged: Set<MarkKey> = []
+    private var unacknowledged: UnacknowledgedRecords = UnacknowledgedRecords()
     /// `fatal` asks the caller to say which rows are opt-outs.
     private(set) var needsChoice = false
     /// What became of the last row.
@@ -224,19 +224,12 @@ final class ImportSession {
         return true
     }
 
-    /// Whether an earlier row, whose part is not acknowledged yet, was counted for this record.
-    func isUnacknowledged(_ key: MarkKey) -> Bool { unacknowledged.contains(key) }
+    /// Remembers a record of the part that is being filled; false if an earlier row, whose part is
+    /// not acknowledged yet, was counted for it.
+    func noteNew(_ key: MarkKey) -> Bool { unacknowledged.insert(key, part: lastPart + 1) }
 
-    /// Remembers a record of the part that is being filled, so that a repeated row counts once.
-    func noteNew(_ key: MarkKey) {
-        unacknowledged.insert(key)
-        newKeys[lastPart + 1, default: []].append(key)
-    }
-
-    /// The view shows the records of an acknowledged part by itself.
-    func forgetNew(of part: UInt32) {
-        for key in newKeys.removeValue(forKey: part) ?? [] { unacknowledged.remove(key) }
-    }
+    /// The view shows the records of acknowledged parts by itself.
+    func forgetAcknowledged() { unacknowledged.forget(before: inFlight.keys.min() ?? lastPart + 1) }
 
     /// Notes what the list calls somebody.
     func name(_ key: MarkKey, _ ref: [UInt8]) {
