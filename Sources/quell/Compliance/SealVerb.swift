@@ -75,7 +75,10 @@ struct SealVerb: ParsableCommand {
             if let mismatch { print(mismatch) }
             write(round, isTold: isTold)
         }
-        if !unread.isEmpty { note("not read: \(unread.joined(separator: ", "))") }
+        if !unread.isEmpty {
+            note("not read: \(unread.joined(separator: ", "))")
+            note("each full node must be running, and its admin address must be among those given")
+        }
         let isRefused = (!isTold || round.findingsCount > 0) && !accept
         var added: (number: Int, head: String)?
         if let entries = round.entries, !isRefused {

@@ -87,6 +87,10 @@ struct Status: ParsableCommand {
                 ?? "asked \(seen.times) times in a second; run `quell repair --dry-run` for details"
             print(seen.isEqual ? "all equal" : "NOT EQUAL, \(why)")
         }
+        if seen.isReached, !seen.unasked.isEmpty {
+            let names: String = seen.unasked.joined(separator: ", ")
+            note("not queried, because no admin address was given: \(names)")
+        }
     }
 
     /// What the node still has to bring to others.
@@ -112,6 +116,8 @@ struct Survey {
     private(set) var gone: [NodeStatus] = []
     /// Voters that did not answer their peers, whether they were asked here or not.
     private(set) var lostVoters: [MemberRow] = []
+    /// The names of members that gave no status.
+    private(set) var unasked: [String] = []
     private(set) var times: Int64 = 0
     /// The most records by which a node differs from the first; nil where no repair has counted.
     private(set) var verdict: Int64?
@@ -200,6 +206,8 @@ struct Survey {
         }
         lostVoters = members.filter { $0.role == "voter" && $0.state != "alive" }
         missed = silent.filter { !Survey.isGone($0.address, members) }.map(\.why)
+        let answered: Set<String> = Set(nodes.map(\.nodeID))
+        unasked = members.filter { !$0.isGone && !answered.contains($0.nodeID) }.map(\.name)
         let ids = Set(members.filter(\.isGone).map(\.nodeID))
         gone = members.isEmpty ? [] : nodes.filter { $0.isEvicted || ids.contains($0.nodeID) }
         let out = Set(gone.map(\.nodeID))

@@ -96,6 +96,7 @@ def test_status_names_a_joiner(filled):
     assert "NOT READY" in shown and "% of" in shown
     node.wait_ready()
     assert "joining" not in quell("status", env=door).stdout
+    assert quell("status", "--cluster", cluster.file).stderr.rstrip().endswith("was given: n4")
 
 
 def test_killed_joiner_goes_on(filled):
