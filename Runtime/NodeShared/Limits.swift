@@ -44,6 +44,11 @@ package enum Limits {
     /// Changes in an overlay from which on imported ones go into `recent` instead: a quarter of
     /// what it holds, so that a small import shows its reasons at once and a large one leaves room.
     static let overlayImportCount = Suppression.Limits.overlayFullCount / 4
+    /// Changes in an overlay at which bulk undos wait.
+    ///
+    /// It is above what imports fill, so that they cannot starve an undo, and it leaves room for
+    /// 16,384 writes of the API.
+    static let overlayUndoCount: Int = Suppression.Limits.overlayFullCount * 3 / 8
     /// Checks of a batch answered in one turn: about 0.5 ms.
     package static let checksPerTurnCount = 512
     /// Questions of cache nodes that a serving loop reads for at once: 512 people each, some 2 ms.

@@ -108,6 +108,17 @@ package struct WriteMessage: Sendable {
     package let stamp: RequestStamp?
     /// A recipient's own opt-out: shed last.
     package let isOptOut: Bool
+    /// A part of an undo of many suppressions, by `POST /v1/undo` or `POST /v1/import`.
+    package var isBulkUndo: Bool {
+        guard caller.door == .undo || caller.door == .imports else { return false }
+        return drafts.contains { draft in
+            switch draft {
+            case .consent: true
+            case .list: caller.door == .undo
+            case .suppress, .register, .refs, .repeats: false
+            }
+        }
+    }
     /// The answer has room for an undo: what stood before must be known.
     package let offersUndo: Bool
     /// Whose key asks, by the leading 64 bits of its hash; 0 for nobody's.

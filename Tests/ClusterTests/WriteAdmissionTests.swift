@@ -57,6 +57,15 @@ private func needsRewrite(
         #expect(refusals(\.isOverlayHalfFull, \.isOverlayFull) == [.busy, .busy, .busy])
     }
 
+    @Test("a bulk undo waits while the API still has room")
+    func undos() {
+        #expect(refusals(\.isOverlayFullForUndos) == [nil, nil, nil])
+        var admission = WriteAdmission()
+        #expect(admission.refusal(of: [], isOptOut: false, isBulkUndo: true) == nil)
+        admission.isOverlayFullForUndos = true
+        #expect(admission.refusal(of: [], isOptOut: false, isBulkUndo: true) == .busy)
+    }
+
     @Test("a cloned or evicted node refuses every write")
     func apart() {
         #expect(refusals(\.isCloned) == [.busy, .busy, .busy])

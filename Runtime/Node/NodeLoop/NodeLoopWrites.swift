@@ -39,7 +39,12 @@ enum Waiter {
 extension NodeLoop {
     func requested(_ write: WriteMessage) {
         if let holders { return holders.hand(write) }
-        if let refusal = admission.refusal(of: write.drafts, isOptOut: write.isOptOut) {
+        let refusal: Refusal? = admission.refusal(
+            of: write.drafts,
+            isOptOut: write.isOptOut,
+            isBulkUndo: write.isBulkUndo
+        )
+        if let refusal {
             return answer(.serving(loop: write.loop, write.caller), refusal)
         }
         submit(
@@ -58,6 +63,7 @@ extension NodeLoop {
         var admission = WriteAdmission()
         admission.isEvicted = peers.isEvicted
         admission.isCloned = peers.isCloned
+        admission.isOverlayFullForUndos = view.isFullForUndos
         admission.isOverlayHalfFull = view.isHalfFull
         admission.isOverlayFull = view.isFull
         admission.isImportBacklogFull = backlog.isFull || keeper.isNearlyFull

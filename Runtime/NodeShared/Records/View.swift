@@ -66,6 +66,9 @@ package struct View: ~Copyable {
     /// Imported changes go into the shared memory alone from here on.
     package var isForImports: Bool { overlay.count < Limits.overlayImportCount }
 
+    /// Bulk undos wait from here on.
+    package var isFullForUndos: Bool { overlay.count >= Limits.overlayUndoCount }
+
     /// Imports and the API stop here.
     package var isHalfFull: Bool { overlay.isHalfFull }
 

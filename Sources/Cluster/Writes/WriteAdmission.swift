@@ -14,7 +14,9 @@ public struct WriteAdmission: Equatable, Sendable {
     public var isEvicted: Bool = false
     /// Two nodes run under this node's ID, and would give one write ID to different writes.
     public var isCloned: Bool = false
-    /// The overlay of changes that await a checkpoint is half full.
+    /// The overlay of changes that await a checkpoint is so full that bulk undos must wait.
+    public var isOverlayFullForUndos: Bool = false
+    /// That overlay is half full.
     public var isOverlayHalfFull: Bool = false
     /// That overlay is full.
     public var isOverlayFull: Bool = false
@@ -27,9 +29,11 @@ public struct WriteAdmission: Equatable, Sendable {
 
     /// Why the node refuses a write; nil if it accepts it.
     ///
-    /// Under load, imports are refused first and recipients' own opt-outs last.
-    public func refusal(of drafts: [Draft], isOptOut: Bool) -> Refusal? {
+    /// Under load, imports and the parts of a bulk undo are refused first, and recipients' own
+    /// opt-outs last.
+    public func refusal(of drafts: [Draft], isOptOut: Bool, isBulkUndo: Bool = false) -> Refusal? {
         if isEvicted { return .evicted }
+        if isBulkUndo, isOverlayFullForUndos { return .busy }
         let isOverloaded: Bool =
             isOptOut
             ? isOverlayFull

@@ -2,6 +2,7 @@
 
 import Client
 import CommandSupport
+import Suppression
 
 struct ImportUndoByID {
     private let command: Import
@@ -24,6 +25,13 @@ struct ImportUndoByID {
         guard let number = UInt64(id, radix: 16), number > 0, number.isMultiple(of: 2) else {
             throw Failure(.usage, "--undo \(id): no import has this ID; check its last digit")
         }
+        guard number != ImportID.several.raw else {
+            throw Failure(
+                .usage,
+                "--undo \(id): this ID stands for the fifth and later imports of a record, which "
+                    + "no undo removes; use `quell consent`"
+            )
+        }
         if command.path != nil {
             note("the ID selects the whole import; \(command.file) is not read")
         }
@@ -39,6 +47,9 @@ struct ImportUndoByID {
         if done.damaged > 0 {
             note("\(done.damaged) records cannot be read; run `quell repair`, then undo again")
             finish(.unknown)
+        }
+        if done.kept > 0, !command.json {
+            note("`quell show ADDRESS --history` says why; `quell consent` removes any suppression")
         }
         if done.removed + done.kept == 0 {
             note("this tenant has no active suppression from import \(id)")

@@ -1,5 +1,6 @@
 """A wrong list is taken back: who was suppressed by it alone gets mail again, and nobody else."""
 
+import concurrent.futures
 import datetime
 import json
 import re
@@ -256,3 +257,22 @@ def test_ids_wait_for_the_finalized_upgrade(fresh):
     cluster.finalize()
     assert undo(node, post(node, [early, late])) == (1, 1)
     assert decisions(api, early, late) == ["deny", "allow"]
+
+
+def test_a_large_undo_leaves_room_for_the_api(fresh):
+    """The other imports' rows are written again, far more of them than a node keeps in memory."""
+    node = fresh().node
+    api, listed = Api(node), [f"large{at}@example.org" for at in range(40_000)]
+    first, *_ = [post(node, listed) for _ in range(4)]
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        undone, writes = pool.submit(undo, node, first), 0
+        while not undone.done():
+            api.suppress(address())
+            writes += 1
+    assert undone.result() == (0, len(listed)) and writes > 0
+
+
+def test_the_id_of_many_imports_is_explained(cluster, node):
+    done = quell("import", "--undo", "0000000000000002",
+                 env={"QUELL_URL": node.http, "QUELL_API_KEY": cluster.api_key})
+    assert done.returncode != 0 and "quell consent" in done.stderr
