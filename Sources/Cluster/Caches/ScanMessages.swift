@@ -147,7 +147,8 @@ extension ScanAnswer {
         out.append(bigEndian: UInt16(verdicts.decisions.count))
         out.append(contentsOf: verdicts.decisions.map(\.rawValue))
         out.append(bigEndian: UInt16(verdicts.reasons.count))
-        for (position, verdict) in verdicts.reasons.sorted(by: { $0.key < $1.key }) {
+        for (position, decision) in verdicts.decisions.enumerated() where decision == .deny {
+            guard let verdict = verdicts.reasons[position] else { continue }
             out.append(bigEndian: UInt16(position))
             out.append(verdict.reason?.raw ?? 0)
             out.append(verdict.since == nil ? 0 : 1)
