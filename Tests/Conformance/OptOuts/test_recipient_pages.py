@@ -198,7 +198,6 @@ def test_a_survey_in_a_browser(shop, window, tmp_path):
         browser.press("Unsubscribe from Weekly news")
         browser.named("input", "Not relevant").click()
         look("survey")
-        # axe-core cannot judge contrast against the browser's own background.
         color, is_dark = browser.driver.execute_script(
             "return [getComputedStyle(document.links[0]).color, "
             "matchMedia('(prefers-color-scheme: dark)').matches]")

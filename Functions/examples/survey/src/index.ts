@@ -12,6 +12,7 @@ function page(title: string, content: Html, status = 200): Response {
 <title>${title}</title>
 <style>
   :root { color-scheme: light dark; font: 1.0625rem/1.5 system-ui, sans-serif; }
+  html { background: Canvas; color: CanvasText; }
   main { max-width: 32rem; margin: 4vh auto; padding: 0 1rem; }
   label, button { display: block; margin: .75rem 0; }
   input, button { font: inherit; padding: .5rem 1rem; }
