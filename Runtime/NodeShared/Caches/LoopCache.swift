@@ -100,17 +100,16 @@ package final class LoopCache {
     }
 
     /// The verdict about one query, by its records; it is never scanned.
-    package func verdict(_ query: Query, now: Instant) -> Verdict { verdict(query, machine, now) }
-
-    private func verdict(_ query: Query, _ machine: Cache, _ now: Instant) -> Verdict {
-        guard let domain = query.ofDomain else { return verdict(ofOneHash: query, machine, now) }
+    package func verdict(_ query: Query, now: Instant) -> Verdict {
+        guard let domain = query.ofDomain else { return verdict(ofOneHash: query, &machine, now) }
         return DomainRules.verdict(
-            own: verdict(ofOneHash: query.ofRecipient, machine, now),
-            domain: verdict(ofOneHash: domain, machine, now)
+            own: verdict(ofOneHash: query.ofRecipient, &machine, now),
+            domain: verdict(ofOneHash: domain, &machine, now)
         )
     }
 
-    private func verdict(ofOneHash query: Query, _ machine: Cache, _ now: Instant) -> Verdict {
+    /// `machine` is `inout` only because the compiler would otherwise copy all of it.
+    private func verdict(ofOneHash query: Query, _ machine: inout Cache, _ now: Instant) -> Verdict {
         if let known = machine.answer(query, now: now.bootNanos) {
             note(known.stalenessNanos)
             knownCount += 1
@@ -151,10 +150,8 @@ package final class LoopCache {
         guard mayScan, !found.isScanned, askings[caller] == nil,
             policy.choosesScan(queries, missed: positions, in: machine, now: now.bootNanos)
         else {
-            // Taken once: for each query the compiler would copy all of it, and count references.
-            let machine: Cache = machine
             for at in positions {
-                if let query = queries[at] { found.verdicts[at] = verdict(query, machine, now) }
+                if let query = queries[at] { found.verdicts[at] = verdict(query, now: now) }
             }
             return found.verdicts
         }
