@@ -1,5 +1,6 @@
 """Rows arrow and spark: filtering a table of addresses with the Python client."""
 
+import functools
 import os
 import shutil
 import sys
@@ -16,12 +17,13 @@ from session import Row, Session, middle, paired
 
 CLIENT = ROOT / "Clients" / "Python"
 ROWS_PER_CORE_GOAL = 1.5e6
-# Half of the rows are suppressed, and neighbours are far apart in the list.
+# One row in `every` is suppressed, and neighbours are far apart in the list.
 WRITE = """
 import duckdb
 for part in range(2):
     duckdb.execute(f'''COPY (
-        SELECT range AS id, printf('user%012d@example.com', range * 1000003 % {2 * marks}) AS email
+        SELECT range AS id, printf('user%012d@example.com',
+            (range * 1000003 % {2 * marks}) | (range % {every} > 0)::BIGINT) AS email
         FROM range({part * count // 2}, {(part + 1) * count // 2})
         ) TO '{source}/{part}.parquet' ''')
 """
@@ -104,16 +106,20 @@ def spark_rows(session: Session) -> list[Row]:
         connection = people.Resp(redis.port)
         people.add(connection, people.suppressed(session.marks))
         connection.close()
-        spark.run(WRITE, marks=session.marks, count=count, **files)
 
-        def rate(job: str) -> float:
+        def rate(job: str, every: int) -> float:
             seconds, kept = spark.run(job + TIMED, port=redis.port, key=people.SET, **files)
-            if kept != count // 2:
-                raise Failed(f"{kept:,} of {count:,} rows were allowed, not half")
+            if kept != count - count // every:
+                raise Failed(f"{kept:,} of {count:,} rows were allowed, not all but 1 in {every}")
             return count / seconds
-        rate(REDIS), rate(QUELL)  # The first jobs start the workers and warm up the JVMs.
-        measured = alternate(lambda: rate(REDIS), lambda: rate(QUELL), session.rounds, session.say)
+        rows = []
+        for share, every in (("half", 2), ("5%", 20)):
+            spark.run(WRITE, marks=session.marks, count=count, every=every, **files)
+            jobs = [functools.partial(rate, job, every) for job in (REDIS, QUELL)]
+            jobs[0](), jobs[1]()  # The first jobs start the workers and warm up the JVMs.
+            rows.append(paired(
+                "spark", f"Spark job over {count:,} Parquet rows, {share} suppressed | Redis "
+                "SMISMEMBER with hiredis", alternate(jobs[0], jobs[1], session.rounds, session.say),
+                "M/s", "> 1", lambda ratio: ratio > 1, scale=1e-6))
     shutil.rmtree(folder)
-    return [paired(
-        "spark", f"Spark job over {count:,} Parquet rows | Redis SMISMEMBER with hiredis", measured,
-        "M/s", "> 1", lambda ratio: ratio > 1, scale=1e-6)]
+    return rows
