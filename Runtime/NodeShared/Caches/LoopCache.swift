@@ -109,7 +109,8 @@ package final class LoopCache {
     }
 
     /// `machine` is `inout` only because the compiler would otherwise copy all of it.
-    private func verdict(ofOneHash query: Query, _ machine: inout Cache, _ now: Instant) -> Verdict {
+    private func verdict(ofOneHash query: Query, _ machine: inout Cache, _ now: Instant) -> Verdict
+    {
         if let known = machine.answer(query, now: now.bootNanos) {
             note(known.stalenessNanos)
             knownCount += 1
