@@ -7,7 +7,7 @@
 #
 # The debug build has its own folder, .build-tests, so that it can run beside the release build,
 # which leaves a core idle for minutes. Most black-box tests wait: for a lease to expire, or for a
-# node to be missed. So several runs of pytest share the files (Tests/dealt.py). Tests that load the
+# node to be missed. So several runs of pytest share the files (Tests/Support/dealt.py). Tests that load the
 # machine are marked `alone` and run after them.
 #
 # The runners write their results as JUnit XML, because exit codes and printed totals have holes: a

@@ -7,15 +7,11 @@ import json
 import os
 import shutil
 import signal
-import sys
 
 import pytest
 
-from cluster import BINARY, ROOT, Cluster, eventually, is_running
-
-sys.path.insert(0, str(ROOT / "Tests" / "Conformance"))
-
-from fn import admin, deploy, edit, fn, function, greet, greets, runs  # noqa: E402
+from cluster import BINARY, Cluster, eventually, is_running
+from fn import admin, deploy, edit, fn, function, greet, greets, runs
 
 STAGES = ["artifact-half", "written", "compiled", "ready-said", "register-seen", "flipped"]
 assert b"QUELL_FAULT_POINT" in BINARY.read_bytes(), "run `make faults`"

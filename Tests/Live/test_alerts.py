@@ -13,9 +13,9 @@ import time
 import pytest
 
 from api import Api
+from balancers import filled, started
 from cluster import BINARY, ROOT, address, eventually, outlast
 from ports import free_block
-from test_balancers import filled, started
 from watched import Watched
 
 PROGRAMS = ("prometheus", "prometheus-alertmanager", "prometheus-node-exporter",

@@ -16,9 +16,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from api import FORM, ONE_CLICK, Api
-from cluster import DEADLINE, ROOT, Cluster, address, eventually, free_block
-
-FOLDER = ROOT / "Deploy" / "balancer"
+from balancers import FOLDER, filled, started
+from cluster import DEADLINE, Cluster, address, eventually, free_block
 
 
 @pytest.fixture(scope="module")
@@ -39,33 +38,6 @@ def certificate(tmp_path_factory):
     (folder / "quell.pem").write_text(
         (folder / "quell.crt").read_text() + (folder / "quell.key").read_text())
     return folder
-
-
-def filled(name, nodes, port, certificate):
-    """The shipped file with this machine's addresses; each that is replaced must be there."""
-    text = (FOLDER / name).read_text()
-    changes = [(f"10.0.0.{number}:8100", node.http) for number, node in enumerate(nodes, 1)]
-    if name == "haproxy.cfg":
-        changes += [("bind :443", f"bind 127.0.0.1:{port}"), ("/etc/haproxy", str(certificate))]
-    else:
-        changes += [("listen 443", f"listen 127.0.0.1:{port}"), ("/etc/nginx", str(certificate))]
-    for old, new in changes:
-        assert old in text, f"{name} has no {old}"
-        text = text.replace(old, new)
-    return text
-
-
-def started(name, text, folder):
-    """The balancer's process, in the foreground."""
-    if name == "haproxy.cfg":
-        (folder / name).write_text(text)
-        return subprocess.Popen(["/usr/sbin/haproxy", "-db", "-f", folder / name])
-    (folder / name).write_text(
-        f"daemon off;\npid {folder}/nginx.pid;\nevents {{}}\nhttp {{\naccess_log off;\n"
-        + "".join(f"{kind}_temp_path {folder}/{kind};\n" for kind in (
-            "client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-        + text + "}\n")
-    return subprocess.Popen(["/usr/sbin/nginx", "-p", folder, "-e", "stderr", "-c", folder / name])
 
 
 class Callers:

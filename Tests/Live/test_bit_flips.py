@@ -14,7 +14,7 @@ from api import Api
 from cluster import call, eventually, is_running
 from corruption import flip_bit, rows
 from planted import fill, linked, repair_at
-from test_repair_table import written_to
+from under_load import written_to
 
 pytestmark = pytest.mark.alone
 

@@ -6,20 +6,10 @@ import subprocess
 import lmdb
 
 from api import Api
-from cluster import eventually
-from load import Storm, lost, readers_with_tokens
+from load import lost, readers_with_tokens
+from under_load import stormed
 
 CLIENTS = 64
-
-
-def stormed(node, tokens, clients, seconds, strike):
-    """A storm that is struck after the time, but not before there is something to lose."""
-    storm = Storm(node, tokens)
-
-    def later():
-        eventually(lambda: len(storm.acknowledged) >= 25, "the storm reaches the node")
-        strike()
-    return storm.run(clients, seconds, later)
 
 
 def test_kill_under_load(logged, full, figure):

@@ -2,13 +2,9 @@
 runs what the majority runs, and a trial that ended meanwhile has ended there too.
 """
 
-import sys
 
-from cluster import BINARY, ROOT, eventually
-
-sys.path.insert(0, str(ROOT / "Tests" / "Conformance"))
-
-from fn import admin, artifact, built, function, get, greet, runs, seed  # noqa: E402
+from cluster import BINARY, eventually
+from fn import admin, artifact, built, function, get, greet, runs, seed
 
 
 def ask(cluster, node, verb, **body):

@@ -11,7 +11,7 @@ import pytest
 
 from api import Api
 from cluster import address, eventually
-from test_tracking import Asker
+from resp_clients import Asker
 
 pytestmark = pytest.mark.alone
 

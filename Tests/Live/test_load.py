@@ -1,9 +1,7 @@
 """Three nodes under more than they can take, or under all that the design asks of a lease."""
 
 import base64
-import os
 import threading
-import time
 
 import pytest
 
@@ -11,7 +9,7 @@ import torrent
 from api import Api
 from cluster import address, eventually
 from load import one_click_bytes
-from test_pauses import resp
+from under_load import denied, kept, recovered, resp
 
 pytestmark = pytest.mark.alone
 PEOPLE = 20_000
@@ -55,14 +53,6 @@ class Staleness:
         return "staleness_ms p50/p99/max " + ", ".join(parts)
 
 
-def denied(cluster, readers):
-    """Waits until all are equal; asserts that every node denies all of them."""
-    cluster.settle(60)
-    for node in cluster.nodes:
-        missing = sum(one["decision"] != "deny" for one in Api(node).check_many(readers))
-        assert missing == 0, f"{missing} of {len(readers)} acknowledged are lost at {node.name}"
-
-
 def greeting(cluster):
     """AUTH, as the plan carries it."""
     return base64.b64encode(resp("AUTH", "demo", cluster.api_key)).decode()
@@ -86,36 +76,6 @@ def test_lease_under_writes(fresh, full, tmp_path, figure):
     assert result["broken"] == result["unanswered"] == 0
     assert all(set(said) == {"allow"} for said in watch.decisions.values()), watch.decisions
     denied(cluster, [readers[one] for one in result["acknowledged"]])
-
-
-def goodput(cluster, tmp_path, requests, rate):
-    """One second at a rate that was sustained before: the share of it that was served, and all.
-
-    Only the full form counts requests that were due and not sent: the machine may be slower now.
-    """
-    result = torrent.finish(torrent.start(
-        tmp_path, "after", cluster.nodes, requests, rate=rate, connections=96, window=8, seconds=1))
-    counted = "due" if os.environ.get("QUELL_LIVE") == "full" else "sent"
-    return result["outcomes"].get("200", 0) / max(1, result[counted]), result
-
-
-def recovered(cluster, tmp_path, requests, rate):
-    """Waits until 99 % of a rate is served again: the share, the seconds, and what was sent."""
-    begun, share, afters = time.monotonic(), 0.0, []
-    while share < 0.99:
-        assert time.monotonic() < begun + 60, f"goodput is back at {share:.3f} only"
-        share, after = goodput(cluster, tmp_path, requests, rate)
-        afters.append(after)
-    return share, time.monotonic() - begun, afters
-
-
-def kept(cluster, readers, results):
-    """Only 200 or 503 + Retry-After, no connection broken, and all acknowledged are denied."""
-    for result in results:
-        assert set(result["outcomes"]) <= {"200", "503"} and result["bare"] == 0, result["outcomes"]
-        assert result["broken"] == result["unanswered"] == 0
-    acknowledged = set().union(*(result["acknowledged"] for result in results))
-    denied(cluster, [readers[one] for one in acknowledged])
 
 
 def test_burst(fresh, full, tmp_path, figure):

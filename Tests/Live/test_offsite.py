@@ -21,7 +21,7 @@ from api import Api
 from cluster import BINARY, ROOT, background, call, eventually, free_block, outlast, quell
 from conda import from_conda
 from dark import admin, why_unready
-from test_uploads import AGE, NONE, increment
+from increments import AGE, NONE, increment
 
 pytestmark = pytest.mark.integration
 

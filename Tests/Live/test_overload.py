@@ -14,7 +14,7 @@ from api import Api
 from cgroups import Share, Unavailable
 from cluster import address, anonymous_bytes, eventually
 from load import one_click_bytes
-from test_load import kept, recovered
+from under_load import kept, recovered
 
 pytestmark = pytest.mark.alone
 PEOPLE = 20_000

@@ -13,6 +13,7 @@ from clients import Crowd, People
 from clock import Pauses
 from cluster import address, eventually, outlast, split
 from outcome import BOUND, checked
+from under_load import resp
 
 FLAGS = ("--staleness-bound", f"{BOUND}s")
 
@@ -52,13 +53,6 @@ def test_two_stopped_under_load(fresh, history, figure, policy):
     else:
         assert refused and not local
     assert checker.count("optout", "200", "quorum") > 500 and checker.count("check", "unknown")
-
-
-def resp(*words):
-    """One RESP command."""
-    parts = [f"*{len(words)}\r\n"]
-    parts += [f"${len(word)}\r\n{word}\r\n" for word in words]
-    return "".join(parts).encode()
 
 
 QUESTIONS = {

@@ -6,7 +6,6 @@ so that what was planted stays what it is. Two frozen copies of nodes that are w
 differ by what is on its way as well; it is counted, and nothing else may be.
 """
 
-import contextlib
 import random
 
 import pytest
@@ -15,12 +14,9 @@ import torrent
 from api import Api
 from cluster import address, eventually
 from load import one_click_bytes
-from planted import (
-    delete, fill, linked, marks_of, put, repair_at)
+from planted import delete, fill, linked, marks_of, put, repair_at
+from under_load import ALONE, written_to
 
-LOAD, LOADERS = 1_000, 64
-# Links a step; a load that goes on for more than 40 s begins again with the first of them.
-LOAD_PEOPLE = 40_000
 # Four to find and send the records, and one for the cut.
 TRIPS = 5
 # The sketch's key is random: with 13 of 3,000 keys ten differences took more, up to 9.
@@ -32,7 +28,6 @@ TRIPS_BOTH_SIDES = 12
 # take 12 to 14 and one in fifty 18, so the narrow bound is on the mean of the steps.
 TRIPS_UNDER_LOAD, MEAN_TRIPS_UNDER_LOAD = 36, 16
 CHANGED = 1_000
-ALONE = ("--staleness-bound", "5s", "--repair-interval", "0")
 
 
 def told(row, wanted, count):
@@ -44,22 +39,6 @@ def told(row, wanted, count):
         f"{wanted} of {count} missing, {row['differences']} found: {spent} bytes, floor "
         f"{row['bytes_floor']}, ratio {ratio}, {over:.1f} bytes over each, "
         f"{row['round_trips']} round trips, {row['seconds']:.3f} s")
-
-
-@contextlib.contextmanager
-def written_to(nodes, tmp_path, name, rate=LOAD):
-    """Opt-outs at these nodes for the length of a block; the result is complete after it."""
-    result = {}
-    people = [address() for _ in range(LOAD_PEOPLE)]
-    requests = [one_click_bytes(link["token"]) for link in Api(nodes[0]).links(people)]
-    process = torrent.start(
-        tmp_path, name, nodes, requests, rate=rate, connections=LOADERS, window=16, seconds=600)
-    try:
-        eventually(process.begun.exists, "the load has begun", 60)
-        yield result
-    finally:
-        process.terminate()  # it sends no more, and waits for what it sent
-        result.update(torrent.finish(process))
 
 
 def test_table(fresh, full, figure, tmp_path):

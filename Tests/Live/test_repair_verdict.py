@@ -8,7 +8,7 @@ import pytest
 
 from cluster import eventually, quell
 from planted import delete, fill, linked, repair, repair_at
-from test_repair_table import ALONE, written_to
+from under_load import ALONE, written_to
 
 pytestmark = pytest.mark.alone
 

@@ -17,8 +17,8 @@ import pytest
 from api import Api, one_click
 from cluster import Cluster, Dialed, address, eventually, exchange, quell, replaced, split
 from dark import admin, alive, why_unready
-from test_power_cut import Disk, run
-from test_released import CASES, running, unpack
+from disks import Disk, run
+from samples import CASES, running, unpack
 
 SHORT = {"QUELL_DARK_AFTER": "5s"}
 IS_FULL = os.environ.get("QUELL_LIVE") == "full"

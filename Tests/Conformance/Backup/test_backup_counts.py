@@ -3,11 +3,11 @@
 import shutil
 
 from api import Api
+from backups import restored
 from cluster import address, eventually, quell
+from counts import NEWS, click, counted, events, links
 from dark import admin, alive
-from test_backup import restored
-from test_counts import NEWS, click, counted, events, links
-from test_uploads import AGE, NONE, increment, uploading
+from increments import AGE, NONE, increment, uploading
 
 
 def test_counts_survive_a_restore_and_keep_increments_small(fresh, tmp_path):

@@ -6,19 +6,11 @@ import shutil
 import time
 
 from api import Api
+from backups import RECOVERY, ROOT_KEY, restored, told
 from cluster import address, eventually, quell
 from dark import admin, alive, decisions
+from increments import backed_up
 from rekeying import states, verb
-from test_backup import RECOVERY, restored, told
-from test_keys import ROOT_KEY
-
-
-def backed_up(cluster, *flags):
-    """Makes one: its file, the moment that it names, and what it says of its marks."""
-    done = quell("backup", *flags, "--cluster", cluster.file)
-    assert done.returncode == 0, done
-    path, whole, marks = done.stdout.splitlines()[0].split("\t")
-    return cluster.dir / path, whole.removeprefix("whole until "), marks
 
 
 def test_a_chain_is_restored_and_its_hole_is_named(fresh, tmp_path):

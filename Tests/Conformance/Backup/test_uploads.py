@@ -10,38 +10,20 @@ from pathlib import Path
 import pytest
 
 from api import Api
-from cluster import Cluster, address, eventually, is_running, quell
+from backups import RECOVERY, restored
+from cluster import address, eventually, is_running, quell
 from dark import admin, alive
 from fn import deploy, greet, greets
+from increments import AGE, NONE, PENDING, backed_up, increment, uploading
 from rekeying import verb
-from test_backup import RECOVERY, restored
-from test_increments import backed_up
 
-AGE, PENDING = "quell_backup_age_seconds", "quell_backup_upload_pending_files"
 FAILURES = "quell_backup_upload_failures_total"
-NONE = float("inf")
 EAST = timezone(timedelta(hours=2))
-
-
-def uploading(one: Cluster, folder: Path, command: str, **more: str) -> None:
-    """Restarts the node with an upload command."""
-    one.node.stop()
-    one.node.run(env={
-        "PATH": "/usr/bin:/bin", "QUELL_BACKUP": str(folder), "QUELL_BACKUP_INCREMENT_EVERY": "1m",
-        "QUELL_BACKUP_UPLOAD_COMMAND": command, **more})
 
 
 def names(folder: Path) -> list[str]:
     """The backups in a directory, oldest first."""
     return [path.name for path in sorted(folder.glob("*.qbk"), key=os.path.getmtime)]
-
-
-def increment(one: Cluster, folder: Path) -> Path:
-    """Revokes a new key, which starts an increment at once; returns that file."""
-    before, key = set(folder.glob("*.qbk")), f"key-{uuid.uuid4().hex[:8]}"
-    for words in (("add", key, "--scopes", "check"), ("rm", key)):
-        assert quell("key", *words, "--cluster", one.file).returncode == 0
-    return eventually(lambda: set(folder.glob("*.qbk")) - before, "an increment").pop()
 
 
 def test_only_uploaded_backups_count(fresh, tmp_path: Path) -> None:

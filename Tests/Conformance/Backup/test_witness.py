@@ -8,12 +8,12 @@ import time
 import pytest
 
 from api import Api
+from backups import restored
 from cluster import address, call, eventually, quell
 from dark import admin, alive, decisions, put_back, snapshot, why_unready
+from feeds import changes
 from joining import joiner
 from rekeying import states, verb
-from test_backup import restored
-from test_feed import changes
 
 
 def run(node, *words):

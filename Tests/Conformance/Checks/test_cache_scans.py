@@ -7,9 +7,9 @@ import pytest
 import redis
 
 from api import Api
+from check_functions import check_function
 from cluster import Cluster, address, eventually, quell
 from fn import deploy
-from test_fn_guards import check_function
 
 SET = "marketing:news"
 SCANNED = "quell_cache_scanned_total"

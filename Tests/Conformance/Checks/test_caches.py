@@ -12,11 +12,11 @@ import pytest
 import redis
 
 from api import Api, Page, one_click, problem, submit, visit
+from check_functions import check_function
 from cluster import Cluster, address, call, eventually, outlast, quell
 from fn import deploy, greet, greets
 from joining import joiner
 from relay import Wire
-from test_fn_guards import check_function
 
 BOUND = 5
 SET = "marketing:news"

@@ -12,8 +12,8 @@ import threading
 
 import pytest
 
+from campaigns import FULL, Campaign, _three  # noqa: F401 - pytest finds it here
 from guide import TOOLS, Program, cases, compiled, lack, selected, source
-from test_client_python import FULL, Campaign, three  # noqa: F401 - pytest finds it here
 
 CLIENTS = [*TOOLS, "python with cache", "swift with cache"]
 

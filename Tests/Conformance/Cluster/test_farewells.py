@@ -12,7 +12,7 @@ import pytest
 from api import Api, one_click
 from cluster import Dialed, address, call, eventually, is_running, quell, split
 from dark import admin, alive, decisions
-from test_voters import seated
+from node_states import seated
 
 
 def answers(node, reader):

@@ -7,6 +7,7 @@ import pytest
 
 from cluster import call, eventually, quell
 from joining import joiner
+from node_states import is_live
 
 DETECTED = 20  # suspected at once when refused, unreachable 4 s later; the rest is a slow machine
 
@@ -30,14 +31,6 @@ def complete(node):
 def states(node):
     """What a node believes of the others, by `/v1/status`."""
     return {peer["name"]: peer["state"] for peer in node.status()["peers"]}
-
-
-def is_live(node):
-    """True once the admin listener answers."""
-    try:
-        return call(node.admin, "GET", "/livez").status == 200
-    except OSError:
-        return False
 
 
 @pytest.fixture

@@ -6,9 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 from api import Api
 from cluster import address, eventually
 from fn import admin
+from node_states import check, is_live, owes_nothing
 from planted import linked
-from test_members import is_live
-from test_settings import check, owes_nothing
 
 CHANGES = [
     ("POST", "/v1/tenants", {"name": "acme"}),

@@ -11,11 +11,9 @@ import pytest
 from api import Api
 from clock import clock_at
 from cluster import address, eventually, quell
+from ledgers import DAY, edit, events, flipped, lift, retention, seal
+from personal_data import history, known, report, rows
 from planted import linked, repair, repair_at, sealed
-from test_erasure import known, report, rows
-from test_history import history
-from test_retention import DAY, events, lift, retention
-from test_seal import edit, flipped, seal
 
 TABLES = (b"history", b"evidence")
 

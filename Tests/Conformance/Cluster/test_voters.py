@@ -8,7 +8,8 @@ import time
 import pytest
 
 from api import Api, call, one_click
-from cluster import address, eventually, quell
+from cluster import address, eventually
+from node_states import listing, seated, voters
 
 BOUND = 5
 
@@ -23,29 +24,11 @@ def five(fresh):
     return fresh("--staleness-bound", f"{BOUND}s", nodes=5)
 
 
-def voters(cluster, *words):
-    done = quell("voters", *words, "--cluster", str(cluster.file))
-    return done
-
-
-def listing(cluster):
-    done = voters(cluster, "list", "--json")
-    assert done.returncode == 0, done.stderr
-    return json.loads(done.stdout)
-
-
 def opt_out(node):
     reader = address()
     answer = one_click(node, Api(node).token(reader))
     assert answer.status == 200 and answer.header("quell-durability") == "quorum"
     return reader
-
-
-def seated(cluster, count, generation):
-    found = listing(cluster)
-    if found["generation"] < generation:
-        return False
-    return not found["joint"] and sum(v["seated"] for v in found["voters"]) == count
 
 
 def sees(node, other):

@@ -7,10 +7,10 @@ import lmdb
 from aged import add_runs, table
 from api import Api, problem
 from cluster import address, eventually, outlast
+from increments import backed_up
 from joining import asked, joiner
 from planted import sealed
-from test_increments import backed_up
-from test_upgrade import become
+from releases import become
 
 CONSENT_IDS = 512
 

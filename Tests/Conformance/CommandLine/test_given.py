@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from cluster import BINARY, address, eventually, free_block, quell
-from test_serve import answers
+from node_states import answers
 
 SCOPE = ("--stream", "marketing", "--topic", "news")
 WRONG = {

@@ -18,8 +18,17 @@ import pytest
 
 from api import Api, one_click
 from cluster import (
-    BINARY, address, call, eventually, free_block, is_heard, is_running, processes_naming, quell,
-    replaced)
+    BINARY,
+    address,
+    eventually,
+    free_block,
+    is_heard,
+    is_running,
+    processes_naming,
+    quell,
+    replaced,
+)
+from node_states import answers
 
 
 def run_refused(command, *words, status=78, env=None):
@@ -93,14 +102,6 @@ def test_refuses_a_taken_port(tmp_path, keys, kind, offset):
             [BINARY, "serve", "--name", "n1", "--data", tmp_path / "data", "--cluster-key", keys,
              "--bootstrap", "--voters", "n1", "--base-port", base],
             base + offset, f"pid {os.getpid()}", "--base-port", status=75)
-
-
-def answers(port):
-    """True once /livez answers on the port."""
-    try:
-        return call(f"127.0.0.1:{port}", "GET", "/livez", timeout=2).status == 200
-    except OSError:
-        return False
 
 
 def end(process):

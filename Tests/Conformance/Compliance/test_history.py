@@ -6,6 +6,7 @@ import pytest
 
 from api import Api, one_click, problem
 from cluster import Cluster, address, eventually, quell
+from personal_data import history
 
 
 @pytest.fixture(scope="module")
@@ -13,11 +14,6 @@ def three(tmp_path_factory):
     """Three voters."""
     with Cluster(tmp_path_factory.mktemp("history") / "dev", "--loops", "1", nodes=3) as made:
         yield made
-
-
-def history(api, reader):
-    """The lines of one node."""
-    return api.ok("GET", f"/v1/history?address={reader}")["history"]
 
 
 def shown(cluster, reader, code=0):
@@ -91,7 +87,6 @@ def test_command_joins_what_nodes_saw(three):
     assert told["unreached"] == [] and told["whole_since"]
     text = quell("show", reader, "--history", "--cluster", three.file).stdout
     assert "by api\tlifted 2" in text and "every change since" in text
-
 
 
 def test_a_repeated_opt_out_keeps_its_start(three):

@@ -10,12 +10,12 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from aged import table
 from api import Api
 from cluster import address, eventually, outlast
+from imports import post
 from joining import joiner
 from member import Member, field
 from planted import sealed
+from releases import become
 from statements import said
-from test_import_undo import post
-from test_upgrade import become
 
 LISTED_MILLIS = 1_580_702_706_000
 """2020-02-03T04:05:06Z"""

@@ -1,42 +1,12 @@
 """`quell retention`: what has ended goes after its days, and nothing else does."""
 
-import json
 import time
 
 import pytest
 
 from api import Api
-from clock import clock_at
 from cluster import address, eventually, quell
-from test_seal import edit, seal, stated
-
-DAY = 86_400
-
-
-def events(node, reader):
-    """What a node's state has of somebody."""
-    return [line["event"] for line in stated(node, reader)["history"]]
-
-
-def later(cluster, days, folder):
-    """The one node goes on so many days from now; returns that clock."""
-    clock = clock_at(time.time() + days * DAY, folder)
-    cluster.node.stop()
-    cluster.node.run(env=clock)
-    return clock
-
-
-def retention(cluster, *rules):
-    """The days of each reason."""
-    done = quell("retention", *rules, "--json", "--cluster", cluster.file)
-    assert done.returncode == 0, done
-    return json.loads(done.stdout)["days"]
-
-
-def lift(api, reader, reason="unsubscribe"):
-    """Opts out, and agrees again."""
-    api.suppress(reader, reason=reason)
-    assert api.consent(reader, api.ids(reader, reason=reason), reason=reason).status == 200
+from ledgers import edit, events, later, lift, retention, seal, stated
 
 
 def test_only_what_has_ended_goes(fresh, tmp_path):

@@ -9,6 +9,7 @@ import pytest
 
 from api import Api
 from cluster import Cluster, address, call, eventually, quell
+from ledgers import edit, flipped, seal, stated
 from planted import sealed
 from statements import public_key, said, verify
 
@@ -21,18 +22,6 @@ def three(tmp_path_factory):
         yield made
 
 
-def seal(cluster, ledger, *flags, code=0, env=None):
-    """What `quell seal` prints."""
-    done = quell("seal", ledger, *flags, "--cluster", cluster.file, env=env)
-    assert done.returncode == code, done
-    return done.stdout + done.stderr
-
-
-def stated(node, reader):
-    """A node's report; it waits until the state has all that the node knows."""
-    return said(Api(node).ok("GET", f"/v1/report?address={reader}")["statement"])
-
-
 def lifted(cluster):
     """Somebody who opted out and agreed again, as every node knows; address and digest."""
     api, reader = Api(cluster.node), address()
@@ -41,23 +30,6 @@ def lifted(cluster):
     for node in cluster.nodes:
         eventually(lambda node=node: len(stated(node, reader)["history"]) == 2, node.name)
     return reader, stated(cluster.node, reader)["person"]
-
-
-def edit(node, table, digest, change):
-    """Has a person's row replaced by those that `change` makes of it, with right checksums."""
-    with lmdb.open(str(node.data / "state.mdb"), subdir=False, max_dbs=64,
-                   map_size=1 << 36) as state:
-        with state.begin(db=state.open_db(table, create=False), write=True) as writing:
-            key, value = next((bytes(key), bytes(value)) for key, value in writing.cursor()
-                              if key[8:24].hex() == digest)
-            writing.delete(key)
-            for new_key, new_value in change(key, value[:-8]):
-                writing.put(new_key, sealed(new_key, new_value))
-
-
-def flipped(at):
-    """One bit of a value."""
-    return lambda key, value: [(key, value[:at] + bytes([value[at] ^ 1]) + value[at + 1:])]
 
 
 def test_one_changed_byte_is_found(three, tmp_path):

@@ -5,9 +5,9 @@ import json
 from api import Api, one_click
 from cluster import address, eventually, quell
 from fn import admin
-from test_erasure import PLAIN, known, rows
-from test_seal import seal, stated
-from test_upgrade import NEWEST
+from ledgers import seal, stated
+from personal_data import PLAIN, known, rows
+from releases import NEWEST
 
 
 def run(cluster, *words):

@@ -5,10 +5,10 @@ import shutil
 import socket
 
 from api import Api
+from backups import backed_up, restored
 from cluster import address, anonymous_bytes, eventually, quell, split
 from dark import admin, alive
-from test_backup import backed_up, restored
-from test_feed import changes, news
+from feeds import changes, news
 
 
 def test_readers_that_read_nothing(fresh):

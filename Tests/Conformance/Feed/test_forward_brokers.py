@@ -14,7 +14,7 @@ import pytest
 import redis
 
 from cluster import address, eventually, free_block
-from test_forward import nonblocking, program, reachable, server
+from forwarders import nonblocking, program, reachable, server
 
 pytestmark = pytest.mark.integration
 

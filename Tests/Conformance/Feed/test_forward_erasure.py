@@ -12,8 +12,8 @@ import pytest
 
 from api import Api, one_click
 from cluster import address, eventually, quell, split
-from test_erasure import PLAIN, files_with, known, report, rows
-from test_forward import SECRET, program
+from forwarders import SECRET, program
+from personal_data import PLAIN, files_with, known, report, rows
 
 REF = PLAIN[0]
 

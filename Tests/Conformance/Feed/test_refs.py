@@ -6,7 +6,7 @@ import pytest
 
 from api import Api, one_click, problem
 from cluster import Cluster, address, eventually, quell
-from test_feed import changes
+from feeds import changes
 
 
 @pytest.fixture(scope="module")

@@ -11,7 +11,7 @@ from api import Api
 from cluster import Cluster, address, call, eventually, quell, split
 from fn import admin, deploy, edit, fn, function, prebuilt, printed, runs, shipped
 from postfix import Postfix
-from test_postfix import ask, settings
+from postfix_policy import ask, settings
 
 VERDICTS = {
     "ada@example.com": "allow", "PostMaster@Example.com": "deny", "no address": "deny",

@@ -6,9 +6,9 @@ import shutil
 import pytest
 
 from api import Api, problem
+from check_functions import check_function
 from cluster import Cluster, address, call, eventually
 from fn import admin, deploy, fn, function, get, greet, greets, has_noted, runs
-from test_fn_guards import check_function
 
 
 @pytest.fixture(scope="module")

@@ -1,54 +1,17 @@
 """Docs/functions/forwarding.md: `quell forward --function` tells a CRM in the CRM's own format."""
 
 import contextlib
-import http.server
 import json
 import shutil
 import subprocess
-import threading
 
 import pytest
 
 from api import Api, problem
 from cluster import BINARY, Cluster, address, eventually, quell
+from crm import CRM, suppress
 from fn import deploy, edit, fn, get, prebuilt, printed
-from test_fn_survey import post
-
-
-class CRM(http.server.ThreadingHTTPServer):
-    """Records requests, and answers each path with the statuses that a test has queued for it."""
-
-    daemon_threads = True
-
-    def __init__(self):
-        super().__init__(("127.0.0.1", 0), Contact)
-        self.requests, self.statuses = [], {}
-        self.url = f"http://127.0.0.1:{self.server_address[1]}/api"
-        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
-
-    def __exit__(self, *_):
-        self.shutdown()
-        self.server_close()
-
-    def contacts(self):
-        """The contact of each request, in order."""
-        return [path.removeprefix("/api/contacts/") for path, _, _ in self.requests]
-
-
-class Contact(http.server.BaseHTTPRequestHandler):
-    """One request."""
-
-    def do_PATCH(self):
-        """Records it."""
-        body = json.loads(self.rfile.read(int(self.headers["content-length"])))
-        self.server.requests.append((self.path, self.headers["authorization"], body))
-        queued = self.server.statuses.get(self.path.rsplit("/", 1)[1])
-        self.send_response(queued.pop(0) if queued else 204)
-        self.send_header("Content-Length", "0")
-        self.end_headers()
-
-    def log_message(self, *_):
-        """Says nothing."""
+from surveys import post
 
 
 @pytest.fixture(scope="module", name="crm")
@@ -81,12 +44,6 @@ def _forward(one, tmp_path):
             eventually((tmp_path / "place").exists, "its cursor", seconds=30)
             return started
         yield start
-
-
-def suppress(cluster, ref):
-    """Suppresses a new recipient with this external ID."""
-    body = {"address": address(), "stream": "marketing", "topic": "news", "ref": ref}
-    Api(cluster.node).ok("POST", "/v1/suppressions", body)
 
 
 def test_requests_retries_and_the_cursor(one, forward, tmp_path):

@@ -6,13 +6,11 @@ import json
 import shutil
 
 import pytest
-import redis
 
 from api import Api, one_click, visit
-from cluster import Cluster, address, call, eventually, is_running, split
+from check_functions import check_function, resp
+from cluster import Cluster, address, call, eventually, is_running
 from fn import LATER, deploy, edit, fn, function, get, greet, greets, shipped
-
-ALL = "decide(_ item: CheckItem, nowMillis: UInt64) -> Decision { .allow }"
 
 
 @pytest.fixture(scope="module")
@@ -20,21 +18,6 @@ def three(tmp_path_factory):
     """Three voters of this file's own."""
     with Cluster(tmp_path_factory.mktemp("fn") / "dev", "--loops", "1", nodes=3) as cluster:
         yield cluster
-
-
-def check_function(folder, body):
-    """The shipped check with another decision."""
-    made = shipped("check", folder)
-    edit(made, "Sources/Check.swift", ALL, ALL.replace("{ .allow }", "{\n" + body + "\n    }"))
-    edit(made, "function.yaml", "version: 1.0.0", "version: 2.0.0")
-    return made
-
-
-def resp(cluster, node):
-    """A client of a node's RESP listener."""
-    host, port = split(node.resp)
-    return redis.Redis(
-        host, port, username="demo", password=cluster.api_key, decode_responses=True)
 
 
 def test_a_check_is_asked_at_every_listener(three, tmp_path):

@@ -4,20 +4,18 @@ With QUELL_LIVE=full, 10,000 answers are read back after `kill -9`.
 """
 
 import concurrent.futures
-import json
 import os
-import urllib.parse
 
 import pytest
 
 from api import FORM, Api, one_click, visit
+from backups import RECOVERY
 from cluster import Cluster, Dialed, address, eventually, exchange, quell, split
 from fn import deploy, prebuilt, printed, runs
+from ledgers import later, retention, seal
+from personal_data import files_with, rows
 from planted import repair
-from test_backup import RECOVERY
-from test_erasure import files_with, rows
-from test_retention import later, retention
-from test_seal import seal
+from surveys import feed, history, post
 
 ANSWERS = 10_000 if os.environ.get("QUELL_LIVE") == "full" else 100
 AWKWARD = 'Zu viele "Mails" \\ 🙁\n<b>","ref":"x'
@@ -36,34 +34,9 @@ def _three(tmp_path_factory, survey):
         yield made
 
 
-def post(node, token, **fields):
-    """Submits a form; `form` is the field that makes it the page's own."""
-    named = {"quell-form" if name == "form" else name: text for name, text in fields.items()}
-    return visit(node, "POST", token, urllib.parse.urlencode(named), FORM)
-
-
-def history(node, reader):
-    """The feedback of each opt-out in a recipient's history."""
-    events = Api(node).ok("GET", f"/v1/history?address={reader}")["history"]
-    return [event.get("feedback") for event in events if event["event"] == "suppressed"]
-
-
 def person(node, reader):
     """The recipient's hash."""
     return Api(node).ok("POST", "/v1/people", {"addresses": [reader]})["people"][0]
-
-
-def feed(node, after=""):
-    """The entries from a cursor to the end of the feed, and the cursor there."""
-    entries = []
-    while True:
-        answer = eventually(
-            lambda after=after: (got := Api(node).send("GET", f"/v1/changes?after={after}")).status
-            == 200 and got, "the feed")
-        *more, end = [json.loads(line) for line in answer.body.splitlines()]
-        entries, after = entries + more, end["cursor"]
-        if end["staleness_ms"] is not None:
-            return entries, after
 
 
 def told(node, reader, after=""):

@@ -9,10 +9,22 @@ import json
 import pytest
 
 from api import Api, one_click, visit
+from check_functions import check_function, resp
 from cluster import Cluster, address, call, eventually, is_running
 from fn import (
-    LATER, activation, admin, deploy, edit, fn, function, get, greet, greets, runs, shipped)
-from test_fn_guards import check_function, resp
+    LATER,
+    activation,
+    admin,
+    deploy,
+    edit,
+    fn,
+    function,
+    get,
+    greet,
+    greets,
+    runs,
+    shipped,
+)
 
 
 @pytest.fixture(scope="module")

@@ -17,11 +17,11 @@ import redis
 
 from api import FORM, Api, visit
 from cluster import BINARY, ROOT, Cluster, Dialed, address, background, eventually, exchange, split
+from crm import CRM, Contact, suppress
 from fn import edit
+from postfix_policy import ask
 from scripts import deploy, example, needs_engine, project, run
-from test_fn_forward import CRM, Contact, suppress
-from test_fn_survey import feed, history, post
-from test_postfix import ask
+from surveys import feed, history, post
 
 pytestmark = needs_engine
 EXAMPLES = ROOT / "Functions" / "examples"

@@ -5,9 +5,9 @@ import shutil
 from datetime import datetime
 
 from api import Api, problem
+from backups import backed_up, restored
 from cluster import address, eventually, quell
 from dark import admin, alive
-from test_backup import backed_up, restored
 
 
 def test_a_node_that_is_cut_off_refuses(fresh):

@@ -8,7 +8,7 @@ import corruption
 from aged import table
 from api import Api, one_click, problem
 from cluster import eventually, quell
-from test_import_undo import decisions, moment, post, undo
+from imports import decisions, moment, post, undo
 
 NEWS = "stream=marketing&topic=news"
 

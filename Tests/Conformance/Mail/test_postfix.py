@@ -2,23 +2,13 @@
 
 import re
 import smtplib
-import socket
 
 import pytest
 
 from api import Api
-from cluster import ROOT, Cluster, address, eventually
+from cluster import Cluster, address, eventually
 from postfix import Postfix
-
-PAGE = (ROOT / "Docs" / "sending" / "postfix.md").read_text(encoding="utf-8")
-
-
-def settings(cluster: Cluster, beginning: str = "smtpd_recipient") -> str:
-    """The lines of the page that begin so, with this cluster's ports."""
-    (printed,) = re.findall(rf"```ini\n({beginning}.*?)```", PAGE, re.S)
-    for port, door in (("8104", "policy"), ("8105", "socketmap"), ("8106", "lmtp")):
-        printed = printed.replace(f"127.0.0.1:{port}", cluster.node.entry[door])
-    return printed
+from postfix_policy import PAGE, ask, settings
 
 
 @pytest.fixture(scope="module", name="three")
@@ -169,14 +159,6 @@ def test_waits_while_nobody_knows(three, tmp_path):
         eventually(delivered, "nothing was lost", 60, every=0.5)
         show(policy)
         show(mail)
-
-
-def ask(where: str, question: bytes) -> bytes:
-    """One question to a door, and its answer."""
-    host, port = where.split(":")
-    with socket.create_connection((host, int(port)), timeout=10) as door:
-        door.sendall(question)
-        return door.recv(4_096)
 
 
 @pytest.mark.parametrize("place, says", [

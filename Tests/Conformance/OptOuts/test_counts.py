@@ -13,13 +13,13 @@ from concurrent.futures import ThreadPoolExecutor
 import lmdb
 import pytest
 
-from api import FORM, Api, Page, one_click, problem, submit, visit
+from api import FORM, Api, Page, problem, submit, visit
 from cluster import Cluster, address, eventually, quell
+from counts import NEWS, click, counted, events, links
 from mails import bounce, hand
 from subscriber import manage_path, run, save
 
 CLICKS = 100_000 if os.environ.get("QUELL_LIVE") == "full" else 2_000
-NEWS = {"stream": "marketing", "topic": "news"}
 EVER = {"from": "2020-01-01T00:00:00Z", "to": "2099-01-01T00:00:00Z"}
 
 
@@ -31,33 +31,10 @@ def _three(tmp_path_factory):
         yield cluster
 
 
-def links(node, people, tag):
-    """The links of a campaign."""
-    return Api(node).ok("POST", "/v1/links", {"addresses": people, **NEWS, "tag": tag})["links"]
-
-
-def click(node, link):
-    """Presses the button of a mail program."""
-    assert one_click(node, link["token"]).status == 200
-
-
 def press(node, link):
     """Presses the button on the link's page."""
     form = Page(visit(node, "GET", link["token"]).text).form()
     assert submit(node, form, f"/u/{link['token']}").status == 200
-
-
-def counted(node, by, field="suppressed", **filters):
-    """The counts that are not zero, by one dimension."""
-    query = "".join(f"&{name}={value}" for name, value in filters.items())
-    answer = Api(node).send("GET", f"/v1/counts?by={by}{query}")
-    rows = answer.json()["counts"] if answer.status == 200 else []
-    return {row[by]: row[field] for row in rows if row[field]}
-
-
-def events(node, tag):
-    """The first page of a campaign's events."""
-    return Api(node).ok("GET", f"/v1/events?tag={tag}")["events"]
 
 
 def table(node, name):

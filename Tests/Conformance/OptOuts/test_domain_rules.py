@@ -11,14 +11,15 @@ import pytest
 import redis
 
 from api import Api, problem
+from backups import backed_up, restored
 from cluster import DEADLINE, Cluster, address, eventually, split
+from dark import alive
+from forwarders import SECRET, Receiver, program
+from postfix_policy import ask
+from provider_mocks import _service, command, running  # noqa: F401
+from resp_clients import dial
 from scripts import deploy, example, needs_engine
 from subscriber import everywhere, put, run
-from test_backup import alive, backed_up, restored
-from test_forward import SECRET, Receiver, program
-from test_forward_services import _service, command, running  # noqa: F401
-from test_postfix import ask
-from test_resp import dial
 
 
 @pytest.fixture(scope="module", name="ruled")

@@ -13,7 +13,7 @@ import pytest
 from api import FORM, ONE_CLICK, Api, Page, visit
 from cluster import ROOT, Cluster, address, call, eventually
 from fn import deploy, edit, fn, shipped
-from test_functions import running_modules
+from wasm_modules import running_modules
 
 LANGUAGES = ["en", "de", "fr", "es", "it", "pt", "nl", "pl", "ar", "ja"]
 

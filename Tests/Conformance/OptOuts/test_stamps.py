@@ -13,7 +13,7 @@ import lmdb
 from api import Api, problem
 from cluster import address, eventually
 from planted import sealed
-from test_upgrade import RELEASED, needs_released
+from releases import RELEASED, needs_released
 
 PATH = "/v1/suppressions"
 

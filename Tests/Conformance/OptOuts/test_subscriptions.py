@@ -14,9 +14,9 @@ import pytest
 
 from api import FORM, Api, one_click, problem, visit
 from cluster import Cluster, address, call, eventually
+from releases import NEWEST, become
+from resp_clients import dial
 from subscriber import add_topic, allowed, everywhere, manage_path, put, read, run, save
-from test_resp import dial
-from test_upgrade import NEWEST, become
 
 RACES = 1_000 if os.environ.get("QUELL_LIVE") == "full" else 40
 

@@ -3,30 +3,15 @@ sockets; none of them knows Quell."""
 
 import json
 import os
-import socket
 import subprocess
 
 import pytest
 import redis
 
 from cluster import ROOT, address
+from resp_clients import dial
 
 SET = "marketing:news"
-
-
-def dial(node, key=None):
-    """A bare connection that can be asked line by line."""
-    host, port = node.resp.split(":")
-    connection = socket.create_connection((host, int(port)), timeout=10)
-    stream = connection.makefile("rwb")
-
-    def ask(line, replies=1):
-        stream.write(line.encode() + b"\r\n")
-        stream.flush()
-        return b"".join(stream.readline() for _ in range(replies)).decode().strip()
-    if key:
-        assert ask(f"AUTH demo {key}") == "+OK"
-    return ask
 
 
 @pytest.fixture

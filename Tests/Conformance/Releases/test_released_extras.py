@@ -6,12 +6,12 @@ import shutil
 import pytest
 
 from api import Api, visit
+from backups import restored
 from cluster import Cluster, call, eventually, quell
 from dark import alive
+from feeds import changes
 from fn import deploy, fn
-from test_backup import restored
-from test_feed import changes
-from test_released import SAMPLES, accept, described, exported, forget_birth, running, unpack
+from samples import SAMPLES, accept, described, exported, forget_birth, running, unpack
 
 SAMPLE = SAMPLES / "0.2.0-format3.tar.gz"
 

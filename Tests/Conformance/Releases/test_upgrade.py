@@ -5,37 +5,24 @@ released commit itself, where `Scripts/released.sh` has built it.
 """
 
 import json
-import os
 import re
 import signal
 import subprocess
-from pathlib import Path
 
 import lmdb
 import pytest
 
-from api import one_click, Api
-from cluster import BINARY, RELEASE, ROOT, Cluster, address, eventually, is_running, quell
+from api import Api, one_click
+from cluster import BINARY, RELEASE, Cluster, address, eventually, is_running, quell
 from fn import deploy, shipped
 from joining import joiner
 from planted import is_linked
-
-NEWEST = int(re.search(r"disk (\d+)", quell("--version").stdout).group(1))
-RELEASED = Path(os.environ.get(
-    "QUELL_RELEASED_BINARY", ROOT / ".build-released" / ".build" / "release" / "quell"))
-needs_released = pytest.mark.skipif(
-    not RELEASED.exists(), reason="the released commit is not built: Scripts/released.sh")
+from releases import NEWEST, RELEASED, become, needs_released
 
 
 def upgrade(cluster, *words):
     """`quell upgrade`."""
     return quell("upgrade", *words, "--cluster", str(cluster.file))
-
-
-def become(node, release=None):
-    """Starts a stopped node as this release, or as what it is."""
-    node.run(env={RELEASE: str(release)} if release else {}, wait=False)
-    node.cluster.node_pids.add(node.pid)
 
 
 def formats(node):

@@ -9,6 +9,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from api import Api, one_click
+from backups import ROOT_KEY
 from cluster import address, call, eventually, quell, replaced
 from dark import admin, alive
 from joining import joiner
@@ -16,8 +17,6 @@ from member import Ended, Member, derived, field
 from planted import linked
 from pretender import Pretender, reply
 from rekeying import sending, states, verb
-
-ROOT_KEY = ("--recovery-key", "keys/recovery.key")
 
 
 def stream(cluster, name, admin_key, final=False, generation=999, is_wrong=False):

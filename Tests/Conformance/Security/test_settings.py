@@ -9,6 +9,7 @@ import pytest
 
 from api import Api, call
 from cluster import address, eventually
+from node_states import check, owes_nothing
 from planted import linked, plant_settings, sealed, settings
 
 FOREIGN = (b"admin/", b"deployer/", b"key/")
@@ -28,12 +29,6 @@ def foreign(fresh):
 def status_of(node, key):
     """The answer to the status call with some admin key."""
     return call(node.admin, "GET", "/v1/status", headers={"Authorization": f"Bearer {key}"}).status
-
-
-def check(node, key):
-    """The answer to a check with some API key."""
-    path = f"/v1/check?stream=marketing&topic=news&address={address()}"
-    return call(node.http, "GET", path, headers={"Authorization": f"Bearer {key}"}).status
 
 
 def is_only_ours(node, other):
@@ -80,12 +75,6 @@ def test_one_member_can_set_nothing(fresh, foreign):
     ours.settle()
     # A stranger's setting is counted behind a node's next lease, so one may count later.
     assert max(map(refused, others)) == max(seen), "a refused setting is pulled again"
-
-
-def owes_nothing(node):
-    """True once every other node is known to hold all that this one does."""
-    peers = node.status()["peers"]
-    return len(peers) == 2 and all(peer["behind"] == 0 for peer in peers)
 
 
 def refused(node):

@@ -1,4 +1,4 @@
-"""Tests/dealt.py: of runs side by side each test is run by one, and none waits for the other."""
+"""dealt.py: of runs side by side each test is run by one, and none waits for the other."""
 
 import subprocess
 import xml.etree.ElementTree as ElementTree
@@ -27,7 +27,7 @@ def test_each_file_is_for_one_run(tmp_path):
         "import pytest\n\n\n@pytest.mark.each_run\ndef test_it():\n    pass\n")
     (tmp_path / "conftest.py").write_text((ROOT / "Tests" / "conftest.py").read_text())
     (tmp_path / "pytest.ini").write_text(
-        f"[pytest]\npythonpath = {ROOT / 'Tests'}\nmarkers =\n    each_run\n")
+        f"[pytest]\npythonpath = {ROOT / 'Tests' / 'Support'}\nmarkers =\n    each_run\n")
     (tmp_path / "deal").mkdir()
     command = ["/usr/bin/python3", "-m", "pytest", "-q", "--deal=deal", "--junitxml"]
     runs = [

@@ -1,4 +1,4 @@
-"""Tests/integration.py refuses third-party programs here, whether or not they are installed."""
+"""integration.py refuses third-party programs here, whether or not they are installed."""
 
 import subprocess
 

@@ -20,7 +20,7 @@ from pathlib import Path
 import dial
 from ports import free_block
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 # Another binary, an installed one for example, can be put to the same tests.
 RELEASE = "QUELL_AS_FORMAT"
 """Tells a process which release it shall be (Docs/decisions/0009)."""

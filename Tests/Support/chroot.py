@@ -4,7 +4,7 @@ import subprocess
 from pathlib import Path
 
 from cluster import free_block
-from test_packed_lists import row, workbook
+from workbooks import row, workbook
 
 # The mounts exist only in the new namespace, and end with its last process.
 ENTER = 'mount --rbind /proc "$0/proc" && mount --rbind /dev "$0/dev" && exec chroot "$0" "$@"'

@@ -1,0 +1,34 @@
+"""Starts the load balancer configurations of the Deploy folder."""
+
+import subprocess
+
+from cluster import ROOT
+
+FOLDER = ROOT / "Deploy" / "balancer"
+
+
+def filled(name, nodes, port, certificate):
+    """The shipped file with this machine's addresses; each that is replaced must be there."""
+    text = (FOLDER / name).read_text()
+    changes = [(f"10.0.0.{number}:8100", node.http) for number, node in enumerate(nodes, 1)]
+    if name == "haproxy.cfg":
+        changes += [("bind :443", f"bind 127.0.0.1:{port}"), ("/etc/haproxy", str(certificate))]
+    else:
+        changes += [("listen 443", f"listen 127.0.0.1:{port}"), ("/etc/nginx", str(certificate))]
+    for old, new in changes:
+        assert old in text, f"{name} has no {old}"
+        text = text.replace(old, new)
+    return text
+
+
+def started(name, text, folder):
+    """The balancer's process, in the foreground."""
+    if name == "haproxy.cfg":
+        (folder / name).write_text(text)
+        return subprocess.Popen(["/usr/sbin/haproxy", "-db", "-f", folder / name])
+    (folder / name).write_text(
+        f"daemon off;\npid {folder}/nginx.pid;\nevents {{}}\nhttp {{\naccess_log off;\n"
+        + "".join(f"{kind}_temp_path {folder}/{kind};\n" for kind in (
+            "client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        + text + "}\n")
+    return subprocess.Popen(["/usr/sbin/nginx", "-p", folder, "-e", "stderr", "-c", folder / name])
