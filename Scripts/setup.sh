@@ -35,6 +35,7 @@ wheels=("build Runtime/CWasmtime/requirements.txt wasmtime"
     "integration Tests/requirements-integration.txt tools"
     "senders Tests/requirements-senders.txt senders --no-compile"
     "integration Tests/requirements-django6.txt django6 --no-compile --ignore-requires-python"
+    "integration Tests/requirements-site.txt site --no-compile"
     "spark Tests/requirements-spark.txt spark --no-compile")
 
 # Such as debian-12. OS_RELEASE names another system's file, to list its packages.
