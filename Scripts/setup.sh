@@ -1,7 +1,10 @@
 #!/bin/bash
 # Installs what one make target needs, on a Linux system that has the Swift toolchain.
 #
-#     Scripts/setup.sh [--list] [build | package | check | test | test-integration | spark | bench]
+#     Scripts/setup.sh [--list] [TARGET]
+#
+# Targets: build (the default), package, check, test, test-integration, test-all, release-check,
+# spark and bench.
 #
 # On Debian 12 and 13 the script prints the missing packages of Scripts/packages.txt and installs
 # them with apt. Without root it prints the command to run and stops. On other systems it installs
@@ -20,11 +23,13 @@ build) groups=(build) ;;
 package) groups=(build package) ;;
 check) groups=(build lint blackbox) ;;
 test) groups=(build package lint blackbox live) ;;
-test-integration) groups=(build package blackbox live integration senders) ;;
+test-integration | release-check) groups=(build package blackbox live integration senders) ;;
+test-all) groups=(build package lint blackbox live integration senders) ;;
 spark) groups=(build blackbox senders spark) ;;
 bench) groups=(build bench senders) ;;
 *) fail "unknown target \`$target\`; the first lines of $0 list the targets" ;;
 esac
+groups+=(javascript)
 is_wanted() { [[ " ${groups[*]} " == *" $1 "* ]]; }
 
 # Packages from PyPI, pinned by hash: the group, the file of pins, the folder below .build, and any
@@ -42,11 +47,11 @@ wheels=("build Runtime/CWasmtime/requirements.txt wasmtime"
 # shellcheck disable=SC1090
 system=$(. "${OS_RELEASE:-/etc/os-release}" 2>/dev/null && echo "${ID-}-${VERSION_ID-}") || true
 
-packages=() probes=()
+packages=() probes=() owners=()
 while read -r group package on_13 probe; do
     is_wanted "$group" || continue
     if [[ $system != debian-12 && $on_13 != = ]]; then package=$on_13; fi
-    packages+=("$package") probes+=("$probe")
+    packages+=("$package") probes+=("$probe") owners+=("$group")
 done <Scripts/packages.txt
 if [[ -n $only_list ]]; then
     printf '%s\n' "${packages[@]}"
@@ -58,12 +63,14 @@ command -v swift >/dev/null ||
 
 did_install=
 
+# FILE_ROOT names another system's root directory, as OS_RELEASE does its description.
 is_present() {
     local name=${1#*:} path=$PATH:/usr/sbin:/sbin
     case $1 in
     header:*) echo "#include <$name>" | clang -I Runtime/CLLHTTP/include -x c++ -E - ;;
     library:*) /usr/bin/python3 -c "import ctypes; ctypes.CDLL('$name')" ;;
     program:*) PATH=$path command -v "$name" ;;
+    file:*) compgen -G "${FILE_ROOT-}$name" ;;
     module:*) /usr/bin/python3 -c "import $name" ;;
     esac >/dev/null 2>&1
 }
@@ -76,6 +83,8 @@ check_other_system() {
         [[ $probe != - ]] || continue
         if is_present "$probe"; then
             echo "    found    ${probe/:/ }"
+        elif [[ ${owners[index]} == javascript && -z ${QUELL_REQUIRE_JAVASCRIPT-} ]]; then
+            echo "    MISSING  ${probe/:/ } (on Debian: ${packages[index]}), only for JavaScript"
         else
             echo "    MISSING  ${probe/:/ } (on Debian: ${packages[index]})"
             missing=$((missing + 1))
