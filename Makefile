@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help setup build install package run check test test-integration live faults fuzz sim crowd bench format clean
+.PHONY: help setup build install package run check test test-integration release-check live faults fuzz sim crowd bench format clean
 
 help:
 	@echo 'make run               build, then serve a local cluster in the foreground'
@@ -11,8 +11,9 @@ help:
 	@echo 'make package           a .deb and a tarball for machines without Swift, in .build/packages'
 	@echo 'make check             linters, type checkers, unit tests and a smoke test; a debug build'
 	@echo 'make check ONLY=NAME   one Swift or Python test; a debug build'
-	@echo "make test              all of Quell's own tests"
+	@echo "make test              all of Quell's own tests; INTEGRATION=yes adds the next target"
 	@echo 'make test-integration  tests against Postfix, Chromium, Prometheus and other programs'
+	@echo 'make release-check     upgrades, old clients, packages and support dates; RELEASES=0.3.0'
 	@echo 'make live              kill -9, cut networks, disk faults and bursts, at full length'
 	@echo 'make faults            a node that kills itself at each stage of a deploy (in make live)'
 	@echo 'make fuzz              libFuzzer on every parser, SECONDS=60 each; TARGET=csv for one'
@@ -43,8 +44,14 @@ run: build
 check:
 	@Scripts/test.sh check "$$ONLY"
 
-test test-integration:
+test:
+	@Scripts/test.sh $(if $(filter yes,$(INTEGRATION)),test-all,test)
+
+test-integration:
 	@Scripts/test.sh $@
+
+release-check:
+	@Scripts/test.sh $@ "$(RELEASES)"
 
 faults: build
 	@Scripts/setup.sh test

@@ -31,7 +31,7 @@ TOOLS = {
         str(ROOT / ".build" / "lint" / "bin" / "ruff"), "check", "--no-cache", "--quiet",
         "--output-format", "concise"]),
     "shellcheck": (r".*\.sh", ["shellcheck", "--external-sources", "--format", "gcc"]),
-    "mypy": (r"Clients/Python/quell_client/.*\.py", [
+    "mypy": (r"Clients/Python/quell_client/.*\.py|Scripts/timings\.py", [
         "mypy", "--strict", "--cache-dir", os.devnull]),
     "eslint": (r".*\.js", ["eslint", "--format", "unix"]),
     "tsc": (r"Runtime/CConsole/.*\.js", [
@@ -122,7 +122,8 @@ def main(results=None):
                 text = "\n".join(found[name])
                 ElementTree.SubElement(case, "failure", message=text)
                 print(text)
-    print(f"lint: {len(suite)} checks in {time.monotonic() - start:.1f} s")
+    suite.set("time", f"{time.monotonic() - start:.1f}")
+    print(f"lint: {len(suite)} checks in {suite.get('time')} s")
     if results:
         ElementTree.ElementTree(suite).write(results)
     return 0 if is_clean else 1

@@ -3,7 +3,7 @@
 # without being installed. Built on Debian 12, the package installs on Debian 12 and 13, and the
 # tarball needs glibc 2.34 (Docs/decisions/0049-one-package-for-several-systems.md).
 #
-#     Scripts/package.sh [quick]      quick: not compressed, for tests
+#     Scripts/package.sh [quick [FOLDER]]      quick: not compressed, for tests
 #
 # Both hold the same program, functions, engine and kit (Scripts/install.sh says where). Most of
 # Debian's libraries are dependencies of the package, which Debian then keeps up to date. The
@@ -11,7 +11,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-out=.build/packages
+out=${2:-.build/packages}
 small=(-Zxz) squeeze='gzip -9'
 if [[ ${1-} == quick ]]; then small=(-Znone) squeeze='gzip -1'; fi
 version=$(sed -n 's/.*static let number = "\(.*\)"/\1/p' Runtime/NodeConfig/Version.swift)

@@ -1,19 +1,25 @@
 #!/bin/bash
-# Builds the released commit into .build-released, so that a test can upgrade a real cluster of it
-# (Tests/Conformance/Releases/test_upgrade.py). It takes some minutes the first time.
+# Builds an earlier release in .build-released/RELEASE, unless it is already there. Tests upgrade
+# real clusters of that release, and benchmarks compare with it.
 #
-#     Scripts/released.sh [0.1.0 | 0.2.0]        default: 0.1.0
+#     Scripts/released.sh [RELEASE [clients]]     default: the latest release
+#     Scripts/released.sh --list
+#
+# With `clients`, it also prepares what that release's tests of its client libraries need.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-case ${1:-0.1.0} in
-0.1.0) commit=7c32178 ;;
-0.2.0) commit=e8ccb23 ;;
-*) echo "released: no release $1" >&2 && exit 1 ;;
-esac
-tree=.build-released
+declare -A commits=([0.1.0]=7c32178 [0.2.0]=e8ccb23 [0.3.0]=219feb6)
+releases=$(printf '%s\n' "${!commits[@]}" | sort --version-sort)
+if [[ ${1-} == --list ]]; then exec echo "$releases"; fi
+release=${1:-$(tail -1 <<<"$releases")}
+[[ -n ${commits[$release]-} ]] || { echo "released: no release $release" >&2 && exit 1; }
+tree=.build-released/$release
 
-[[ -e $tree/.git ]] || git worktree add --detach "$tree" "$commit"
+[[ -e $tree/.git ]] || git clone --quiet --no-checkout . "$tree"
 cd "$tree"
-git checkout --quiet --detach "$commit"
-swift build -c release --product quell
+git checkout --quiet --detach "${commits[$release]}"
+[[ -x .build/release/quell ]] || make build
+[[ ${2-} == clients && -d Clients ]] || exit 0
+make setup FOR=test-integration
+[[ -x .build-tests/debug/worker ]] || swift build --scratch-path .build-tests --product worker

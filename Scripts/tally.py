@@ -4,7 +4,7 @@ Each argument is `name:exit status:file[,file...]`; the first file that exists i
 A runner whose file is missing or empty, or that failed without a failed test in its file (it
 crashed), counts as one failure. Skipped tests are printed with their reason: a skip that nobody
 reads is a test that nobody has. Failures come last, each with the first lines of its message: the
-end of the output is what a long log keeps.
+end of the output is what a long log keeps. With `--no-skips`, a skipped test fails the run.
 """
 
 import os
@@ -53,7 +53,8 @@ def count(name, status, files):
 def main(arguments):
     """Prints the notes, then the one line; answers the exit status."""
     totals, all_notes = [0, 0, 0], []
-    for argument in arguments:
+    allows_skips = arguments[:1] != ["--no-skips"]
+    for argument in arguments if allows_skips else arguments[1:]:
         name, status, files = argument.split(":", 2)
         *sums, notes = count(name, int(status), files.split(","))
         totals = [total + part for total, part in zip(totals, sums)]
@@ -61,7 +62,7 @@ def main(arguments):
     for note in sorted(all_notes, key=lambda note: note.startswith("FAILED")):
         print(note)
     print("{} passed, {} failed, {} skipped".format(*totals))
-    return 0 if totals[1] == 0 and totals[0] > 0 else 1
+    return 0 if totals[1] == 0 and totals[0] > 0 and (allows_skips or totals[2] == 0) else 1
 
 
 if __name__ == "__main__":

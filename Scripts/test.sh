@@ -1,14 +1,16 @@
 #!/bin/bash
-# Sets up, builds and runs one of the three test targets, then sums the results in one last line.
+# Sets up, builds and runs one of the test targets, then sums the results in one last line.
 #
 #     Scripts/test.sh check [NAME]    linters, unit tests and a smoke test on a debug build
 #     Scripts/test.sh test            all of Quell's own tests
 #     Scripts/test.sh test-integration    the tests marked `integration`
+#     Scripts/test.sh test-all        both of these in one run, as in CI
+#     Scripts/test.sh release-check [RELEASES]    the slow checks before a release; a skip fails
 #
 # The debug build has its own folder, .build-tests, so that it can run beside the release build,
 # which leaves a core idle for minutes. Most black-box tests wait: for a lease to expire, or for a
-# node to be missed. So several runs of pytest share the files (Tests/Support/dealt.py). Tests that load the
-# machine are marked `alone` and run after them.
+# node to be missed. So several runs of pytest share the files (Tests/Support/dealt.py). Tests that
+# load the machine are marked `alone` and run after them.
 #
 # The runners write their results as JUnit XML, because exit codes and printed totals have holes: a
 # runner that crashed, or ran nothing, must count as a failure (Scripts/tally.py does that sum).
@@ -17,6 +19,8 @@ cd "$(dirname "$0")/.." || exit 1
 
 target=${1:-test} only=${2-}
 pytest_runs=5
+# Compiler warnings fail the tests, but not a user's `make build`.
+export QUELL_STRICT=yes
 # The black-box tests of `make check`: one of each main path.
 smoke=(Tests/Conformance/*/test_{check,one_click,resp,suppressions,reference}.py)
 # Swift tests that simulate whole clusters for minutes; `make check` leaves them to `make test`.
@@ -31,7 +35,12 @@ stop() {
     echo '0 passed, 1 failed, 0 skipped'
     exit 1
 }
-say() { printf '%s: %d:%02d %s\n' "$target" $((SECONDS / 60)) $((SECONDS % 60)) "$1"; }
+
+# Announces a phase, and records the time and the machine's CPU counters for Scripts/timings.py.
+say() {
+    printf '%s: %d:%02d %s\n' "$target" $((SECONDS / 60)) $((SECONDS % 60)) "$1"
+    printf '%s\t%s\t%s\n' "$1" $SECONDS "$(head -1 /proc/stat)" >>"$results/phases"
+}
 
 # Each part is a process group of its own, and Ctrl-C reaches each as if it were alone: pytest then
 # stops its nodes.
@@ -51,7 +60,7 @@ part() {
 
 # start NAME COMMAND...: starts a runner that writes $results/NAME.xml.
 declare -A runners
-sums=()
+sums=() tally_options=()
 start() {
     touch "$results/$1.out"
     "${@:2}" "$results/$1.xml" >"$results/$1.out" 2>&1 &
@@ -98,23 +107,41 @@ black_box() {
     /usr/bin/python3 -m pytest -q -rs "${@:1:$#-1}" --junitxml "${!#}" --basetemp "${!#}.d"
 }
 
-# all_black_box MARKERS
-all_black_box() {
-    local names=() number
+# after PID COMMAND...: runs the command when that process has exited, or at once without a PID.
+after() {
+    [[ -z $1 ]] || tail --pid "$1" --follow --sleep-interval 0.2 /dev/null
+    "${@:2}"
+}
+
+declare -A markers=([black-box]='not integration' [integration]=integration)
+
+# side_by_side GROUP...: a runner that finds no file left in one group makes room for a runner of
+# the next. The groups stay in separate processes, because only one may use third-party programs.
+side_by_side() {
+    local names=() previous=() group number
     say "black-box tests, $pytest_runs at a time"
-    mkdir "$results/deal"
-    for number in $(seq $pytest_runs); do
-        names+=("black-box-$number")
-        start "black-box-$number" black_box -m "each_run or $1 and not alone" \
-            --deal="$results/deal" Tests/Live Tests/Conformance
+    for group in "$@"; do
+        mkdir "$results/deal-$group"
+        for number in $(seq $pytest_runs); do
+            names+=("$group-$number")
+            start "$group-$number" after "${previous[number]-}" black_box \
+                -m "each_run or ${markers[$group]} and not alone" --deal="$results/deal-$group" \
+                Tests/Live Tests/Conformance
+            previous[number]=$!
+        done
     done
     finish "${names[@]}"
 }
 
+# alone GROUP...
 alone() {
+    local group
     say 'black-box tests that load the machine, one at a time'
-    start alone black_box -m "$1 and alone" Tests/Live Tests/Conformance
-    finish alone
+    for group in "$@"; do
+        start "$group-alone" black_box -m "${markers[$group]} and alone" \
+            Tests/Live Tests/Conformance
+        finish "$group-alone"
+    done
 }
 
 use_debug_build() {
@@ -147,19 +174,24 @@ run_check() {
     finish lint swift smoke
 }
 
+# run_test GROUP...
 run_test() {
     # Once, or both builds would write Package.resolved.
     swift package resolve >"$results/resolve.log" 2>&1 || stop "$(cat "$results/resolve.log")"
     say 'release build and debug build'
     debug_build --build-tests &
     local debug=$!
-    part Scripts/build.sh || stop 'the release build failed'
+    part Scripts/build.sh functions || stop 'the functions do not build'
+    Scripts/build.sh program &
+    local release=$!
     wait $debug || stop 'the debug build failed'
+    say 'release build, linters and Swift tests'
     start lint /usr/bin/python3 Scripts/lint.py
     start swift at_low_priority swift_tests
-    all_black_box 'not integration'
+    wait $release || stop 'the release build failed'
+    side_by_side "$@"
     finish lint swift
-    alone 'not integration'
+    alone "$@"
 }
 
 # The black-box tests beside it wait for answers with deadlines, so they go first.
@@ -169,20 +201,56 @@ at_low_priority() {
 }
 
 run_integration() {
+    say 'release build'
     part Scripts/build.sh || stop 'the release build failed'
-    all_black_box integration
+    side_by_side integration
     alone integration
 }
 
+# released_clients TREE RESULTS: a release's own tests of its clients, against this tree's program.
+released_clients() {
+    export QUELL_TEST_BINARY=$PWD/.build/release/quell
+    cd "$1" || return
+    mapfile -t files < <(find Tests/Conformance -name 'test_client*.py' -o -name 'test_nodem*.py')
+    black_box "${files[@]}" "$2"
+}
+
+run_release_check() {
+    local release tree
+    tally_options=(--no-skips)
+    say 'release build'
+    QUELL_REQUIRE_JAVASCRIPT=yes part Scripts/build.sh || stop 'the release build failed'
+    for release in ${only:-$(Scripts/released.sh --list)}; do
+        say "upgrade from $release"
+        part Scripts/released.sh "$release" clients || stop "release $release does not build"
+        tree=$PWD/.build-released/$release
+        QUELL_RELEASED_BINARY=$tree/.build/release/quell start "upgrade-$release" black_box \
+            -m released Tests/Live Tests/Conformance
+        finish "upgrade-$release"
+        [[ -d $tree/Clients ]] || continue
+        say "clients of $release"
+        QUELL_TEST_WORKER=$tree/.build-tests/debug/worker \
+            start "clients-$release" released_clients "$tree"
+        finish "clients-$release"
+    done
+    say 'support dates and packages'
+    QUELL_LIVE=full start packages black_box Tests/Live/support_dates.py Tests/Live/test_debian*.py
+    finish packages
+}
+
+say 'set-up'
 part Scripts/setup.sh "$target" || stop 'set-up failed'
 case $target in
 check) if [[ -n $only ]]; then run_one; else run_check; fi ;;
-test) run_test ;;
+test) run_test black-box ;;
+test-all) run_test black-box integration ;;
 test-integration) run_integration ;;
+release-check) run_release_check ;;
 *) stop 'no such target' ;;
 esac
 say 'done'
-if ! /usr/bin/python3 Scripts/tally.py "${sums[@]}" >"$results/tally"; then
+[[ $target == check ]] || /usr/bin/python3 Scripts/timings.py "$results"
+if ! /usr/bin/python3 Scripts/tally.py "${tally_options[@]}" "${sums[@]}" >"$results/tally"; then
     trap - EXIT
     find "$results" -type f -size +1M -delete
     echo "$target: the nodes' logs are kept in $results"

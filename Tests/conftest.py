@@ -33,12 +33,13 @@ def fresh(tmp_path):
     """Starts clusters of this test's own and stops them at its end."""
     started = []
 
-    def start(*flags, name="dev", base=None, nodes=1, caches=0, directory=None, release=None):
+    def start(*flags, name="dev", base=None, nodes=1, caches=0, directory=None, release=None,
+              program=None):
         made = Cluster(
             (directory or tmp_path) / name, "--loops", "2", *flags,
             base=base, nodes=nodes, caches=caches)
         started.append(made)
-        return made.start(release)
+        return made.start(release, program)
 
     yield start
     for made in started:

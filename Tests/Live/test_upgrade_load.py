@@ -6,18 +6,17 @@ A request has failed when no node has served it.
 
 import http.client
 import random
-import re
 import signal
 import threading
 import time
 
 import pytest
 
-from api import Api, FORM, ONE_CLICK
-from cluster import RELEASE, Dialed, address, eventually, exchange, quell, split
+from api import Api, FORM, ONE_CLICK, one_click
+from cluster import BINARY, RELEASE, Dialed, address, eventually, exchange, quell, split
+from releases import NEWEST, RELEASED, needs_released, released_format
 
 pytestmark = pytest.mark.alone
-NEWEST = int(re.search(r"disk (\d+)", quell("--version").stdout).group(1))
 THREADS = 6
 
 
@@ -68,18 +67,45 @@ class Balanced(threading.Thread):
         return False
 
 
-def become(node, release):
+def become(node, release=None, program=BINARY):
     """Stops a node as an operator would, and starts it as another release."""
     node.signal(signal.SIGTERM)
     node.reap()
+    node.command = [str(program), *node.command[1:]]
     node.run(env={RELEASE: str(release)} if release else {}, wait=False)
     node.cluster.node_pids.add(node.pid)
 
 
 def test_rolling_upgrade(fresh, full, figure):
     """Three nodes from N - 1 to N, one by one, then `finalize`: failed requests 0."""
-    cluster = fresh("--staleness-bound", "5s", nodes=3, release=NEWEST - 1)
-    assert {node.status()["format"]["runs"] for node in cluster.nodes} == {NEWEST - 1}
+    upgrade_under_load(fresh, full, figure, NEWEST - 1, release=NEWEST - 1)
+
+
+@needs_released
+def test_rolling_upgrade_from_a_release(fresh, figure):
+    """The same from a real release, whose command line then works with the upgraded nodes."""
+    cluster = upgrade_under_load(fresh, True, figure, released_format(), program=RELEASED)
+
+    def run(*words):
+        return quell(*words, "--cluster", cluster.file, program=RELEASED)
+
+    mail = (address(), "--stream", "marketing", "--topic", "news")
+    assert run("check", *mail).stdout == f"allow\t{mail[0]}\n"
+    token = run("link", *mail).stdout.split()[0].rpartition("/")[2]
+    assert one_click(cluster.node, token).status == 200
+    cluster.settle()
+    denied = run("check", *mail)
+    assert denied.returncode == 1 and denied.stdout.startswith("deny\t"), denied
+    for command in ("status", "repair", "members"):
+        done = run(command)
+        assert done.returncode == 0, done
+
+
+def upgrade_under_load(fresh, full, figure, old_format, **old):
+    """Upgrades every node, takes the first one back and forward again, and finalizes."""
+    cluster = fresh("--staleness-bound", "5s", nodes=3, **old)
+    assert {node.status()["format"]["runs"] for node in cluster.nodes} == {old_format}
+    steps = [*((node, {}) for node in cluster.nodes), (cluster.node, old), (cluster.node, {})]
     readers = [address() for _ in range(2_000)]
     tokens = [link["token"] for link in Api(cluster.node).links(readers)]
     queries = [f"stream=marketing&topic=news&address={reader}" for reader in readers]
@@ -93,10 +119,11 @@ def test_rolling_upgrade(fresh, full, figure):
 
     begun = time.monotonic()
     try:
-        for node in cluster.nodes:
+        for node, version in steps:
             serve_more()
-            become(node, None)
+            become(node, **version)
             node.wait_ready()
+            assert node.status()["format"]["runs"] == (old_format if version else NEWEST)
         serve_more()
         eventually(
             lambda: quell("upgrade", "finalize", "--cluster", cluster.file).returncode == 0,
@@ -124,3 +151,4 @@ def test_rolling_upgrade(fresh, full, figure):
     for node in cluster.nodes:
         found = Api(node).check_many([readers[person] for person in opted_out])
         assert {result["decision"] for result in found} == {"deny"}
+    return cluster

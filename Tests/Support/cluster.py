@@ -110,13 +110,13 @@ def processes_naming(text):
     return found
 
 
-def quell(*arguments, env=None, cwd="/", timeout=90, stdin=""):
+def quell(*arguments, env=None, cwd="/", timeout=90, stdin="", program=None):
     """Runs the binary as a user would, with no variable of ours; returns the completed process."""
     assert BINARY.exists(), f"{BINARY} is missing; run `make build` first"
     clean = {"PATH": os.environ.get("PATH", "/usr/bin:/bin"), "HOME": "/nonexistent"}
     return subprocess.run(
-        [str(BINARY), *map(str, arguments)], env={**clean, **(env or {})}, cwd=cwd, input=stdin,
-        capture_output=True, text=True, timeout=timeout, check=False)
+        [str(program or BINARY), *map(str, arguments)], env={**clean, **(env or {})}, cwd=cwd,
+        input=stdin, capture_output=True, text=True, timeout=timeout, check=False)
 
 
 @contextlib.contextmanager
@@ -336,10 +336,10 @@ class Cluster:
         """DIR/cluster.json."""
         return self.dir / "cluster.json"
 
-    def start(self, release=None):
+    def start(self, release=None, program=None):
         """Starts the nodes, as this release or as what they are, and reads cluster.json."""
         done = quell("dev", "--detach", "--dir", self.dir, *self.flags,
-                     env={RELEASE: str(release)} if release else None)
+                     env={RELEASE: str(release)} if release else None, program=program)
         assert done.returncode == 0, f"quell dev: {done.returncode}\n{done.stdout}{done.stderr}"
         self.output = done.stdout + done.stderr
         self.read()

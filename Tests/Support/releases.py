@@ -6,13 +6,21 @@ from pathlib import Path
 
 import pytest
 
-from cluster import RELEASE, ROOT, quell
+from cluster import RELEASE, quell
 
 NEWEST = int(re.search(r"disk (\d+)", quell("--version").stdout).group(1))
-RELEASED = Path(os.environ.get(
-    "QUELL_RELEASED_BINARY", ROOT / ".build-released" / ".build" / "release" / "quell"))
-needs_released = pytest.mark.skipif(
-    not RELEASED.exists(), reason="the released commit is not built: Scripts/released.sh")
+RELEASED = Path(os.environ.get("QUELL_RELEASED_BINARY", "/nonexistent"))
+
+
+def needs_released(test):
+    """Marks a test that `make release-check` runs with the program of each release."""
+    reason = "needs the program of an earlier release; run `make release-check`"
+    return pytest.mark.released(pytest.mark.skipif(not RELEASED.exists(), reason=reason)(test))
+
+
+def released_format():
+    """The newest format that the released program writes."""
+    return int(re.search(r"disk (\d+)", quell("--version", program=RELEASED).stdout).group(1))
 
 
 def become(node, release=None):

@@ -3,18 +3,16 @@
 import json
 import os
 import subprocess
-from pathlib import Path
 
 import pytest
 
 from api import Api, one_click, visit
-from cluster import BINARY, ROOT, Cluster, address, background, call, eventually, quell
+from cluster import BINARY, Cluster, address, background, call, eventually, quell
 from fn import CACHE, admin, artifact, edit, get, seed, unpacked
+from releases import RELEASED, needs_released, released_format
 from scripts import deploy, line_of, needs_engine, project, run
 
 pytestmark = needs_engine
-RELEASED = Path(os.environ.get(
-    "QUELL_RELEASED_BINARY", ROOT / ".build-released" / ".build" / "release" / "quell"))
 COUNTER = """
     let count = 0;
     const loaded = [Date.now(), Math.random()];
@@ -278,18 +276,14 @@ def test_an_upgrade_must_be_finalized_first(fresh, tmp_path):
     assert done.returncode != 0 and "cannot run JavaScript" in done.stderr, done
 
 
-def test_the_previous_release_refuses_it(tmp_path):
-    """A real node of that release names the reason."""
-    if not RELEASED.exists():
-        pytest.skip("needs a released build; run `Scripts/released.sh 0.2.0`")
-    cluster = Cluster(tmp_path / "dev")
-    try:
-        subprocess.run([RELEASED, "dev", "--detach", "--dir", cluster.dir, *cluster.flags],
-                       check=True, capture_output=True, timeout=90)
-        cluster.read()
-        signed = artifact(*unpacked(unsigned(tmp_path)[:-1]), seed(cluster), tmp_path)[0]
-        answer = admin(cluster, cluster.node, "POST", body=signed, kind="application/octet-stream")
+@needs_released
+def test_a_released_node_takes_it_or_names_the_reason(fresh, tmp_path):
+    """JavaScript came with release 0.3.0, which writes format 4."""
+    cluster = fresh(program=RELEASED)
+    signed = artifact(*unpacked(unsigned(tmp_path)[:-1]), seed(cluster), tmp_path)[0]
+    answer = admin(cluster, cluster.node, "POST", body=signed, kind="application/octet-stream")
+    if released_format() >= 4:
+        assert answer.status in (200, 201, 202), answer
+    else:
         assert answer.status == 400, answer
         assert "`javascript` of its manifest is not known" in answer.text
-    finally:
-        cluster.stop()

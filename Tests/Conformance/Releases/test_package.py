@@ -21,8 +21,8 @@ UNIT = ROOT / "Deploy" / "systemd" / "quell.service"
 def packages(tmp_path_factory):
     """Both packages, not compressed, and the unpacked tarball."""
     done = subprocess.run(
-        [ROOT / "Scripts" / "package.sh", "quick"], capture_output=True, text=True, timeout=120,
-        check=False)
+        [ROOT / "Scripts" / "package.sh", "quick", tmp_path_factory.mktemp("packages")],
+        capture_output=True, text=True, timeout=120, check=False)
     assert done.returncode == 0, done.stderr
     deb, tarball = re.findall(r"package: (\S+)", done.stdout)
     folder = tmp_path_factory.mktemp("tarball")

@@ -86,6 +86,16 @@ def test_setup_on_another_linux(tmp_path):
     assert "MISSING  header lmdb.h" in done.stdout
 
 
+def test_setup_names_missing_files(tmp_path, monkeypatch):
+    """The build needs Chart.js, and continues without the inputs of the JavaScript engine."""
+    monkeypatch.setenv("FILE_ROOT", str(tmp_path))
+    monkeypatch.delenv("QUELL_REQUIRE_JAVASCRIPT", raising=False)
+    done = set_up(tmp_path, "fedora 42")
+    assert done.returncode == 1 and "1 missing" in done.stderr, done
+    assert "MISSING  file /usr/share/javascript/chart.js/chart.min.js" in done.stdout
+    assert "wasi-libc), only for JavaScript" in done.stdout
+
+
 def sleeps(node):
     """The lines of calls to time.sleep below a syntax node that are in no loop."""
     if isinstance(node, ast.Call) and ast.unparse(node.func) == "time.sleep":
@@ -137,6 +147,29 @@ def test_tally(tmp_path, status, text, code, last):
         capture_output=True, text=True, timeout=30, check=False)
     assert (done.returncode, done.stdout.splitlines()[-1]) == (code, last)
     assert text != SKIP or "no disk" in done.stdout, "a skip is shown with its reason"
+
+
+@pytest.mark.parametrize("options, code", [([], 0), (["--no-skips"], 1)])
+def test_a_skip_fails_only_the_release_check(tmp_path, options, code):
+    (tmp_path / "green.xml").write_text(GREEN)
+    (tmp_path / "skip.xml").write_text(SKIP)
+    done = subprocess.run(
+        ["/usr/bin/python3", TALLY, *options, "one:0:green.xml", "two:0:skip.xml"], cwd=tmp_path,
+        capture_output=True, text=True, timeout=30, check=False)
+    assert done.returncode == code and done.stdout.endswith("1 passed, 0 failed, 1 skipped\n")
+
+
+def test_timings(tmp_path):
+    """A file's tests are summed, and a runner that crashed does not hide the others."""
+    (tmp_path / "phases").write_text("build\t5\tcpu 0 0 0 0 0\ndone\t70\tcpu 60 0 15 20 5\n")
+    (tmp_path / "crashed.xml").write_text("<testsui")
+    cases = "".join(f'<testcase classname="{name}" time="40"/>' for name in ("a", "b", "b"))
+    (tmp_path / "one.xml").write_text(f'<testsuite name="pytest" time="121">{cases}</testsuite>')
+    printed = subprocess.check_output(
+        ["/usr/bin/python3", ROOT / "Scripts" / "timings.py", tmp_path], text=True)
+    assert [line.strip() for line in printed.splitlines()] == [
+        "Phases", "1:05  build (CPU 75% busy)", "Runners", "2:01  one",
+        "Slowest files", "1:20  b (one)", "0:40  a (one)"]
 
 
 def test_tally_ends_with_why_tests_failed(tmp_path):
