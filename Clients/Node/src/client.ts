@@ -94,7 +94,8 @@ export class Quell {
     const given = options.key ?? env.QUELL_KEY;
     if (!given) throw new TypeError("pass `key`, or set QUELL_KEY");
     const key = requireHeaderValue(given, "key");
-    this.#nodes = urls.map((url) => new Endpoint(requireText(url, "nodes"), key, options.tls));
+    this.#nodes = urls.map((url: unknown) =>
+      url instanceof Endpoint ? url : new Endpoint(requireText(url, "nodes"), key, options.tls));
     this.#deadlineMs = requirePositive(options.deadlineMs ?? 5000, "deadlineMs");
     this.#hedgeAfterMs = requirePositive(options.hedgeAfterMs ?? 250, "hedgeAfterMs");
     this.#freshForMs = requirePositive(options.freshForMs ?? 60_000, "freshForMs");

@@ -16,3 +16,5 @@ export type { PluginOptions, QuellMailer } from "./nodemailer/plugin";
 export { SendError } from "./nodemailer/results";
 export type { RecipientResult, SendResult } from "./nodemailer/results";
 export type { ManageLink, PreferenceChange, Preferences, TopicPreference } from "./preferences";
+export { FakeQuell } from "./testing/fake";
+export type { FakeOptions } from "./testing/fake";

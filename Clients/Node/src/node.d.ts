@@ -15,6 +15,12 @@ declare module "node:buffer" {
 
 declare module "node:crypto" {
   export function randomUUID(): string;
+  export function createHash(
+    algorithm: "sha256"): { update(text: string): { digest(encoding: "hex"): string } };
+}
+
+declare module "node:url" {
+  export function domainToASCII(domain: string): string;
 }
 
 declare module "node:process" {
