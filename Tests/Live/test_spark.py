@@ -69,6 +69,9 @@ def test_an_audience_on_spark(fresh, tmp_path, full, figure):
         assert spark.run(DECISIONS, topic="news") == [
             ["deny", "import"], ["allow", None], ["deny", "invalid"]]
         assert "Unknown topic" in spark.ask(DECISIONS, topic="nwes")["error"]
+        assert "no valid email address" in spark.ask("""
+            from quell_client.spark import allowed
+            allowed(spark.sql("SELECT 'Ann' AS name"), "name", stream="marketing")""")["error"]
 
         for name in ("all nodes", "one killed"):
             began, before = time.monotonic(), first.metric(ALLOWED)

@@ -20,7 +20,7 @@ import pyarrow.compute as pc
 
 from .addresses import BATCH_ADDRESSES, BATCH_BYTES, is_sendable, mailbox
 from .client import Question, nodes_and_key
-from .compact import ALLOW, LATER, REASONS, UNKNOWN
+from .compact import ALLOW, INVALID, LATER, REASONS, UNKNOWN
 from .errors import QuellError
 from .nodes import Failure
 from .threads import Client
@@ -62,7 +62,12 @@ class Audience:
         if ca_file:
             self._authority = Path(ca_file).read_bytes().decode("ascii", "ignore")
         self._wait, self._drop_later = wait, drop_later
-        self._has_given_up = False
+        self._has_given_up = self._has_rows = self._has_address = False
+
+    @property
+    def is_all_invalid(self) -> bool:
+        """Whether rows have been checked, and none of them had a valid address."""
+        return self._has_rows and not self._has_address
 
     def mask(self, addresses: Any) -> Any:
         """A boolean array that is true for each allowed address. Raises for undecided ones."""
@@ -89,7 +94,7 @@ class Audience:
 
     def allowed(self, batch: Any, column: Union[str, int]) -> Any:
         """The rows of a record batch whose address is allowed."""
-        return batch.filter(self.mask(batch.column(column)))
+        return filtered(batch, self.mask(batch.column(column)))
 
     def with_decisions(self, batch: Any, column: Union[str, int]) -> Any:
         """All rows of a record batch, with the decision and the reason in two more columns."""
@@ -106,6 +111,9 @@ class Audience:
                 time.sleep(PAUSE_SECONDS)
                 codes, cause = client._check_lines(self._question, lines, codes)
             self._has_given_up = UNKNOWN in codes
+            if codes.count(INVALID) < count:
+                self._has_address = True
+            self._has_rows = True
             yield codes, cause
 
 
@@ -113,9 +121,11 @@ def allowed(data: Any, column: str, **options: Any) -> Any:
     """The rows whose address in `column` is allowed, with all columns; `options` as for `Audience`.
 
     A table or record batch is returned as such. A dataset or any Arrow stream is returned as a
-    `RecordBatchReader`, which checks the rows as they are read.
+    `RecordBatchReader`, which checks the rows as they are read. Raises `ValueError` after the last
+    row if no row had a valid address.
     """
-    return mapped(data, column, Audience(**options).allowed, lambda schema: schema)
+    audience = Audience(**options)
+    return mapped(data, column, audience.allowed, lambda schema: schema, audience)
 
 
 def with_decisions(data: Any, column: str, **options: Any) -> Any:
@@ -131,17 +141,22 @@ def filter_parquet(
     The file appears only when it is complete. Returns the number of rows under `allow` and under
     each reason for leaving rows out.
     """
-    import pyarrow.dataset
     import pyarrow.parquet
+
+    from .parquet import open_dataset
     audience, counts = Audience(**options), collections.Counter[str]()
 
     def counted(batch: Any, index: int) -> Any:
         codes = audience.decided(batch.column(index))
         for row in pc.value_counts(as_array(codes)).to_pylist():
             counts[REASON_WORDS[row["values"]] or DECISION_WORDS[row["values"]]] += row["counts"]
-        return batch.filter(pc.equal(as_array(codes), ALLOW))
-    rows = pyarrow.dataset.dataset(os.fspath(source), format="parquet", partitioning="hive")
-    reader = mapped(rows, column, counted, lambda schema: schema)
+        return filtered(batch, pc.equal(as_array(codes), ALLOW))
+    rows, schemas = open_dataset(os.fspath(source))
+    name = rows.schema.names[column_index(rows.schema.names, column)]
+    lacking = [path for path, schema in schemas.items() if name not in schema.names]
+    if 0 < len(lacking) < len(schemas):
+        raise ValueError(f"{lacking[0]} has no column `{name}`")
+    reader = mapped(rows, column, counted, lambda schema: schema, audience)
     # The leading dot hides it from programs that read the directory meanwhile.
     partial = Path(destination).with_name(f".{uuid.uuid4().hex}.partial")
     try:
@@ -155,8 +170,11 @@ def filter_parquet(
 
 
 def mapped(data: Any, column: str, change: Callable[[Any, int], Any],
-           change_schema: Callable[[Any], Any]) -> Any:
-    """Applies a function to each record batch of any kind of Arrow data."""
+           change_schema: Callable[[Any], Any], audience: Optional[Audience] = None) -> Any:
+    """Applies a function to each record batch of any kind of Arrow data.
+
+    `audience` must have seen a valid address by the end, unless there are no rows.
+    """
     if isinstance(data, (pa.RecordBatch, pa.Table, pa.RecordBatchReader)):
         source = data
     elif hasattr(data, "scanner"):
@@ -168,11 +186,47 @@ def mapped(data: Any, column: str, change: Callable[[Any, int], Any],
     index = column_index(source.schema.names, column)
     require_text(source.schema.field(index).type)
     schema = change_schema(source.schema)
+
+    def changed(batches: Any) -> Iterator[Any]:
+        for batch in batches:
+            yield change(batch, index)
+        if audience and audience.is_all_invalid:
+            raise no_address(column)
     if isinstance(source, pa.RecordBatch):
-        return change(source, index)
+        return list(changed([source]))[0]
     if isinstance(source, pa.Table):
-        return pa.Table.from_batches([change(one, index) for one in source.to_batches()], schema)
-    return pa.RecordBatchReader.from_batches(schema, (change(one, index) for one in source))
+        return pa.Table.from_batches(changed(source.to_batches()), schema)
+    return pa.RecordBatchReader.from_batches(schema, changed(source))
+
+
+def no_address(column: str) -> ValueError:
+    """The error for a wrong column, which would otherwise yield an empty audience."""
+    return ValueError(f"the column `{column}` contains no valid email address")
+
+
+def filtered(batch: Any, mask: Any) -> Any:
+    """`batch.filter`, which PyArrow lacks for the view types in which Polars stores strings."""
+    plain = pa.schema(map(without_views, batch.schema))
+    if plain == batch.schema:
+        return batch.filter(mask)
+    return batch.cast(plain).filter(mask).cast(batch.schema)
+
+
+def without_views(field: Any) -> Any:
+    """A field with ordinary strings in place of views, at any depth."""
+    kind = field.type
+    inner = [without_views(kind.field(index)) for index in range(kind.num_fields)]
+    if pa.types.is_string_view(kind):
+        kind = pa.large_string()
+    elif pa.types.is_binary_view(kind):
+        kind = pa.large_binary()
+    elif pa.types.is_struct(kind):
+        kind = pa.struct(inner)
+    elif pa.types.is_large_list(kind):
+        kind = pa.large_list(*inner)
+    elif pa.types.is_list(kind) or pa.types.is_fixed_size_list(kind):
+        kind = pa.list_(*inner, getattr(kind, "list_size", -1))
+    return field.with_type(kind)
 
 
 def column_index(names: List[str], column: str) -> int:
@@ -213,6 +267,9 @@ def as_array(codes: bytes) -> Any:
 def request_bodies(addresses: Any) -> Iterator[Tuple[int, bytes]]:
     """The number of lines and the body of each request; exactly one line for each row."""
     require_text(addresses.type)
+    if pa.types.is_dictionary(addresses.type):
+        # PyArrow cannot decode a dictionary of views.
+        addresses = addresses.cast(pa.dictionary(addresses.type.index_type, pa.large_binary()))
     for start in range(0, len(addresses), BATCH_ADDRESSES):
         part = addresses.slice(start, BATCH_ADDRESSES)
         if isinstance(part, pa.ChunkedArray):

@@ -5,7 +5,7 @@ from typing import List, NamedTuple
 from .answers import Unusable
 
 MEDIA_TYPE = "application/octet-stream"
-UNKNOWN, ALLOW, LATER = 0, 1, 4
+UNKNOWN, ALLOW, INVALID, LATER = 0, 1, 2, 4
 # Every other value denies too, for a reason that this release does not know.
 REASONS = {
     2: "invalid", 11: "unsubscribe", 12: "complaint", 13: "hard_bounce", 14: "soft_bounce",

@@ -9,15 +9,22 @@ from typing import Any, Callable, Iterator, List
 
 from pyspark.sql.types import StringType, StructField, StructType
 
-from .arrow import DECISION_COLUMN, REASON_COLUMN, Audience, column_index, require_new_columns
+from .arrow import (
+    DECISION_COLUMN, REASON_COLUMN, Audience, column_index, no_address, require_new_columns)
 
 
 def allowed(frame: Any, column: str, **options: Any) -> Any:
     """The rows whose address in `column` is allowed, with all columns; `options` as for `Audience`.
 
-    The job fails if Quell cannot decide about a row.
+    The job fails if Quell cannot decide about a row. This call reads the column up to its first
+    address, and raises `ValueError` if it has rows but no address.
     """
     audience, index = Audience(**options), address_index(frame, column)
+    # An executor cannot tell: one partition of a correct column may have no address.
+    looks_valid = f"cast(c{index} as string) rlike '.@.+[.].'"
+    if not frame.isStreaming and renamed(frame).where(looks_valid).isEmpty():
+        if not frame.isEmpty():
+            raise no_address(column)
 
     def keep(batches: Iterator[Any]) -> Iterator[Any]:
         for batch in batches:
@@ -38,9 +45,14 @@ def with_decisions(frame: Any, column: str, **options: Any) -> Any:
 
 def mapped(frame: Any, change: Callable[[Iterator[Any]], Iterator[Any]], added: List[str]) -> Any:
     """`mapInArrow` under neutral column names, because it fails on dots and duplicate names."""
-    neutral = frame.toDF(*(f"c{index}" for index in range(len(frame.columns))))
+    neutral = renamed(frame)
     fields = [*neutral.schema.fields, *(StructField(name, StringType()) for name in added)]
     return neutral.mapInArrow(change, StructType(fields)).toDF(*frame.columns, *added)
+
+
+def renamed(frame: Any) -> Any:
+    """The frame with the column names `c0`, `c1` and so on."""
+    return frame.toDF(*(f"c{index}" for index in range(len(frame.columns))))
 
 
 def address_index(frame: Any, column: str) -> int:

@@ -2,7 +2,8 @@
 
 import importlib
 import sys
-from types import SimpleNamespace
+from pathlib import Path
+from types import ModuleType, SimpleNamespace
 
 import pytest
 
@@ -16,7 +17,7 @@ from sending import CountingProxy
 pytestmark = pytest.mark.integration
 
 NEWS = {"stream": "marketing", "topic": "news"}
-_, DUCKDB, PARQUET = examples("spark.md")
+_, DUCKDB, PARQUET, POLARS = examples("spark.md")
 
 
 @pytest.fixture(scope="module")
@@ -163,3 +164,66 @@ def test_duckdb(arrow, files, gone):
         files["register"](connection, prefix="cut", **NEWS, nodes=[mock.url], wait=0)
         with pytest.raises(files["duckdb"].Error, match="cannot decide"):
             connection.read_parquet(files["source"]).filter("cut_allowed(email)").fetchall()
+
+
+@pytest.mark.parametrize("kind", ["String", "Categorical", "Binary"])
+def test_polars(arrow: ModuleType, gone: str, kind: str) -> None:
+    """Polars stores strings as views, also inside other types."""
+    import polars
+    texts = ["a", "longer than twelve bytes", None]
+    frame = polars.DataFrame({
+        "email": polars.Series([gone, address(), None]).cast(getattr(polars, kind)), "name": texts,
+        "orders": [[{"item": text}] for text in texts],
+        "pair": polars.Series([[text] * 2 for text in texts], dtype=polars.Array(polars.String, 2)),
+        "plan": polars.Series(texts, dtype=polars.Enum(texts[:2]))})
+    names = {"frame": frame}
+    exec(POLARS, names)
+    assert names["audience"].schema == frame.schema
+    assert names["audience"].rows() == [frame.row(1)]
+    marked = polars.DataFrame(arrow.with_decisions(frame, "email", **NEWS))
+    assert marked["quell_reason"].to_list() == ["unsubscribe", None, "invalid"]
+
+
+def test_parquet_files_that_differ(
+        modules: SimpleNamespace, arrow: ModuleType, tmp_path: Path) -> None:
+    """Later files have more columns or wider types, and partition values look like numbers."""
+    source, out, ann = tmp_path / "run=1" / "source", tmp_path / "out.parquet", address()
+
+    def write(folder: str, **row: object) -> None:
+        (source / folder).mkdir(parents=True, exist_ok=True)
+        modules.parquet.write_table(modules.pa.Table.from_pylist([row]), source / folder / "part")
+    write("year=2026/zip=01234", email=ann, year=2026, name=None)
+    write("year=2026/zip=1234", name="Ann", email=ann, year=2026, coupon="A1")
+    write("year=2026/zip=__HIVE_DEFAULT_PARTITION__", email=ann, year=2026)
+    assert arrow.filter_parquet(source, out, "email", **NEWS) == {"allow": 3}
+    assert modules.parquet.read_table(out).to_pydict() == {
+        "email": [ann] * 3, "year": [2026] * 3, "name": [None, "Ann", None],
+        "coupon": [None, "A1", None], "zip": ["01234", "1234", None]}
+    for row, cause in (({"Email": ann}, "zip=9/part has no column `email`"),
+                       ({"email": ann, "coupon": 7}, "conflicting columns.*coupon")):
+        write("year=2026/zip=9", year=2026, **row)
+        with pytest.raises(ValueError, match=cause):
+            arrow.filter_parquet(source, out, "email", **NEWS)
+
+
+def test_a_column_without_addresses_is_an_error(
+        modules: SimpleNamespace, arrow: ModuleType, gone: str, tmp_path: Path) -> None:
+    """One valid address in the last batch is enough, even if it is suppressed."""
+    import duckdb
+
+    from quell_client.duckdb import register
+    names = modules.pa.table({"email": [None, *(f"Reader {n}" for n in range(100))]})
+    modules.parquet.write_table(names, tmp_path / "in")
+    connection = duckdb.connect()
+    register(connection, **NEWS)
+    for call in (
+            lambda: arrow.allowed(names, "email", **NEWS),
+            lambda: arrow.allowed(names.to_batches()[0][:1], "email", **NEWS),
+            lambda: arrow.allowed(connection.sql("SELECT 'Ann' email"), "email", **NEWS).read_all(),
+            lambda: arrow.filter_parquet(tmp_path / "in", tmp_path / "out", "email", **NEWS),
+            lambda: connection.from_arrow(names).filter("quell_allowed(email)").fetchall()):
+        with pytest.raises((ValueError, duckdb.Error), match="no valid email address"):
+            call()
+    assert [file.name for file in tmp_path.iterdir()] == ["in"]
+    late = modules.pa.concat_tables([names, modules.pa.table({"email": [gone]})])
+    assert arrow.allowed(late, "email", **NEWS).num_rows == 0
