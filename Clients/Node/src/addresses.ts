@@ -11,6 +11,8 @@ const NAME_AND_ADDRESS = /^((?:"(?:[^"\\]|\\.)*"|[^"<>])*)<([^<>]*)>$/;
 const TRAILING_COMMENT = /\s\([^()<>@]*\)$/;
 const LONE_SURROGATE = /\p{Cs}/u;
 const QUOTED = /"(?:[^"\\]|\\.)*"/g;
+/** A comment that no library can take for a list of recipients. */
+const COMMENT = /\([^()\\,;:]*\)/g;
 
 /**
  * @internal Removes the display name. Text that may name a second recipient stays as it is, and
@@ -30,7 +32,8 @@ export function bareAddress(recipient: Recipient): string {
   if (name.toLowerCase() === address.toLowerCase()) return address;
   // Before a comma, even a quoted name counts as a recipient in some libraries.
   const unquoted = name.replace(QUOTED, "");
-  return (/[,;]/.test(unquoted) ? name : unquoted).includes("@") ? whole : address;
+  return (/[,;]/.test(unquoted) ? name : unquoted.replace(COMMENT, "")).includes("@") ?
+    whole : address;
 }
 
 /** @internal False for text that is no address and would make a node refuse the whole request. */

@@ -14,6 +14,8 @@ NAMED = re.compile(r'((?:"(?:[^"\\\r\n]|\\.)*"|[^"<>\r\n])*)<([^<>\r\n]*)>')
 TRAILING_COMMENT = re.compile(r"[ \t]\([^()<>@\r\n]*\)$")
 NOT_IN_REF = re.compile(r"[@\x00-\x1f\x7f]")
 QUOTED = re.compile(r'"(?:[^"\\]|\\.)*"')
+# A comment that no library can take for a list of recipients.
+COMMENT = re.compile(r"\([^()\\,;:]*\)")
 
 
 def mailbox(text: str) -> str:
@@ -31,6 +33,8 @@ def mailbox(text: str) -> str:
     name, address = QUOTED.sub("", named[1]).strip(), named[2].strip()
     if "," in name or ";" in name:
         name = named[1]  # Before a comma, even a quoted name is a recipient to some libraries.
+    else:
+        name = COMMENT.sub("", name)
     return address if "@" not in name or name.lower() == address.lower() else text
 
 
