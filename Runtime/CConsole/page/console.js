@@ -492,14 +492,18 @@ async function about(tenant, address, result) {
   // A frequency cap counts messages, and a lookup sends none.
   const isCapped = status.ready &&
     status.functions.some((one) => one.name === "check" && one.source === "deployed");
+  const denied = lists.filter((_, at) => verdicts[at].decision === "deny");
+  // A check denies a whole stream as soon as one of its topics is stopped.
+  const isPartly = (list) => list.topic === "*" && denied.includes(list) &&
+    lists.some((one) => one.stream === list.stream && !denied.includes(one));
   const action = ({ target }) =>
     change(tenant, address, { lists, marks, singles }, result, target);
   result.replaceChildren(
     make("h2", { tabindex: "-1" }, "Mail for ", address),
     mayChange() ? make("p", {}, button("Stop or resubscribe", action)) : "",
     table(["Mail", "Decision", "Reason", "Since"], lists.map((list, at) => [
-      scope(list), decision(verdicts[at], isCapped), reason(verdicts[at].reason),
-      time(verdicts[at].since),
+      scope(list), isPartly(list) ? "Partly stopped" : decision(verdicts[at], isCapped),
+      reason(verdicts[at].reason), time(verdicts[at].since),
     ])),
     make("h2", {}, "Suppression records"),
     marks.length + rules.length === 0 ? make("p", {}, "This address has no suppression records.")
@@ -518,11 +522,7 @@ async function about(tenant, address, result) {
       : make("p", {}, "The history may be incomplete, for example after an erasure."),
   );
   result.querySelector("h2").focus();
-  const denied = lists.filter((_, at) => verdicts[at].decision === "deny");
-  // A whole stream counts as denied as soon as one of its topics is.
-  const isPartly = ({ stream }) =>
-    lists.some((one) => one.stream === stream && !denied.includes(one));
-  return denied.filter((one) => one.topic !== "*" || !isPartly(one));
+  return denied.filter((one) => !isPartly(one));
 }
 
 /** One dialog to stop mail and to remove suppressions; resolves to the choices, or to null. */
@@ -623,8 +623,11 @@ const color = (name) => getComputedStyle(document.body).getPropertyValue("--" + 
 /** The charts on the page, which keep listeners until they are destroyed. */
 const charts = [];
 
-/** Adds up rows of `v1/counts` by one of their members; `complaints` has those by tag. */
-function totals(rows, complaints, member) {
+/**
+ * Adds up rows of `v1/counts` by one of their members. `complaints` has the complaints by tag, and
+ * `atGmail` the messages to Gmail, which reports no complaints.
+ */
+function totals(rows, complaints, atGmail, member) {
   const all = new Map();
   for (const row of rows) {
     const total = all.get(row[member]) ?? emptyTotal();
@@ -636,18 +639,26 @@ function totals(rows, complaints, member) {
     const total = all.get(row[member]);
     if (total && row.tag !== null) total.taggedComplaints += row.suppressed;
   }
+  for (const row of atGmail) {
+    const total = all.get(row[member]);
+    if (total) total.allowedAtGmail += row.allowed;
+  }
   return all;
 }
 
 const totalColumns = ["allowed", "unsubscribe", "complaint", "hard_bounce", "soft_bounce"];
-const emptyTotal = () =>
-  ({ ...Object.fromEntries(totalColumns.map((name) => [name, 0])), taggedComplaints: 0 });
-/** Complaints per hundred allowed messages, both with a tag; null if none was allowed. */
-const rate = (total) => total.allowed > 0 ? 100 * total.taggedComplaints / total.allowed : null;
+const emptyTotal = () => Object.fromEntries(
+  [...totalColumns, "taggedComplaints", "allowedAtGmail"].map((one) => [one, 0]));
+
+/** Complaints per hundred messages outside Gmail, both with a tag; null without such messages. */
+function rate(total) {
+  const messages = total.allowed - total.allowedAtGmail;
+  return messages > 0 ? 100 * total.taggedComplaints / messages : null;
+}
 
 function rateWords(total) {
   const percent = rate(total);
-  if (percent === null) return null;
+  if (percent === null) return total.allowedAtGmail > 0 ? "Not reported by Gmail" : null;
   const line = complaintLines.filter((one) => percent >= one).pop();
   const untagged = total.complaint - total.taggedComplaints;
   const text = `${percent.toFixed(2)} %` + (line ? `, at or above ${line} %` : "") +
@@ -717,7 +728,7 @@ function dailyCharts(days, daily) {
     chart("Bounces", "bar", "per day", days,
       [["Hard", of("hard_bounce"), "bad"], ["Soft", of("soft_bounce"), "line"]]),
     chart("Complaints", "bar", "per day", days, [["Complaints", of("complaint"), "bad"]]),
-    chart("Complaint rate of tagged mail", "line", "% of allowed messages", days,
+    chart("Complaint rate of tagged mail", "line", "% of messages outside Gmail", days,
       [["Rate in %", rates, "link", { borderWidth: 2, pointRadius: 2 }], ...limits]));
 }
 
@@ -729,7 +740,9 @@ async function showCounts({ tenant, days: length, tag, provider }, result) {
     (await get("v1/counts", { tenant, from: days[0], to: date(0), ...filters, ...query })).counts;
   const [daily, byProvider, byTag] = await Promise.all(["day", "provider", "tag"].map(
     async (member) => totals(await counts({ by: `${member},reason` }),
-      await counts({ by: `${member},tag`, reason: "complaint" }), member)));
+      await counts({ by: `${member},tag`, reason: "complaint" }),
+      provider && provider !== "gmail" ? [] : await counts({ by: member, provider: "gmail" }),
+      member)));
   const largest = (all) => [...all].sort(([, a], [, b]) =>
     b.allowed - a.allowed || b.unsubscribe - a.unsubscribe);
   result.replaceChildren(
@@ -737,7 +750,7 @@ async function showCounts({ tenant, days: length, tag, provider }, result) {
     make("p", {}, "The rate covers tagged mail only: it divides the complaints with a tag by " +
       "the addresses that checks with a tag allowed. The tables count the omitted complaints. " +
       "Providers divide by the mail that reached the inbox, so their figure can be higher. " +
-      "Gmail reports no single complaints; see its Postmaster Tools."),
+      "Mail to Gmail is left out, because Gmail reports no complaints; see its Postmaster Tools."),
     make("h2", {}, "By mailbox provider"),
     totalsTable("Provider", largest(byProvider).map(([name, one]) => [providers[name], one])),
     make("h2", {}, byTag.size > 50 ? `The 50 largest of ${byTag.size} campaigns` : "By campaign"),

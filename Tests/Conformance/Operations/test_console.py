@@ -232,6 +232,7 @@ def test_lift_a_person_with_evidence(browser, three):
     go(browser, "Recipient")
     browser.write("Address", reader + ENTER)
     browser.reads("Stopped", "Unsubscribed", "news (marketing)")
+    assert "All marketing mail Partly stopped" in " ".join(browser.text().split())
     browser.press("Stop or resubscribe")
     browser.press("Cancel")
     assert api.decision(reader) == "deny"
@@ -393,7 +394,7 @@ def test_deliverability(browser, fresh, tmp_path):
             where = place if reason == "unsubscribe" else {"stream": "*", "tag": tag}
             api.ok("POST", "/v1/suppressions", {"address": person, "reason": reason, **where})
     for number in range(3):
-        api.suppress(f"untagged{number}@gmail.com", reason="complaint")
+        api.suppress(f"untagged{number}@yahoo.com", reason="complaint")
     eventually(lambda: [(row["suppressed"], row["allowed"]) for row in api.ok(
         "GET", "/v1/counts?by=tag")["counts"]] == [(3, 0)] + [(7, 1_000)] * 2, "the counts")
     report = tmp_path / "report.html"
@@ -409,10 +410,26 @@ def test_deliverability(browser, fresh, tmp_path):
         enter(browser, one.node, key)
         browser.complaints()
         go(browser, "Deliverability")
-        browser.reads("By mailbox provider", "Gmail", "<b>sale</b>",
+        browser.reads("By mailbox provider", "Not reported by Gmail", "<b>sale</b>",
                       "0.10 %, at or above 0.1 %; omits 3 without a tag")
         browser.keep_picture(f"deliverability-{scheme}-{width}")
         assert browser.findings() == [] and browser.complaints() == [] and not browser.overflows()
+
+
+@pytest.mark.integration
+def test_gmail_does_not_dilute_the_complaint_rate(browser, fresh):
+    one = fresh()
+    api = Api(one.node)
+    people = [f"_p{n}@{'example.org' if n < 250 else 'gmail.com'}" for n in range(2_000)]
+    api.ok("POST", "/v1/check", {"addresses": people, "stream": "marketing", "tag": "sale"})
+    api.ok("POST", "/v1/suppressions",
+           {"address": people[0], "reason": "complaint", "stream": "*", "tag": "sale"})
+    eventually(lambda: [(row["suppressed"], row["allowed"]) for row in api.ok(
+        "GET", "/v1/counts?by=tag")["counts"]] == [(1, 2_000)], "the counts")
+    enter(browser, one.node, one.add_key("view"))
+    go(browser, "Deliverability")
+    browser.reads("By campaign", "sale")
+    assert "0.40 %, at or above 0.3 %" in browser.text().partition("By campaign")[2]
 
 
 @pytest.mark.integration
