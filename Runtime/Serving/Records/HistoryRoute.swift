@@ -139,6 +139,9 @@ struct HistoryRoute {
                 past.filter { $0.key == person.erasure }.map(\.liftedMillis).max() ?? 0
             fromMillis = erasure.suppressions.isEmpty && end > 1 ? max(from, end) : nil
         }
+        // A record whose history is full has lost any later suppressions.
+        let counts: [Int] = Dictionary(grouping: past, by: \.key).values.map(\.count)
+        if counts.contains(where: { $0 >= PastSuppression.perRecordCount }) { fromMillis = nil }
         var all: [Happening] = []
         for (key, mark) in marks {
             for one in mark.suppressions {

@@ -113,6 +113,15 @@ public struct PersonHistory: Sendable {
         return millis < end
     }
 
+    /// One line of each record with so many suppressions that the nodes may not have kept them all.
+    var fullRecords: [HistoryLine] {
+        let records: [[String?]: [HistoryLine]] = Dictionary(
+            grouping: lines.filter { !$0.isConsent },
+            by: { [$0.stream, $0.topic, $0.reason, $0.domain] }
+        )
+        return records.values.filter { $0.count >= Sealing.pastCount }.compactMap(\.first)
+    }
+
     /// Nothing yet.
     public init() {}
 

@@ -212,6 +212,7 @@ public struct SentAudit {
     /// Judges messages by what happened to their person; `isWhole` where every node has told it.
     public mutating func judge(_ nths: [Int], by history: PersonHistory, isWhole: Bool) {
         let expired = history.expiredBefore.flatMap { Timestamp.parse($0) } ?? 0
+        let fullRecords: [HistoryLine] = history.fullRecords
         for nth in nths {
             let message = messages[nth]
             let (earliest, latest) = (message.millis.lowerBound, message.millis.upperBound)
@@ -219,6 +220,9 @@ public struct SentAudit {
             if !isWhole { doubts[nth] = "not every node was reached" }
             if earliest < expired { doubts[nth] = "what stood then may have expired" }
             if history.isErased(atMillis: earliest) { doubts[nth] = "its person was erased" }
+            if fullRecords.contains(where: { concerns($0.stream, $0.topic, $0.reason, message) }) {
+                doubts[nth] = "the recipient's history is full, and may lack an opt-out"
+            }
             for line in history.lines where !line.isConsent {
                 let start = line.millis + rules.graceMillis
                 let topic: String = message.topic ?? rules.topic ?? "*"
@@ -270,7 +274,7 @@ public struct SentAudit {
     }
 
     /// Whether a mark stops mail like this message, as a check would answer: a message without a
-    /// topic is any mail of its stream.
+    /// topic is any mail of its stream, and one of the stream `*` is any mail at all.
     private func concerns(
         _ stream: String?,
         _ topic: String?,
@@ -281,7 +285,9 @@ public struct SentAudit {
         let isTransactional = rules.transactional.contains(sent)
         // What this version does not know stops everything.
         let stops = Reason(named: reason)?.blocks(isTransactional ? .transactional : .marketing)
-        guard stops ?? true, stream == nil || stream == "*" || stream == sent else { return false }
+        guard stops ?? true else { return false }
+        if sent == "*" { return true }
+        guard stream == nil || stream == "*" || stream == sent else { return false }
         guard let list = message.topic ?? rules.topic, list != "*" else { return true }
         return topic == nil || topic == "*" || topic == list
     }
