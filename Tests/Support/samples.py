@@ -12,7 +12,11 @@ from cluster import BINARY, ROOT, Cluster, eventually, free_block, quell
 
 SAMPLES = ROOT / "Tests" / "Released"
 CASES = [pytest.param(SAMPLES / f"{name}.tar.gz", id=name)
-         for name in ("0.1.0-format1", "0.1.0-format2", "0.2.0-format3")]
+         for name in ("0.1.0-format1", "0.1.0-format2", "0.2.0-format3", "0.3.0-format4")]
+# A sample with JavaScript makes each node compile the engine, for which a node allows 60 seconds.
+START_SECONDS = 120
+# The code that a sample's nodes compiled at their first start, by commit and path.
+COMPILED = {}
 
 
 def described(directory, told):
@@ -48,11 +52,28 @@ def running(directory, told):
     """The three nodes of a sample."""
     cluster = Cluster(directory, base=described(directory, told), nodes=3)
     cluster.read()
+    compiled = COMPILED.setdefault(told["commit"], {})
+    for path, code in compiled.items():
+        (directory / path).write_bytes(code)
     try:
         start(cluster)
+        compiled.update({file.relative_to(directory): file.read_bytes()
+                         for file in directory.glob("n?/functions/*.code")})
         yield cluster
     finally:
         cluster.stop()
+
+
+@contextmanager
+def upgraded(name, directory):
+    """A sample as after an upgrade in place: its ready nodes, its other files, its answers."""
+    told = unpack(SAMPLES / f"{name}.tar.gz", directory)
+    for node_name in ("n1", "n2", "n3"):
+        forget_birth(directory / node_name)
+    with running(directory, told) as cluster:
+        for node in cluster.nodes:
+            node.wait_ready()
+        yield cluster, directory / "extra", told
 
 
 def start(cluster):
@@ -61,7 +82,8 @@ def start(cluster):
         node.run(wait=False)
         cluster.node_pids.add(node.pid)
     for node in cluster.nodes:
-        eventually(lambda node=node: serves(node), f"{node.name} answers:\n{node.log_end()}")
+        eventually(lambda node=node: serves(node), f"{node.name} answers:\n{node.log_end()}",
+                   seconds=START_SECONDS, every=0.1)
 
 
 def forget_birth(directory):
@@ -79,10 +101,11 @@ def serves(node):
         return False
 
 
-def exported(api, marks):
+def exported(api, told):
     """The export, without fields that its rows have got since."""
-    known = {key for mark in marks for key in json.loads(mark)}
-    rows = [json.loads(row) for row in api.send("GET", "/v1/export").text.splitlines()]
+    known = {key for mark in told["marks"] for key in json.loads(mark)}
+    export = api.send("GET", told.get("export", "/v1/export"))
+    rows = [json.loads(row) for row in export.text.splitlines()]
     return sorted(
         json.dumps({key: row[key] for key in row if key in known}, separators=(",", ":"))
         for row in rows)

@@ -10,6 +10,14 @@ from api import Api, call, one_click, visit
 from cluster import address, eventually
 from samples import CASES, accept, exported, forget_birth, running, start, unpack
 
+# The time and method of each sample's consents, by commit. Release 0.1.0 stored no time.
+CONSENTS = {
+    "7c32178": [(None, "double-opt-in")],
+    "e8ccb23": [("2026-12-26T18:43:28.439Z", "double-opt-in")],
+    "219feb6": [("2026-12-28T09:30:42.885Z", "double-opt-in"),
+                ("2026-12-28T09:31:16.278Z", "settings page")],
+}
+
 
 @pytest.fixture(params=CASES)
 def sample(request, tmp_path):
@@ -56,9 +64,9 @@ def answers(node, told):
         for (person, then), now in zip(people.items(), found):
             allowed = ("allow", "unknown") if then == "allow" else (then,)
             assert now["decision"] in allowed, (person, asked["stream"], asked["topic"], now)
-    assert exported(api, told["marks"]) == sorted(told["marks"])
-    at = None if told["commit"] == "7c32178" else "2026-12-26T18:43:28.439Z"  # 0.1.0 kept no time
-    assert consents(api, told) == [{"at": at, "evidence": {"method": "double-opt-in"}}]
+    assert exported(api, told) == sorted(told["marks"])
+    assert sorted(consents(api, told), key=lambda consent: consent["at"]) == [
+        {"at": at, "evidence": {"method": method}} for at, method in CONSENTS[told["commit"]]]
     assert visit(node, "GET", told["link"].removeprefix("/u/")).status == 200
     function = told["function"]
     eventually(
@@ -98,8 +106,8 @@ def test_finalize_moves_its_log_and_loses_nothing(sample):
         start(cluster)
         for node in cluster.nodes:
             eventually(lambda node=node: denies(node, readers), f"{node.name} denies all")
-            eventually(lambda node=node: len(exported(Api(node), told["marks"]))
+            eventually(lambda node=node: len(exported(Api(node), told))
                        >= len(told["marks"]) + len(readers), f"{node.name} exports all")
-            rows = exported(Api(node), told["marks"])
+            rows = exported(Api(node), told)
             assert set(told["marks"]) <= set(rows)
             assert len(rows) == len(told["marks"]) + len(readers)

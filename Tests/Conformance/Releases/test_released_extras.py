@@ -1,4 +1,4 @@
-"""What release 0.2.0 wrote besides data directories still works (Tests/Released/README.md)."""
+"""What releases wrote besides data directories still works (Tests/Released/README.md)."""
 
 import json
 import shutil
@@ -11,22 +11,15 @@ from cluster import Cluster, call, eventually, quell
 from dark import alive
 from feeds import changes
 from fn import deploy, fn
-from samples import SAMPLES, accept, described, exported, forget_birth, running, unpack
+from samples import SAMPLES, accept, described, exported, unpack, upgraded
 
-SAMPLE = SAMPLES / "0.2.0-format3.tar.gz"
+NAMES = ["0.2.0-format3", "0.3.0-format4"]
 
 
-@pytest.fixture(scope="module")
-def sample(tmp_path_factory):
-    """The running nodes of the sample, as after an upgrade in place; its files; its answers."""
-    directory = tmp_path_factory.mktemp("released")
-    told = unpack(SAMPLE, directory)
-    for name in ("n1", "n2", "n3"):
-        forget_birth(directory / name)
-    with running(directory, told) as cluster:
-        for node in cluster.nodes:
-            node.wait_ready()
-        yield cluster, directory / "extra", told
+@pytest.fixture(scope="module", params=NAMES)
+def sample(request, tmp_path_factory):
+    with upgraded(request.param, tmp_path_factory.mktemp("released")) as made:
+        yield made
 
 
 def test_the_receipt_verifies_with_the_same_public_key(sample):
@@ -73,8 +66,9 @@ def test_the_function_deploys_to_a_new_cluster(sample, fresh, form):
                "the function answers")
 
 
-def test_the_backup_and_its_increment_restore(tmp_path):
-    told = unpack(SAMPLE, tmp_path)
+@pytest.mark.parametrize("name", NAMES)
+def test_the_backup_and_its_increment_restore(tmp_path, name):
+    told = unpack(SAMPLES / f"{name}.tar.gz", tmp_path)
     backups = tmp_path / "extra" / "backups"
     checked = quell("backup", "--check", backups)
     assert checked.returncode == 0 and checked.stdout.count("\n") == 2, checked
@@ -95,7 +89,7 @@ def test_the_backup_and_its_increment_restore(tmp_path):
             found = api.check_many(list(expected), asked["stream"], asked["topic"])
             assert [result["decision"] for result in found] == list(expected.values())
         late = api.ok("POST", "/v1/people", {"addresses": told["not_in_backups"]})["people"]
-        assert exported(api, told["marks"]) == sorted(
+        assert exported(api, told) == sorted(
             row for row in told["marks"] if json.loads(row)["recipient"] not in late)
     finally:
         cluster.stop()

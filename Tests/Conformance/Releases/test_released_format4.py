@@ -1,0 +1,89 @@
+"""The data that is new in release 0.3.0 keeps its meaning (Tests/Released/README.md)."""
+
+import time
+
+import pytest
+
+from api import Api, one_click
+from cluster import call, eventually, quell
+from fn import fn
+from samples import upgraded
+
+
+@pytest.fixture(scope="module")
+def sample(tmp_path_factory):
+    with upgraded("0.3.0-format4", tmp_path_factory.mktemp("released")) as made:
+        yield made
+
+
+def known_part(found, expected):
+    """A response without the fields that later releases have added."""
+    if isinstance(found, dict) and isinstance(expected, dict):
+        return {key: known_part(found[key], expected[key]) for key in expected if key in found}
+    if isinstance(found, list) and isinstance(expected, list) and len(found) == len(expected):
+        return [known_part(*pair) for pair in zip(found, expected, strict=True)]
+    return found
+
+
+def decides(node, checks):
+    """Whether a node gives these decisions."""
+    return all(
+        Api(node).decision(person, asked["stream"], asked["topic"]) == decision
+        for asked in checks for person, decision in asked["decisions"].items())
+
+
+def assert_reads(cluster, told):
+    for read in told["reads"]:
+        if read.get("until", "9999") < time.strftime("%Y-%m-%d", time.gmtime()):
+            continue
+        for node in cluster.nodes:
+            answer = Api(node).send("GET", read["path"])
+            assert answer.status == read["status"], (read["what"], answer)
+            assert known_part(answer.json(), read["json"]) == read["json"], read["what"]
+
+
+def test_reads_survive_finalize_and_old_tags_and_import_ids_work(sample):
+    """One test, because the click and the undo change what the reads return."""
+    cluster, _, told = sample
+    assert_reads(cluster, told)
+    cluster.finalize()
+    assert_reads(cluster, told)
+    api, link = Api(cluster.node), told["tagged_link"]
+
+    def clicks():
+        rows = api.ok("GET", f"/v1/counts?by=tag&tag={link['tag']}")["counts"]
+        return sum(row["suppressed"] for row in rows)
+
+    before = clicks()
+    assert one_click(cluster.node, link["path"].removeprefix("/u/")).status == 200
+    assert api.decision(link["address"]) == "deny"
+    eventually(lambda: clicks() == before + 1, "the click is counted")
+    for step in told["undo"]:
+        api.ok("POST", f"/v1/import?undo={step['id']}")
+        eventually(lambda step=step: decides(cluster.node, step["checks"]), "the undo")
+
+
+def test_old_links_show_titles_and_outlive_their_topic(sample):
+    cluster, _, told = sample
+    for language, title in told["titles"].items():
+        page = call(cluster.node.http, "GET", told["link"], None, {"Accept-Language": language})
+        assert title in page.text
+    assert call(cluster.node.http, "GET", told["deleted_topic_link"]).status == 200
+
+
+def test_the_settings_file_needs_no_change(sample):
+    cluster, extra, told = sample
+    done = quell("settings", "apply", extra / told["settings"], "--prune", "--dry-run",
+                 "--cluster", cluster.file)
+    assert (done.returncode, done.stdout) == (0, "no changes\n"), done
+
+
+def test_typescript_functions_run_build_and_deploy(sample, fresh):
+    cluster, extra, told = sample
+    wanted, new = told["typescript"], fresh()
+    for name in wanted["folders"]:
+        assert "passed" in fn(None, "test", str(extra / name))
+        fn(new, "deploy", str(extra / f"{name}.qfn"))
+    for node in (*cluster.nodes, new.node):
+        eventually(lambda node=node: call(node.http, "GET", wanted["path"]).text == wanted["body"]
+                   and decides(node, wanted["checks"]), "both functions run")
