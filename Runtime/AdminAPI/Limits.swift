@@ -43,8 +43,4 @@ package enum Limits {
     static let receiptKeysCount = 256
     /// Milliseconds before an API key's expiry from which `quell doctor` warns: two weeks.
     static let expiryWarningMillis: UInt64 = 14 * 86_400_000
-    /// The first format with key limits, tenants' domains, receipt keys and recovery claims.
-    static let sharedServiceFormat: UInt16 = 4
-    /// The first format whose nodes keep signers apart, and show each other keys.
-    package static let keysFormat: UInt16 = 3
 }

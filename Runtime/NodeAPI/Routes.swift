@@ -345,11 +345,10 @@ package struct Refused: Error {
     }
 
     /// 409 for a feature that nodes of the previous release would ignore.
-    package static func needsFinalize(_ feature: String) -> Refused {
+    package static func needsFinalize(_ feature: Feature) -> Refused {
         Refused(
             .conflict,
-            "\(feature) can be used only after `quell upgrade finalize`, because nodes of the "
-                + "previous release may still be running."
+            "To use \(feature.title), upgrade all nodes and run `quell upgrade finalize`."
         )
     }
 

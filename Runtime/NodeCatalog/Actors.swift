@@ -30,15 +30,9 @@ extension Dot {
 }
 
 extension Catalog {
-    /// Whether every node reads import IDs, the authors of consents, and `since` in a suppression.
-    package var keepsProvenance: Bool { UInt64(format ?? 0) >= Format.provenance }
-
-    /// Whether every node reads labels, and keeps counts.
-    package var keepsCounts: Bool { UInt64(format ?? 0) >= Format.counts }
-
     /// Evidence as it is stored: with the key that recorded it, if the format allows that.
     package func attributed(_ evidence: [UInt8], to key: KnownKey, isBulk: Bool) -> [UInt8] {
-        guard keepsProvenance else { return evidence }
+        guard has(.provenance) else { return evidence }
         return ConsentAuthor(actor: key.principal, isBulk: isBulk).prepended(to: evidence)
     }
 

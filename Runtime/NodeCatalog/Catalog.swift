@@ -10,6 +10,7 @@
 package import Address
 package import Cluster
 package import FunctionHost
+package import NodeAPI
 package import Storage
 package import Suppression
 package import Token
@@ -475,8 +476,13 @@ package final class Catalog: Sendable {
         return all
     }
 
-    /// Whether every node obeys exceptions and domain rules, and reads labels.
-    package var hasSubscriptions: Bool { format ?? 0 >= DomainRules.firstFormat }
+    /// Whether the cluster is finalized at a format that has this feature.
+    package func has(_ feature: Feature) -> Bool { feature.isAvailable(in: format) }
+
+    /// Refuses a feature while nodes of a release without it may be running.
+    package func require(_ feature: Feature) throws(Refused) {
+        guard has(feature) else { throw .needsFinalize(feature) }
+    }
 
     /// Whether a sender could use this node at all: tenant, API key and token key are there.
     package var isUsable: Bool { tenantsCount(.usable) > 0 && keyTable.unrevokedCount > 0 }

@@ -1,6 +1,6 @@
 // The numbers that tell two builds apart (DESIGN 15).
 //
-//     format N     on disk and between nodes, one number: N to N - 2 are spoken, N - 3 is read too
+//     format N     on disk and between nodes, one number: 2 to N are spoken, 1 to N are read
 //     finalize     the register `format` says N; only then is N written to disks
 //
 // Until then a node writes what it found, so the version before can be started again, and each link
@@ -12,10 +12,10 @@ internal import Storage
 /// What this build is and what it understands.
 public enum Version {
     /// SemVer of the project.
-    public static let number = "0.3.0"
-    /// Format of both environments on disk; N - 3 to N are read.
+    public static let number = "0.4.0"
+    /// Format of both environments on disk; 1 to N are read.
     public static let disk = Int(Format.newest)
-    /// Frames between nodes; N - 2 to N are spoken.
+    /// Frames between nodes; 2 to N are spoken.
     public static let wire = Int(Message.newest)
     /// Functions' ABI.
     public static let abi = 1
@@ -49,8 +49,8 @@ public struct Release: Equatable, Sendable {
     ///
     /// - Parameter finalized: what the cluster's register `format` says; nil before the first.
     package func speaks(in finalized: UInt16?) -> ClosedRange<UInt16> {
-        // Up to 0.2.0 a release spoke one older version; a process that plays one does the same.
-        let older: UInt16 = format > 3 ? 2 : 1
-        return min(max(finalized ?? 1, 1, format - older), format)...format
+        // Release 0.1.0 also spoke version 1; a process that plays it does the same.
+        let oldest: UInt16 = min(UInt16(Format.firstReleased), format - 1)
+        return min(max(finalized ?? 1, 1, oldest), format)...format
     }
 }

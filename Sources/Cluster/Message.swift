@@ -109,19 +109,16 @@ public enum Message: Equatable, Sendable {
 }
 
 extension Message {
-    /// The version, and the format, from which repair judges rows against a cut.
-    public static let cutsVersion: UInt16 = 4
-
     /// The first version of the protocol that has it; to a peer that speaks an older one it is not
     /// said, which would end the link.
     public var firstVersion: UInt16 {
         switch self {
         case .rollout, .relay: 2
         case .clock: 3
-        case .history: HistoryMessage.firstVersion
-        case .departure: DepartureMessage.firstVersion
+        case .history: Feature.historyRepair.firstFormat
+        case .departure: Feature.departures.firstFormat
         case .repair(_, let message): message.firstVersion
-        case .counts: CountMessage.firstVersion
+        case .counts: Feature.counts.firstFormat
         default: 1
         }
     }

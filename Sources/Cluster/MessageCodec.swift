@@ -12,7 +12,7 @@ extension Message {
     static let version: UInt8 = 1
     /// The newest version of the protocol. Who speaks to a peer of an older one says less
     /// (`firstVersion`).
-    public static let newest: UInt16 = 4
+    public static let newest: UInt16 = 5
 
     /// Appends the whole message.
     ///
@@ -81,15 +81,15 @@ extension Message {
         case RepairMessage.kinds, RepairMessage.mendingKinds:
             let conversation = try cursor.u32(bytes)
             self = .repair(conversation, try RepairMessage(kind: kind, bytes, at: &cursor))
-        case HistoryMessage.kinds where version >= HistoryMessage.firstVersion:
+        case HistoryMessage.kinds where Feature.historyRepair.isAvailable(in: version):
             let number = try cursor.u32(bytes)
             self = .history(number, try HistoryMessage(kind: kind, bytes, at: &cursor))
-        case DepartureMessage.kinds where version >= DepartureMessage.firstVersion:
+        case DepartureMessage.kinds where Feature.departures.isAvailable(in: version):
             self = .departure(try DepartureMessage(kind: kind, bytes, at: &cursor))
         case RolloutMessage.kinds:
             self = .rollout(try RolloutMessage(kind: kind, bytes, at: &cursor))
         case RelayMessage.kinds: self = .relay(try RelayMessage(kind: kind, bytes, at: &cursor))
-        case CountMessage.kinds where version >= CountMessage.firstVersion:
+        case CountMessage.kinds where Feature.counts.isAvailable(in: version):
             self = .counts(try CountMessage(kind: kind, bytes, at: &cursor))
         case 1: self = .changes(try cursor.changes(bytes))
         case 2:

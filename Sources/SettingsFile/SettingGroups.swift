@@ -27,8 +27,8 @@ struct SettingGroup: Sendable {
     var member: String?
     /// A POST replaces all settings of the group; otherwise it changes those that it names.
     var replacesAll: Bool = false
-    /// Nodes refuse the settings until the upgrade to 0.3.0 is finalized.
-    var needsFormat4: Bool = false
+    /// Nodes refuse the settings until the cluster has this feature.
+    var feature: Feature?
     /// Validates a setting, and returns it as the route takes it; for null, its default.
     ///
     /// It must accept the result of `write`, and a file's value, in which every scalar is text.
@@ -47,7 +47,7 @@ struct SettingGroup: Sendable {
             level: .tenant,
             keys: .direct(["public_url", "mail_domain"]),
             route: "/v1/domains",
-            needsFormat4: true,
+            feature: .tenantDomains,
             read: readDomain
         ),
         SettingGroup(
@@ -74,7 +74,7 @@ struct SettingGroup: Sendable {
             level: .tenant,
             keys: .direct(["domain_rules"]),
             route: "/v1/domain-rules",
-            needsFormat4: true,
+            feature: .domainRules,
             read: readFlag,
             check: checkDomainRules,
             warning: { _, _ in "permanent; exports will need --match all" },
@@ -85,7 +85,7 @@ struct SettingGroup: Sendable {
             keys: .section("soft_bounces"),
             route: "/v1/soft-bounces",
             replacesAll: true,
-            needsFormat4: true,
+            feature: .softBounces,
             read: readSoftBounces,
             check: checkSoftBounces
         ),
@@ -100,7 +100,7 @@ struct SettingGroup: Sendable {
             route: "/v1/labels",
             member: "labels",
             replacesAll: true,
-            needsFormat4: true,
+            feature: .labels,
             read: readLabel,
             check: checkLabelsSize
         )

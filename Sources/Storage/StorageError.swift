@@ -17,8 +17,6 @@ public enum StorageError: Error, Equatable, Sendable {
     case unsupported(String)
     /// A newer version wrote it.
     case newerFormat(found: UInt32, supported: UInt32)
-    /// A version wrote it that is two or more behind.
-    case olderFormat(found: UInt32, supported: UInt32)
     /// Nothing can be written there.
     case readOnly(path: String)
     /// No room on the disk or in the map; what was committed before stays, and reading goes on.
@@ -51,10 +49,6 @@ extension StorageError: CustomStringConvertible {
         case .newerFormat(let found, let supported):
             return "the data has disk format \(found), this version reads up to \(supported): "
                 + "start the version that wrote it, or a newer one"
-        case .olderFormat(let found, let supported):
-            return "the data has disk format \(found), this version reads "
-                + "\(supported - UInt32(Format.olderCount)) to \(supported): start the version "
-                + "before this one and run `quell upgrade finalize`"
         case .readOnly(let path):
             return "\(path) is read-only: make it writable for this user, "
                 + "or use another directory"

@@ -26,6 +26,8 @@ public struct StoreOptions: Sendable {
     public var wallMillis: @Sendable () -> UInt64 = { wallClockMillis() }
     /// The newest format that this version reads and, once it is told to, writes.
     public var format = Format.newest
+    /// The format of a new directory, whose node may join a cluster that still runs release 0.1.0.
+    var firstFormat: UInt64 = Format.firstReleased
     /// Lines of the smallest recipient filter.
     public var filterLines = Limits.filterLinesCount
     /// For tests: how long changes gather before a checkpoint.

@@ -53,16 +53,16 @@ import Testing
         try transaction.commit()
     }
 
-    @Test("a directory begins two formats before the newest, and stays there until it is raised")
+    @Test("a directory begins in the format of 0.1.0, and stays there until it is raised")
     func first() throws {
         let scratch = try Scratch()
         for _ in 0..<3 {
             let opened = try open(scratch)
-            #expect(opened.format == Format.newest - 2)
+            #expect(opened.format == Format.firstReleased)
             _ = opened.store.close(deadlineMillis: 0)
         }
         let before = try open(scratch, as: Format.newest - 1)
-        #expect(before.format == Format.newest - 2)
+        #expect(before.format == Format.firstReleased)
         _ = before.store.close(deadlineMillis: 0)
     }
 
@@ -122,7 +122,7 @@ import Testing
             // A life that ended between the two files: raised once more by the next.
             let recorder = Recorder()
             let again = try open(scratch, recorder)
-            #expect(again.format == Format.newest - 2)
+            #expect(again.format == Format.firstReleased)
             again.store.raise(to: Format.newest)
             try #require(recorder.wait { $0 == .raised(file: .state, Format.newest) })
             try #require(recorder.wait { $0 == .raised(file: .log, Format.newest) })
@@ -130,33 +130,28 @@ import Testing
         }
     }
 
-    @Test("two behind is read, as a release leaves it that nobody finalized")
+    @Test("an old format is read, as a release leaves it that nobody finalized")
     func twoBehind() throws {
         let scratch = try Scratch()
         let first = try open(scratch, as: Format.newest - 1)
-        #expect(first.format == Format.newest - 2)
+        #expect(first.format == Format.firstReleased)
         _ = first.store.close(deadlineMillis: 0)
         let recorder = Recorder()
         let opened = try open(scratch, recorder)
-        #expect(opened.format == Format.newest - 2)
+        #expect(opened.format == Format.firstReleased)
         opened.store.raise(to: Format.newest)
         try #require(recorder.wait { $0 == .raised(file: .log, Format.newest) })
         _ = opened.store.close(deadlineMillis: 0)
     }
 
-    @Test("what is four behind is refused, and nothing is written")
-    func tooOld() throws {
+    @Test("format 1 is read by this release and by later ones, and is kept")
+    func oldest() throws {
         let scratch = try Scratch()
-        let opened = try open(scratch)
-        _ = opened.store.close(deadlineMillis: 0)
-        let refusal = StorageError.olderFormat(
-            found: UInt32(Format.newest - 2),
-            supported: UInt32(Format.newest + 2)
-        )
-        #expect(throws: refusal) { try open(scratch, as: Format.newest + 2) }
-        #expect(refusal.description.contains("\(Format.newest - 2)"))
-        #expect(refusal.description.contains("\(Format.newest - 1) to \(Format.newest + 2)"))
-        #expect(try open(scratch).format == Format.newest - 2)
+        for release in [1, Format.newest, Format.newest + 4] {
+            let opened = try open(scratch, as: release)
+            #expect(opened.format == 1)
+            _ = opened.store.close(deadlineMillis: 0)
+        }
     }
 
     @Test("a directory that began empty joins until it is said to be whole")

@@ -10,7 +10,7 @@ import Testing
 /// A new directory is written in segments, small ones, and checkpointed only when asked.
 private var segmented: StoreOptions {
     var options = lazyOptions
-    options.format = Format.segments + 2
+    options.firstFormat = Format.segments
     options.segmentBytes = 1 << 18
     return options
 }

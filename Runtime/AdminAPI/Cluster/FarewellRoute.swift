@@ -57,7 +57,7 @@ extension AdminService {
             return .answered
         }
         try refuseVoter(target, name)
-        guard catalog.format ?? 0 >= DepartureMessage.firstVersion else {
+        guard catalog.has(.departures) else {
             throw Refused(
                 .unavailable,
                 "Until `quell upgrade finalize`, send this command to \(name) itself: add its "

@@ -1,6 +1,6 @@
 // `quell upgrade`: which release each member runs, and from when on the newest format is written.
 //
-//     GET  /v1/upgrade    {"format","runs","finalized","members":[{"name","runs"}]}
+//     GET  /v1/upgrade    {"format","runs","finalized","members":[{"name","runs"}],"waiting"}
 //     POST /v1/upgrade    {"action":"finalize"} -> 200 {"format"}; 409 says who does not run it yet
 //
 // A member's release is the highest protocol version in its hello; one that is not linked cannot be
@@ -62,6 +62,16 @@ extension AdminService {
             json.field("name", name)
             json.key("runs")
             if let format { json.integer(Int(format)) } else { json.null() }
+            json.endObject()
+        }
+        json.endArray()
+        json.key("waiting")
+        json.beginArray()
+        for feature in Feature.allCases where !catalog.has(feature) {
+            json.beginObject()
+            json.field("name", feature.rawValue)
+            json.field("title", feature.title)
+            json.field("format", Int(feature.firstFormat))
             json.endObject()
         }
         json.endArray()

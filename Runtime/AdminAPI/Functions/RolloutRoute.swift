@@ -45,20 +45,8 @@ extension AdminService {
         }
         let name = artifact.manifest.spec.name
         try asker.mayChange(name)
-        if artifact.manifest.javaScriptLevel > 0, catalog.format ?? 0 < 4 {
-            throw Refused(
-                .conflict,
-                "Nodes of an older release cannot run JavaScript; "
-                    + "run `quell upgrade finalize` first."
-            )
-        }
-        if artifact.manifest.needsFormat4, catalog.format ?? 0 < 4 {
-            throw Refused(
-                .conflict,
-                "Nodes of an older release do not support this function's `kind`, `limits`, "
-                    + "`callers`, `sees` or `forms`; run `quell upgrade finalize` first."
-            )
-        }
+        if artifact.manifest.javaScriptLevel > 0 { try catalog.require(.javaScript) }
+        if artifact.manifest.needsFormat4 { try catalog.require(.functionOptions) }
         guard let digest = ArtifactDigest(artifact.digest) else {
             throw Refused(.badRequest, "The artifact has no digest.")
         }

@@ -197,7 +197,7 @@ extension AdminService {
         _ word: RosterSignature,
         _ change: (Roster) -> Roster
     ) throws(Refused) -> Register {
-        try requireKeysFormat()
+        try catalog.require(.keyRotation)
         guard let next = signatories.nextRoster.map(change), let root = signatories.roots.last
         else { throw .noRecoveryKey }
         guard next.admins.count <= Cluster.Limits.rosterKeysCount else {

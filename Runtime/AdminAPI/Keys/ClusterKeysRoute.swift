@@ -40,7 +40,7 @@ extension AdminService {
         _ exchange: Exchange
     ) throws -> Disposition {
         let id = try keyID(try call.json().required("id"))
-        try requireKeysFormat()
+        try catalog.require(.keyRotation)
         store.readKeyFile()
         _ = try accepted(id)
         return try whenFresh(exchange, by: admin, isPatient: true) { service in
@@ -58,7 +58,7 @@ extension AdminService {
         guard let isLeaked = Bool(word) else {
             throw Refused(.badRequest, "`leaked` must be true or false.")
         }
-        try requireKeysFormat()
+        try catalog.require(.keyRotation)
         let keys = catalog.clusterKeys
         guard keys.named.contains(id) || keys.held.contains(where: { $0.id == id }) else {
             throw Refused(.notFound, "Unknown key; `quell cluster-key list` shows them.")

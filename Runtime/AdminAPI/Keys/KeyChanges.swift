@@ -87,15 +87,6 @@ extension AdminService {
         )
         return .later
     }
-
-    /// Refuses what a node of an older release would not follow.
-    func requireKeysFormat(_ format: UInt16 = Limits.keysFormat) throws(Refused) {
-        guard (catalog.format ?? 0) < format else { return }
-        throw Refused(
-            .conflict,
-            "Nodes of an older release do not support this; run `quell upgrade finalize` first."
-        )
-    }
 }
 
 extension Refused {

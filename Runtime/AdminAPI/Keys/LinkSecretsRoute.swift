@@ -29,7 +29,7 @@ extension AdminService {
     }
 
     func addLinkSecret(by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
-        try requireKeysFormat()
+        try catalog.require(.keyRotation)
         guard catalog.linkSecrets.count < Limits.linkSecretsCount else {
             throw Refused(.conflict, "This cluster has reached the limit of 16 link secrets.")
         }

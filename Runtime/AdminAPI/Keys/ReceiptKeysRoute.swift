@@ -25,7 +25,7 @@ extension AdminService {
     }
 
     func addReceiptKey(by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
-        try requireKeysFormat(Limits.sharedServiceFormat)
+        try catalog.require(.receiptKeys)
         // The new key must be newer than every acknowledged one, whatever the clocks say.
         return try whenFresh(exchange, by: admin) { service in
             try service.writeReceiptKey(by: admin, exchange)

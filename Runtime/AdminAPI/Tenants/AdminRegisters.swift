@@ -231,7 +231,7 @@ extension AdminService {
             let known = KeyScopes.words.map(\.word).joined(separator: ", ")
             throw Refused(.badRequest, "`scopes` must be a list of: \(known).")
         }
-        if scopes.contains(.support) { try needFinalized("The scope `support`") }
+        if scopes.contains(.support) { try catalog.require(.supportScope) }
         let key = ApiKey.random()
         let right = try deployRight(of: key, scopes, body)
         let setting = Setting.key(
@@ -245,7 +245,7 @@ extension AdminService {
         // The limits come first, so that no node has the key without them.
         var settings: [(Setting, final: Bool)] = [(setting, final: false)]
         if limits != KeyLimits() {
-            try requireKeysFormat(Limits.sharedServiceFormat)
+            try catalog.require(.keyLimits)
             settings.insert((.keyLimits(tenant.id, name: name, limits), final: false), at: 0)
         }
         if let known = catalog.key(of: tenant.id, named: name) {

@@ -27,7 +27,7 @@ extension AdminService {
             publicURL: try text("public_url", kept: tenant.domains?.publicURL),
             mailDomain: try text("mail_domain", kept: tenant.domains?.mailDomain)
         )
-        try requireKeysFormat(Limits.sharedServiceFormat)
+        try catalog.require(.tenantDomains)
         let setting = Setting.domains(
             tenant.id,
             publicURL: domains.publicURL,

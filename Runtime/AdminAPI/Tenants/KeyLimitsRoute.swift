@@ -15,7 +15,7 @@ extension AdminService {
     {
         let body: JSONValue = try call.json()
         try body.refuseOthers(than: ["tenant", "name", "expires", "rate_limit"])
-        try requireKeysFormat(Limits.sharedServiceFormat)
+        try catalog.require(.keyLimits)
         // A change that builds on older limits could lose against the newer ones.
         return try whenFresh(exchange, by: admin) { try $0.writeLimits(body, by: admin, exchange) }
     }

@@ -24,9 +24,7 @@ extension AdminService {
         let body = try call.json()
         let tenant = try tenant(named: body.required("tenant"))
         let pages = body["pages"] ?? .null
-        if try PageLook(pages).needsFormat4, !catalog.hasSubscriptions {
-            throw Refused.needsFinalize("A sign-up URL, a light color or a regional language tag")
-        }
+        if try PageLook(pages).needsFormat4 { try catalog.require(.pageOptions) }
         let text = Array(pages.text.utf8)
         guard text.count <= Cluster.Limits.pagesSettingBytes else {
             throw Refused(

@@ -25,15 +25,9 @@ extension AdminService {
         try body.refuseOthers(than: ["tenant", "count", "window_days"])
         let tenant: KnownTenant = try tenant(named: body.required("tenant"))
         let rule: SoftBounceRule? = try AdminService.softBounceRule(body)
-        try needFinalized("The rule for soft bounces")
+        try catalog.require(.softBounces)
         let setting: Setting = .softBounces(tenant.id, rule)
         return try set([(setting, final: false)], by: admin, exchange, AdminService.answer(rule))
-    }
-
-    /// Refuses a feature of format 4 while nodes of the previous release may be running.
-    func needFinalized(_ feature: String) throws(Refused) {
-        guard !catalog.keepsCounts else { return }
-        throw Refused(.conflict, "\(feature) is available only after `quell upgrade finalize`.")
     }
 
     private static func softBounceRule(_ body: JSONValue) throws(Refused) -> SoftBounceRule? {

@@ -25,7 +25,7 @@ extension AdminService {
         let topic: String? = try body.optional("topic")
         let scope: Scope = try scope(stream: body.required("stream"), topic: topic, of: tenant)
         let labels = try Labels(body["labels"] ?? .null)
-        guard catalog.hasSubscriptions else { throw Refused.needsFinalize("A title") }
+        try catalog.require(.labels)
         let text: [UInt8] = Array(labels.json.text.utf8)
         guard text.count <= Cluster.Limits.pagesSettingBytes else {
             let most: Int = Cluster.Limits.pagesSettingBytes
@@ -67,7 +67,7 @@ extension AdminService {
             return .answered
         }
         guard let steps = DomainRules.steps(enabling: tenant.id, format: catalog.format) else {
-            throw Refused.needsFinalize("A domain rule")
+            throw Refused.needsFinalize(.domainRules)
         }
         let registers: [Register] = try signed(steps.map { ($0, final: false) }, by: admin.signer)
         return try write([registers[0]], exchange, .after(Array(registers.dropFirst()), reply))

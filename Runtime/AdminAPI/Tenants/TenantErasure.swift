@@ -20,13 +20,7 @@ extension AdminService {
         case "true": break
         default: throw Refused(.badRequest, "`erase` must be `true` or `false`.")
         }
-        guard (catalog.format ?? 0) >= 4 else {
-            throw Refused(
-                .conflict,
-                "A tenant can be erased only after `quell upgrade finalize`, because nodes of the "
-                    + "previous release would keep its data."
-            )
-        }
+        try catalog.require(.tenantErasure)
         return [(.erased(tenant.id), final: true)]
     }
 }

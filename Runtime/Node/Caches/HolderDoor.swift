@@ -230,7 +230,7 @@ final class HolderDoor: PeerService {
     /// loop turns to the other one.
     func ask(_ link: CacheLink, number: UInt64, _ scan: Scan, for loop: Int) {
         guard let peer = linked[PeerLinkID(link)],
-            peer.protocolRange.upperBound >= Scan.firstVersion
+            Feature.scans.isAvailable(in: peer.protocolRange.upperBound)
         else { return }
         send(.scan(number: number << Self.loopBits | UInt64(loop), scan), over: link)
     }

@@ -34,7 +34,7 @@ final class CountDriver {
     ///
     /// An opt-out is never refused for its tag, so tags beyond the daily limit become `other`.
     func label(_ asked: CountLabel, for drafts: [Draft]) -> CountLabel? {
-        guard node.catalog.keepsCounts else { return nil }
+        guard node.catalog.has(.counts) else { return nil }
         guard asked.tag != .untagged, case .suppress(let key, _, _)? = drafts.last,
             !budget.admits(asked.tag, of: key.person.tenant, day: today)
         else { return asked }
@@ -68,7 +68,7 @@ final class CountDriver {
     }
 
     func tick(now: UInt64) {
-        guard node.catalog.keepsCounts else { return }
+        guard node.catalog.has(.counts) else { return }
         if now >= flushNanos || node.metrics.counts.hasNewName {
             flushNanos = now + Limits.countFlushNanos
             let isResend: Bool = now >= resendNanos

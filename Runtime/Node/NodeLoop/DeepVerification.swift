@@ -48,7 +48,7 @@ final class DeepVerification {
 
     private func begin(_ peers: [KnownPeer], now: UInt64) {
         requestsCount += 1
-        let isUnderstood = node.catalog.format ?? 0 >= Message.cutsVersion
+        let isUnderstood = node.catalog.has(.repairCuts)
         let others = isUnderstood ? peers : []
         request = Request(
             number: requestsCount,

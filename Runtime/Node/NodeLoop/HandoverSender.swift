@@ -118,7 +118,7 @@ final class HandoverSender: PeerService {
 
     func linked(_ link: PeerLinkID, _ peer: PeerIdentity) {
         // An older node ignores the flag in the hello, and does not know the messages.
-        guard peer.protocolRange.upperBound >= DepartureMessage.firstVersion else {
+        guard Feature.departures.isAvailable(in: peer.protocolRange.upperBound) else {
             return server?.end(link) ?? ()
         }
         receivers[link] = Receiver(node: peer.node)

@@ -51,7 +51,7 @@ final class HistoryRepairDriver {
         for order: RepairOrder?,
         then done: @escaping (RepairReport) -> Void
     ) {
-        guard let order, node.catalog.format ?? 0 >= HistoryMessage.firstVersion,
+        guard let order, node.catalog.has(.historyRepair),
             report.failure == nil || report.failure == .incomplete
         else { return done(report) }
         let isScheduled: Bool = order.exchange == nil && !order.isForJoining

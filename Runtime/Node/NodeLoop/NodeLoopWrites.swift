@@ -197,7 +197,7 @@ extension NodeLoop {
 
     /// Once a tick, after the Core's: that is when it acknowledges writes as `local`.
     func storeLocalAcknowledgments() {
-        guard catalog.format ?? 0 >= LocalAcknowledgments.firstFormat,
+        guard catalog.has(.localAcknowledgments),
             let note = localAcknowledgments.takeNote()
         else { return }
         step(.acknowledgedLocally(note))
@@ -256,14 +256,14 @@ extension NodeLoop {
 
     /// Whether a draft may repeat an active suppression, whose start it then keeps.
     private func mayRepeat(_ draft: Draft) -> Bool {
-        guard case .suppress(let key, _, _) = draft, catalog.keepsProvenance else { return false }
+        guard case .suppress(let key, _, _) = draft, catalog.has(.provenance) else { return false }
         return view.memory().filter.hasSeen(key.person, key.scope)
     }
 
     private func standing(_ key: MarkKey) throws(StorageError) -> Standing {
         let seconds = now().wallMillis / 1_000
         var standing = Standing.nothing
-        standing.keepsSince = catalog.keepsProvenance
+        standing.keepsSince = catalog.has(.provenance)
         let known: RecipientRecords = try view.records(of: key.person, now: now())
         // A wider record with an exception does not stop all the mail that this write stops.
         for other in known.records

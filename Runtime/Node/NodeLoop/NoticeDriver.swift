@@ -52,7 +52,7 @@ final class NoticeDriver {
     /// A use after this minute comes from a wrong clock, and would hide all real ones.
     private var latestMinute: UInt32 { KeyMeter.minute(of: node.now()) + Limits.keyUseSkewMinutes }
 
-    private var isFinalized: Bool { (node.catalog.format ?? 0) >= PeerNotice.firstVersion }
+    private var isFinalized: Bool { node.catalog.has(.notices) }
 
     /// Takes a peer's notice; one that cannot be read is ignored, like one that was lost.
     func received(_ frame: Span<UInt8>, over link: PeerLinkID) {
@@ -87,7 +87,7 @@ final class NoticeDriver {
         news = [:]
         var everything: [[UInt8]]?
         for link in links
-        where link.protocolVersion >= PeerNotice.firstVersion && !link.peer.isHandingOver {
+        where Feature.notices.isAvailable(in: link.protocolVersion) && !link.peer.isHandingOver {
             var owed: [[UInt8]] = changes
             if informed.insert(link.id).inserted {
                 owed = everything ?? [PeerNotice.profile(profile).encoded] + frames(of: minutes)

@@ -181,7 +181,7 @@ final class PeerDoor: PeerService {
         guard let server else { return }
         if server.identity.clusterID != clusterID { server.identity.clusterID = clusterID }
         server.require(release.speaks(in: format).lowerBound)
-        server.acceptsHandovers = format ?? 0 >= DepartureMessage.firstVersion
+        server.acceptsHandovers = Feature.departures.isAvailable(in: format)
     }
 
     /// Links under these keys from now on.
@@ -192,7 +192,9 @@ final class PeerDoor: PeerService {
 
     /// A linked node speaks with no release that knows of one admin alone.
     var seesFinalized: Bool {
-        links.values.contains { $0.identity.protocolRange.lowerBound >= AdminAPI.Limits.keysFormat }
+        links.values.contains {
+            Feature.keyRotation.isAvailable(in: $0.identity.protocolRange.lowerBound)
+        }
     }
 
     /// Who is linked now.

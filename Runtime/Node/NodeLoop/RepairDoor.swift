@@ -107,7 +107,7 @@ final class RepairDoor: RepairControl {
             own: node.core.own,
             held: node.core.held,
             others: others.map { ($0.node, $0.isLinked) },
-            usesCuts: node.catalog.format ?? 0 >= Message.cutsVersion
+            usesCuts: node.catalog.has(.repairCuts)
         )
     }
 

@@ -80,6 +80,7 @@ extension AdminRoute: DescribedRoutes {
                 answer: .object([
                     "format": .count, "runs": .count, "finalized": .flag,
                     "members": .list(.object(["name": .text, "runs": Shape.count.orNull])),
+                    "waiting": .list(.object(["name": .text, "title": .text, "format": .count])),
                 ])
             )
         case .finalize:

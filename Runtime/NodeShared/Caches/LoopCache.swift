@@ -76,7 +76,7 @@ package final class LoopCache {
     }
 
     /// Takes the format that the cluster has finalized.
-    package func adopt(format: UInt16?) { mayScan = format ?? 0 >= Scan.firstVersion }
+    package func adopt(format: UInt16?) { mayScan = Feature.scans.isAvailable(in: format) }
 
     /// Checks of a large batch to judge in one turn; nil before scans are possible.
     ///

@@ -80,7 +80,7 @@ package struct View: ~Copyable {
 
     /// Whether every other node can decode a record; until then it counts as damaged towards them.
     func maySend(_ mark: Mark) -> Bool {
-        !mark.needsFormat4 || crossCheck.catalog?.keepsProvenance == true
+        !mark.needsFormat4 || crossCheck.catalog?.has(.largeRecords) == true
     }
 
     /// The newest proof of freshness.

@@ -111,7 +111,7 @@ extension WorkerContext {
         guard view.mayAllow(now()) else {
             throw Refused(.unavailable, "This node may be out of date; try a node that is ready.")
         }
-        try needCounts()
+        try catalog.require(.counts)
     }
 }
 

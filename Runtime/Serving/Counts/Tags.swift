@@ -41,21 +41,11 @@ extension TagHash {
 }
 
 extension WorkerContext {
-    /// Refuses tags, counts and events until the cluster is finalized.
-    func needCounts() throws(Refused) {
-        guard !catalog.keepsCounts else { return }
-        throw Refused(
-            .conflict,
-            "Tags and counts are available only after `quell upgrade finalize`, because nodes of "
-                + "the previous release may still be running."
-        )
-    }
-
     /// Accepts a request's tag and stores its name; call it after all other validation.
     func accept(tag name: [UInt8], of tenant: KnownTenant) throws(Refused) -> TagHash {
         guard !name.isEmpty else { return .untagged }
         let tag = try TagHash(validating: name)
-        try needCounts()
+        try catalog.require(.counts)
         let day: UInt16 = CountKey.day(ofMillis: now().wallMillis)
         guard counts.admit(name, of: tenant.id, day: day) else {
             throw Refused(
@@ -72,7 +62,7 @@ extension WorkerContext {
     /// A provider may return a tag for each message. So reports get only half of the day's tags,
     /// and cannot make the node refuse checks and links.
     func accept(reportedTag name: [UInt8], of tenant: KnownTenant) -> TagHash {
-        guard !name.isEmpty, catalog.keepsCounts, let tag = try? TagHash(validating: name) else {
+        guard !name.isEmpty, catalog.has(.counts), let tag = try? TagHash(validating: name) else {
             return .untagged
         }
         let day: UInt16 = CountKey.day(ofMillis: now().wallMillis)
@@ -87,7 +77,7 @@ extension WorkerContext {
 
     /// The label for the address that `recipient` has read last; empty until finalization.
     func labelOfLastAddress(_ tag: TagHash = .untagged) -> CountLabel {
-        catalog.keepsCounts ? CountLabel(tag: tag, provider: scratch.provider) : CountLabel()
+        catalog.has(.counts) ? CountLabel(tag: tag, provider: scratch.provider) : CountLabel()
     }
 
     /// Counts the allows of a response, by provider.

@@ -103,7 +103,7 @@ final class ImportService {
         if call.mediaType == Array("application/x-www-form-urlencoded".utf8) {
             session.form = FormBody()
         }
-        if plan.undo != nil, worker.catalog.keepsProvenance {
+        if plan.undo != nil, worker.catalog.has(.provenance) {
             let job = TimeUndoPreparation(session, writes: writes, on: worker)
             guard jobs.begin(job, into: &answer) == .later else { return .answered }
         } else if plan.origin != nil, worker.cache == nil {
@@ -137,7 +137,7 @@ final class ImportService {
         let undo = try undoPlan(call, by: asker, scope)
         let column = call.parameter("column").map { String(decoding: $0, as: UTF8.self) }
         let ref = call.parameter("ref").map { String(decoding: $0, as: UTF8.self) }
-        if ref != nil { try worker.needRefs() }
+        if ref != nil { try worker.catalog.require(.externalIDs) }
         var options = ListOptions(column: column, ref: ref, nowMillis: worker.now().wallMillis)
         try call.readChoices(into: &options)
         if reason == .erasure { options.allowsErasure = true }
@@ -313,7 +313,7 @@ final class ImportService {
                 ref = try checkedRef(session.batch.text.span.extracting(place))
             } catch { ref = [] }
             // An export may bring some before the upgrade is finalized.
-            if !worker.hasRefs { ref = [] }
+            if !worker.catalog.has(.externalIDs) { ref = [] }
             if ref.isEmpty { session.refsLeftOut.add(line: row.line) }
         }
         session.name(key, ref)

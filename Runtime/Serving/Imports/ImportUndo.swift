@@ -72,14 +72,15 @@ extension ImportService {
         guard call.parameter("undo") == nil else { return nil }
         var id = ImportID(startMillis: worker.now().wallMillis, random: .random(in: .min ... .max))
         if let text = call.parameter("id") {
-            try needImportIDs()
+            try worker.catalog.require(.provenance)
             guard let given = ImportID(text: text) else {
                 throw Refused(.badRequest, "`id` must be the `id` of an earlier import's response.")
             }
             try refuseFuture(given)
             id = given
         }
-        return worker.catalog.keepsProvenance ? ListOrigin(id: id, actor: asker.key.principal) : nil
+        return worker.catalog.has(.provenance)
+            ? ListOrigin(id: id, actor: asker.key.principal) : nil
     }
 
     /// An undo's fence includes its import and never moves back, so a mistyped ID must not set it.
@@ -90,11 +91,6 @@ extension ImportService {
             .badRequest,
             "No import has the ID \(hexText(id.raw)): it would start in the future. Check the ID."
         )
-    }
-
-    private func needImportIDs() throws(Refused) {
-        guard !worker.catalog.keepsProvenance else { return }
-        throw Refused(.conflict, "Imports have IDs only after `quell upgrade finalize`.")
     }
 
     private func needUndoRights(_ asker: RecognisedKey) throws(Refused) {
@@ -117,7 +113,7 @@ extension ImportService {
         try call.refuseRepeated("undo")
         guard let id = call.parameter("undo").flatMap({ ImportID(text: $0) }) else { return nil }
         try needUndoRights(asker)
-        try needImportIDs()
+        try worker.catalog.require(.provenance)
         try refuseFuture(id)
         let note = ImportUndoNote(undo: hexText(id.raw), by: asker, worker.catalog)
         return jobs.begin(

@@ -102,9 +102,7 @@ struct PreferenceRoutes {
     }
 
     private func stream(named name: [UInt8], _ tenant: KnownTenant) throws -> KnownStream {
-        guard worker.catalog.hasSubscriptions else {
-            throw Refused.needsFinalize("The preferences API")
-        }
+        try worker.catalog.require(.preferences)
         try worker.needMarks()
         guard let found = tenant.streams.find(name.span), !found.isDeleted else {
             throw UnknownPlace.stream.refused

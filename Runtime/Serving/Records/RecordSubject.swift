@@ -89,7 +89,7 @@ extension WorkerContext {
     /// Refuses rules that checks might not read.
     func needDomainRules(_ tenant: KnownTenant) throws(Refused) {
         guard tenant.domainRules != .on else { return }
-        guard catalog.hasSubscriptions else { throw .needsFinalize("A domain rule") }
+        try catalog.require(.domainRules)
         let name = String(decoding: tenant.name, as: UTF8.self)
         throw Refused(
             .conflict,

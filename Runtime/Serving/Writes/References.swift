@@ -43,7 +43,7 @@ extension WorkerContext {
     }
 
     private func ref(_ text: String, named name: String) throws -> [UInt8] {
-        try needRefs()
+        try catalog.require(.externalIDs)
         do throws(RefFault) { return try checkedRef(Array(text.utf8).span) } catch {
             let why =
                 switch error {
@@ -52,20 +52,6 @@ extension WorkerContext {
                 case .address: "must have no `@`: addresses are not stored"
                 }
             throw Refused(.badRequest, "\(name) \(why).")
-        }
-    }
-
-    /// Whether every node of the cluster can keep references.
-    var hasRefs: Bool { UInt64(catalog.format ?? 0) >= Format.refs }
-
-    /// Refuses them before that.
-    func needRefs() throws {
-        guard hasRefs else {
-            throw Refused(
-                .conflict,
-                "A `ref` can be stored only after `quell upgrade finalize`, because nodes of the "
-                    + "previous release may still be running."
-            )
         }
     }
 

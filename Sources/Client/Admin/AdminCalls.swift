@@ -279,7 +279,7 @@ extension QuellClient {
         rateLimit: String? = nil
     ) throws(ClientError) -> MintedKey {
         // A node of an earlier release would ignore the limits and report success.
-        if expires != nil || rateLimit != nil { try requireFormat4(for: "API key limits") }
+        if expires != nil || rateLimit != nil { try requireKeyLimits() }
         var request = Request(post: "/v1/keys") { json in
             json.field("tenant", tenant)
             json.field("name", name)

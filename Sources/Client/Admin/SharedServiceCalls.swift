@@ -43,7 +43,7 @@ extension QuellClient {
         name: String,
         _ changes: [(name: String, value: String?)]
     ) throws(ClientError) -> Changed {
-        try requireFormat4(for: "API key limits")
+        try requireKeyLimits()
         return try change(
             Request(post: "/v1/key-limits", [("tenant", tenant), ("name", name)] + changes)
         )
@@ -113,15 +113,18 @@ extension QuellClient {
         )
     }
 
-    /// Throws unless the cluster has finalized its upgrade to 0.3.0 or later.
-    package func requireFormat4(for feature: String) throws(ClientError) {
+    /// Throws unless every node obeys API key limits, which release 0.3.0 introduced.
+    func requireKeyLimits() throws(ClientError) { try require(format: 4, for: "API key limits") }
+
+    /// Throws unless the cluster is finalized at this format or a later one.
+    package func require(format: UInt16, for feature: String) throws(ClientError) {
         let releases: Releases = try releases()
         let runs: Int64 = releases.rows.compactMap(\.runs).min() ?? releases.format
-        if releases.format >= 4 || releases.isFinalized && runs >= 4 { return }
+        if releases.format >= format || releases.isFinalized && runs >= format { return }
         throw .refused(
             status: 409,
             title: "Conflict",
-            detail: "For \(feature), upgrade all nodes and run `quell upgrade finalize` first."
+            detail: "To use \(feature), upgrade all nodes and run `quell upgrade finalize`."
         )
     }
 }

@@ -24,6 +24,8 @@ public struct Releases: Sendable {
     public let isFinalized: Bool
     /// The members.
     public let rows: [ReleaseRow]
+    /// The titles of the features that wait for `finalizeUpgrade`; nodes before 0.4.0 name none.
+    public let waiting: [String]
     /// The node's answer as one line of JSON.
     public let json: String
 }
@@ -39,6 +41,7 @@ extension QuellClient {
             format: format,
             isFinalized: isFinalized,
             rows: listing.rows,
+            waiting: (json["waiting"]?.array ?? []).compactMap { $0["title"]?.string },
             json: listing.json
         )
     }

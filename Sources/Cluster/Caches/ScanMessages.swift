@@ -10,8 +10,6 @@ public import Suppression
 
 /// Checks that an upstream node decides for a cache node, which stores nothing about them.
 public struct Scan: Equatable, Sendable {
-    /// The first format, and version of the peer protocol, that has scans.
-    public static let firstVersion: UInt16 = 4
     /// Queries in one message: 32 KiB of hashes, and 5 ms if each needs a database lookup.
     public static let queriesCount: Int = 2_048
 

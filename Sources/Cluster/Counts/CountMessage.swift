@@ -38,8 +38,6 @@ public enum CountMessage: Equatable, Sendable {
     /// The sender's figures of its deployed functions.
     case functions([FunctionFigures])
 
-    /// The protocol version and the format that these messages need.
-    public static let firstVersion: UInt16 = 4
     static let kinds: ClosedRange<UInt8> = 96...99
 
     func encode(into out: inout [UInt8]) {

@@ -27,8 +27,6 @@ public enum HistoryMessage: Equatable, Sendable {
     /// The peer could not read or write its tables.
     case failed
 
-    /// The version of the protocol, and the format, that introduced these messages.
-    public static let firstVersion: UInt16 = 4
     static let kinds: ClosedRange<UInt8> = 64...72
 
     private var kind: UInt8 {

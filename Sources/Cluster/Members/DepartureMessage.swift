@@ -43,9 +43,6 @@ public enum DepartureMessage: Equatable, Sendable {
     /// The target's response.
     case left(LeaveRequest, LeaveOutcome)
 
-    /// The first protocol version, and the first format, that has these messages.
-    public static let firstVersion: UInt16 = 4
-
     static let kinds: ClosedRange<UInt8> = 80...83
 
     func encode(into out: inout [UInt8]) {

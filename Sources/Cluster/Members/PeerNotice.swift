@@ -32,9 +32,6 @@ public enum PeerNotice: Equatable, Sendable {
     /// The sender's own configuration.
     case profile(NodeProfile)
 
-    /// The first protocol version, and the first format, that has these messages.
-    public static let firstVersion: UInt16 = 4
-
     /// Whether a frame is one of these messages.
     public static func isNotice(_ frame: Span<UInt8>) -> Bool {
         frame.count >= 2 && frame[0] == Message.version && (frame[1] == 88 || frame[1] == 89)

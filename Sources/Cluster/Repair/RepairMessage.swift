@@ -166,9 +166,10 @@ public enum RepairMessage: Equatable, Sendable {
     /// The first version of the protocol that has it.
     var firstVersion: UInt16 {
         switch self {
-        case .open(let state), .opened(let state, _): state.usesCuts ? Message.cutsVersion : 1
+        case .open(let state), .opened(let state, _):
+            state.usesCuts ? Feature.repairCuts.firstFormat : 1
         case .askHeld, .held, .unresolved, .shared, .verdict, .unconfirmed, .verify, .verified:
-            Message.cutsVersion
+            Feature.repairCuts.firstFormat
         default: 1
         }
     }

@@ -17,9 +17,6 @@ public enum DomainRules: UInt8, Comparable, Sendable {
     /// Rules may be written.
     case on = 2
 
-    /// The first format in which every node obeys exceptions and domain rules.
-    public static let firstFormat: UInt16 = 4
-
     /// The reasons that a rule may have.
     public static var reasons: [Reason] { [.manual, .legal, .unsubscribe] }
 
@@ -34,7 +31,9 @@ public enum DomainRules: UInt8, Comparable, Sendable {
         format: UInt16?,
         bugs: SeededBugs = SeededBugs()
     ) -> [Setting]? {
-        guard format ?? 0 >= firstFormat || bugs.has(.enabledBeforeFinalize) else { return nil }
+        guard Feature.domainRules.isAvailable(in: format) || bugs.has(.enabledBeforeFinalize) else {
+            return nil
+        }
         let stages: [DomainRules] = bugs.has(.enabledInOneStep) ? [.on] : [.reading, .on]
         return stages.map { .domainRules(tenant, $0) }
     }

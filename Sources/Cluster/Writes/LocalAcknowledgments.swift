@@ -9,9 +9,6 @@ public import Suppression
 
 /// The `local` acknowledgments of one data directory.
 public struct LocalAcknowledgments: Equatable, Sendable {
-    /// The first format in which a node stores them.
-    public static let firstFormat: UInt16 = 4
-
     /// How many there were.
     public private(set) var count: UInt64 = 0
     private var lastMillis: UInt64 = 0

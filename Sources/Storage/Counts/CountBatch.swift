@@ -8,7 +8,7 @@ internal import Suppression
 
 extension Format {
     /// Since this one, suppressions carry labels, and nodes keep counts and events.
-    public static let counts: UInt64 = 4
+    static let counts: UInt64 = 4
 }
 
 /// Collects counts and events until `write`.

@@ -97,29 +97,20 @@ enum MetaName: String {
 public enum Format {
     /// The newest one, N. Both files say which one they are written in, and what was found is
     /// written until `raise`, so that the version before can be started again.
-    public static let newest: UInt64 = 4
-    /// How many before the newest are read: all that a release has written.
-    static let olderCount: UInt64 = 3
+    public static let newest: UInt64 = 5
+    /// The format of release 0.1.0, whose clusters every later release can join.
+    public static let firstReleased: UInt64 = 2
     /// Since this one a log keeps merged states without the dots that their marks name.
     static let brief: UInt64 = 2
     /// Since this one the log may lie in segments, and a start moves it there.
     static let segments: UInt64 = 3
-    /// Since this one every node keeps what senders call people, and opens links that say it.
-    public static let refs: UInt64 = 3
 
-    /// In which one a directory begins: it may belong to a cluster that is not through with an
-    /// upgrade, from 0.1.0 too.
-    static func first(under newest: UInt64) -> UInt64 { max(1, newest - (newest > 3 ? 2 : 1)) }
-
-    /// Refuses what a newer version wrote, and what is too old.
+    /// Refuses what a newer version wrote; every older format is read.
     static func admit(_ found: UInt64, newest: UInt64) throws(StorageError) {
         guard found > 0 else { throw .corrupt("the data has the invalid disk format 0") }
         let number = UInt32(truncatingIfNeeded: found)
         let ours = UInt32(truncatingIfNeeded: newest)
         guard found <= newest else { throw .newerFormat(found: number, supported: ours) }
-        guard newest - found <= olderCount else {
-            throw .olderFormat(found: number, supported: ours)
-        }
     }
 }
 

@@ -176,7 +176,7 @@ extension Opening {
             storeID: known?.storeID ?? storeID,
             nodeID: known?.nodeID ?? nodeID,
             epoch: Epoch(counter: counter + 1, random: random).raw,
-            format: known?.format ?? Format.first(under: options.format)
+            format: known?.format ?? min(options.firstFormat, max(1, options.format - 1))
         )
     }
 

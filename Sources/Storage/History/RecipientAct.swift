@@ -12,7 +12,7 @@ public import Suppression
 
 extension Format {
     /// Since this one, writes name their import or key, and a repeated opt-out keeps its start.
-    public static let provenance: UInt64 = 4
+    static let provenance: UInt64 = 4
 }
 
 /// A resubscription or an erasure, without its recipients.

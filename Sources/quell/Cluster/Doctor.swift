@@ -295,7 +295,7 @@ enum ClusterCheck {
         } else if !releases.isFinalized {
             found.append(
                 .warning(
-                    "the upgrade is not finalized, so writes cost twice the flushes: "
+                    "the upgrade is not finalized, so new features are not available: "
                         + "`quell upgrade finalize`"
                 )
             )

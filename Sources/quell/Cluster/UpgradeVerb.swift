@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Client
+import CommandSupport
 
 struct UpgradeVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -22,7 +23,7 @@ struct UpgradeVerb: ParsableCommand {
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
-            abstract: "Show each member's format version and this node's disk format."
+            abstract: "Show each member's format version, and the features that wait."
         )
         @OptionGroup var options: RegisterOptions
 
@@ -33,6 +34,8 @@ struct UpgradeVerb: ParsableCommand {
             for row in seen.rows {
                 print("\(row.name)\t\(row.runs.map { "runs \($0)" } ?? "not reached")")
             }
+            // Scripts read every further line of standard output as a member.
+            for title in seen.waiting { note("waits for `quell upgrade finalize`: \(title)") }
         }
     }
 

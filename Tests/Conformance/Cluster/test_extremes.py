@@ -10,6 +10,7 @@ from api import Api, one_click
 from cluster import RELEASE, address, call, eventually, is_running
 from extremes import messages, packets, spoken
 from member import Ended, Member
+from releases import NEWEST
 
 FULL = os.environ.get("QUELL_LIVE") == "full"
 SHORT = 1_200
@@ -35,7 +36,7 @@ def settings(cluster):
     return seen
 
 
-@pytest.mark.parametrize("versions", [(1, 2), (3, 4)])
+@pytest.mark.parametrize("versions", [(1, 2), (3, NEWEST)])
 def test_extreme_values_of_a_member_end_no_node_and_are_not_believed(fresh, versions):
     """Each message with 0, 1, 2^63, 2^64 - 1 and the edges of our ranges in each of its numbers."""
     cluster = fresh("--staleness-bound", "5s", nodes=3, release=versions[1])

@@ -7,7 +7,6 @@ from cluster import address, eventually, quell
 from fn import admin
 from ledgers import seal, stated
 from personal_data import PLAIN, known, rows
-from releases import NEWEST
 
 
 def run(cluster, *words):
@@ -73,7 +72,7 @@ def test_one_recipient_of_a_deleted_tenant(fresh):
 
 def test_not_before_the_upgrade_is_finalized(fresh):
     """An older node would keep the data, so the request is refused and the tenant stays."""
-    one = fresh(release=NEWEST - 1)
+    one = fresh(release=3)
     done = quell("tenant", "rm", "demo", "--erase", "--cluster", one.file)
     assert done.returncode != 0 and "upgrade finalize" in done.stderr, done
     assert stated(one.node, address())["marks"] == []

@@ -273,7 +273,7 @@ def test_an_upgrade_must_be_finalized_first(fresh, tmp_path):
     cluster.node.run()
     folder = project(tmp_path, "plain", words("plain"))
     done = quell("fn", "deploy", folder, "--cluster", cluster.file, env=CACHE)
-    assert done.returncode != 0 and "cannot run JavaScript" in done.stderr, done
+    assert done.returncode != 0 and "To use JavaScript" in done.stderr, done
 
 
 @needs_released

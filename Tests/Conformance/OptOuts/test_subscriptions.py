@@ -14,7 +14,7 @@ import pytest
 
 from api import FORM, Api, one_click, problem, visit
 from cluster import Cluster, address, call, eventually
-from releases import NEWEST, become
+from releases import become
 from resp_clients import dial
 from subscriber import add_topic, allowed, everywhere, manage_path, put, read, run, save
 
@@ -306,7 +306,7 @@ def test_a_transactional_stream_needs_lift(api):
 
 def test_a_mixed_cluster_refuses_until_finalize(fresh):
     """A node of the release before would obey neither exceptions nor domain rules."""
-    cluster, reader = fresh(nodes=3, release=NEWEST - 1), address()
+    cluster, reader = fresh(nodes=3, release=3), address()
     domain_rules = ("tenant", "domain-rules", "demo", "on")
     title = ("topic", "set", "news", "--stream", "marketing", "--title", "News")
     for node in cluster.nodes:

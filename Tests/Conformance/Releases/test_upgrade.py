@@ -13,11 +13,11 @@ import lmdb
 import pytest
 
 from api import Api, one_click
-from cluster import BINARY, RELEASE, Cluster, address, eventually, is_running, quell
+from cluster import BINARY, RELEASE, ROOT, Cluster, address, eventually, is_running, quell
 from fn import deploy, shipped
 from joining import joiner
 from planted import is_linked
-from releases import NEWEST, RELEASED, become, needs_released
+from releases import NEWEST, RELEASED, become, needs_released, released_format
 
 
 def upgrade(cluster, *words):
@@ -88,7 +88,7 @@ def test_a_member_that_runs_the_release_before_keeps_the_format_back(older):
 
 def test_a_function_that_older_nodes_refuse_waits_for_finalize(fresh, tmp_path):
     """The shipped webhook has limits and callers of format 4."""
-    cluster = fresh(release=NEWEST - 1)
+    cluster = fresh(release=3)
     assert "upgrade finalize" in deploy(cluster, shipped("webhook", tmp_path), code=64)
 
 
@@ -144,13 +144,11 @@ def test_a_peer_outside_the_range_is_refused(older):
     """No common protocol: no link, and status and log of both say who speaks what."""
     peers = [node.entry["peer"] for node in older.nodes]
     node = joiner(older, "n4", "z4", *peers, run=False)
-    far = NEWEST + 2
-    become(node, far)
+    become(node, 3)
     first = older.nodes[0]
     refused = eventually(lambda: first.status()["format"]["refused"], "a refusal in status")
-    assert refused == [{"address": node.entry["peer"], "speaks": f"{far - 2} to {far}"}]
-    eventually(
-        lambda: f"peer.speaks={far - 2} to {far}" in first.log.read_text(), "a line in the log")
+    assert refused == [{"address": node.entry["peer"], "speaks": "2 to 3"}]
+    eventually(lambda: "peer.speaks=2 to 3" in first.log.read_text(), "a line in the log")
     line = next(
         line for line in first.log.read_text().splitlines() if "peer.speaks" in line)
     assert "no protocol version in common" in line
@@ -159,15 +157,43 @@ def test_a_peer_outside_the_range_is_refused(older):
     assert is_running(node.pid) and not node.is_ready()
 
 
-def test_data_four_formats_behind_are_refused(fresh):
-    """N reads N - 3 to N: older data need the release between, and the numbers are named."""
-    cluster = fresh()
-    node = cluster.node
+def test_a_new_node_joins_a_cluster_of_the_first_release(fresh):
+    """It speaks version 2, and writes files that release 0.1.0 can open."""
+    cluster, reader = fresh(release=2), address()
+    Api(cluster.node).suppress(reader)
+    node = joiner(cluster, "n2", "z2", cluster.node.entry["peer"], run=False)
+    become(node)
+    node.wait_ready()
+    assert Api(node).decision(reader) == "deny"
     node.stop()
-    become(node, NEWEST + 4)
-    assert node.reap() == 78
-    assert f"disk format {NEWEST}" in node.log_end()
-    assert f"reads {NEWEST + 1} to {NEWEST + 4}" in node.log_end()
+    assert formats(node) == [2, 2]
+
+
+def features_in_the_guide():
+    """The format and the title of each feature in the upgrade guide's table."""
+    guide = (ROOT / "Docs/operating/upgrade.md").read_text()
+    guide = re.sub(r"\[([^]]+)\]\([^)]+\)", r"\1", guide)  # Only the text of links.
+    numbers = dict(re.findall(r"^\| ([\d.]+) \| (\d+) \|$", guide, re.M))
+    assert numbers[quell("--version").stdout.split()[1]] == str(NEWEST)
+    rows = re.findall(r"^\| ([\d.]+) \| ([^|\n]+) \| .+ \|$", guide, re.M)
+    return sorted((int(numbers[release]), title.lower()) for release, title in rows)
+
+
+@pytest.mark.parametrize("release", range(2, NEWEST))
+def test_status_and_the_guide_list_the_features_that_wait(fresh, release):
+    """Standard output stays as scripts know it."""
+    cluster = fresh(release=release)
+    cluster.node.stop()
+    cluster.node.run()
+    waiting = json.loads(upgrade(cluster, "status", "--json").stdout)["waiting"]
+    assert sorted((row["format"], row["title"].lower()) for row in waiting) == [
+        row for row in features_in_the_guide() if row[0] > release]
+    shown = upgrade(cluster, "status")
+    assert shown.stdout.splitlines()[1:] == [f"n1\truns {NEWEST}"]
+    assert shown.stderr.splitlines() == [
+        f"waits for `quell upgrade finalize`: {row['title']}" for row in waiting]
+    cluster.finalize()
+    assert upgrade(cluster, "status").stderr == ""
 
 
 @pytest.fixture
@@ -221,8 +247,7 @@ def test_the_released_commit_links_with_this_one_until_finalized(released):
         run_as(node, BINARY)
     spreads(released)
     refused = upgrade(released, "finalize")
-    version = subprocess.check_output([RELEASED, "--version"], text=True)
-    older = int(re.search(r"disk (\d+)", version)[1])
+    older = released_format()
     assert refused.returncode != 0 and f"n3 runs {older}" in refused.stderr
     run_as(released.nodes[2], BINARY)
     late = joiner(released, "n5", "z5", *peers, run=False)
@@ -239,6 +264,6 @@ def test_the_released_commit_links_with_this_one_until_finalized(released):
     released.node_pids.add(later.pid)
     first = released.nodes[0]
     found = eventually(lambda: first.status()["format"]["refused"], "a refusal in status")
-    assert found == [{"address": later.entry["peer"], "speaks": f"{older - 1} to {older}"}]
+    assert found == [{"address": later.entry["peer"], "speaks": f"{min(older - 1, 2)} to {older}"}]
     eventually(lambda: f"node.speaks={NEWEST}" in first.log.read_text(), "a line in the log")
     assert not later.is_ready()

@@ -1,0 +1,78 @@
+// The features that wait for `quell upgrade finalize`, each with the format that introduced it.
+//
+// Docs/operating/upgrade.md has the same table, and a test compares the two. Storage cannot import
+// this module, and checks the layouts of its own files.
+
+/// Something that nodes of an earlier release would ignore, refuse or misread.
+///
+/// The raw value is its name in `GET /v1/upgrade`.
+public enum Feature: String, CaseIterable, Sendable {
+    case externalIDs = "external_ids"
+    case keyRotation = "key_rotation"
+    case counts
+    case softBounces = "soft_bounces"
+    case preferences
+    case domainRules = "domain_rules"
+    case labels
+    case pageOptions = "page_options"
+    case tenantDomains = "tenant_domains"
+    case tenantErasure = "tenant_erasure"
+    case keyLimits = "key_limits"
+    case supportScope = "support_scope"
+    case receiptKeys = "receipt_keys"
+    case javaScript = "javascript"
+    case functionOptions = "function_options"
+    case feedback
+    case provenance
+    case indexErasure = "index_erasure"
+    case largeRecords = "large_records"
+    case recoveryClaims = "recovery_claims"
+    case repairCuts = "repair_under_traffic"
+    case historyRepair = "history_repair"
+    case departures
+    case notices
+    case localAcknowledgments = "local_acknowledgments"
+    case scans
+
+    /// The first format, and version of the peer protocol, that has the feature.
+    public var firstFormat: UInt16 { row.format }
+
+    /// What messages and the upgrade guide call the feature.
+    public var title: String { row.title }
+
+    /// Whether a cluster of this format, or a peer connection of this version, has the feature.
+    ///
+    /// - Parameter format: nil for a cluster that has never been finalized.
+    public func isAvailable(in format: UInt16?) -> Bool { format ?? 0 >= firstFormat }
+
+    private var row: (format: UInt16, title: String) {
+        switch self {
+        case .externalIDs: (3, "external IDs")
+        case .keyRotation: (3, "admin key changes and key rotation")
+        case .counts: (4, "tags and counts")
+        case .softBounces: (4, "soft bounce rules")
+        case .preferences: (4, "the preferences API")
+        case .domainRules: (4, "domain rules")
+        case .labels: (4, "titles of streams and topics")
+        case .pageOptions: (4, "sign-up URLs, light colors and regional languages on pages")
+        case .tenantDomains: (4, "a tenant's own domains")
+        case .tenantErasure: (4, "tenant erasure")
+        case .keyLimits: (4, "API key limits")
+        case .supportScope: (4, "the scope `support`")
+        case .receiptKeys: (4, "receipt key rotation")
+        case .javaScript: (4, "JavaScript and TypeScript functions")
+        case .functionOptions: (4, "`sees`, `forms` and newer `kind`, `callers` or `limits` values")
+        case .feedback: (4, "survey answers")
+        case .provenance: (4, "import IDs and the full audit log")
+        case .indexErasure: (4, "erasure from the index of write IDs")
+        case .largeRecords: (4, "records with more than 512 writes")
+        case .recoveryClaims: (4, "detection of concurrent recovery key changes")
+        case .repairCuts: (4, "repair under traffic")
+        case .historyRepair: (4, "repair of history and evidence")
+        case .departures: (4, "`quell leave` on any member and handover by evicted nodes")
+        case .notices: (4, "cluster-wide key usage and configuration checks")
+        case .localAcknowledgments: (4, "stored counts of `local` acknowledgments")
+        case .scans: (4, "scans through cache nodes")
+        }
+    }
+}
