@@ -2,6 +2,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <stdlib.h>
 
 /* A session that proves the other side's certificate for a host, or under any name if `host` is
  * empty; NULL where memory is short. */
@@ -43,6 +44,27 @@ static inline SSL_CTX *quell_tls_context(void) {
 static inline int quell_tls_trust(SSL_CTX *context, const char *path) {
     X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     return SSL_CTX_load_verify_file(context, path);
+}
+
+/* Trusts the system's authorities, or those of SSL_CERT_FILE and SSL_CERT_DIR. The tarball has
+ * Debian's OpenSSL, whose default paths do not exist on other distributions. */
+static inline void quell_tls_trust_system(SSL_CTX *context) {
+    const char *bundles[] = {
+        X509_get_default_cert_file(),
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* RHEL, Fedora, Amazon Linux */
+        "/etc/pki/tls/certs/ca-bundle.crt",                  /* their older name */
+        "/etc/ssl/ca-bundle.pem",                            /* SUSE */
+        "/etc/ssl/certs/ca-certificates.crt",                /* Debian, Arch */
+    };
+    if (getenv("SSL_CERT_FILE") || getenv("SSL_CERT_DIR")) {
+        SSL_CTX_set_default_verify_paths(context);
+        return;
+    }
+    SSL_CTX_set_default_verify_dir(context);
+    SSL_CTX_set_default_verify_store(context);
+    for (size_t i = 0; i < sizeof bundles / sizeof *bundles; i++)
+        if (SSL_CTX_load_verify_file(context, bundles[i]) == 1) break;
+    ERR_clear_error();
 }
 
 /* Trusts only the first certificate in a PEM file, even after it has expired; 1 on success. */

@@ -52,7 +52,7 @@ internal import Glibc
             throw .invalidAddress("\(path): \(isReadable ? expected : errorText(errno))")
         }
         if files.caFile == nil || files.includesSystem {
-            _ = unsafe SSL_CTX_set_default_verify_paths(context)  // fails only without memory
+            unsafe quell_tls_trust_system(context)
         }
         let noCertificate: String = "contains no usable PEM certificate"
         if let path = files.caFile {

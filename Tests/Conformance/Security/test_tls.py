@@ -445,6 +445,26 @@ def test_commands_on_the_node_need_no_flags(secure, issued, tmp_path):
         assert done.returncode == code and ("acme" in done.stdout) == (code == 0), done
 
 
+@pytest.mark.parametrize("bundle, variables, code", [
+    ("/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", {}, 0),
+    ("/etc/pki/tls/certs/ca-bundle.crt", {}, 0),
+    ("/etc/ssl/certs/ca-certificates.crt", {}, 0),
+    ("/etc/pki/tls/certs/ca-bundle.crt", {"SSL_CERT_FILE": "/dev/null"}, 78),
+    ("/etc/elsewhere.pem", {}, 78),
+])
+def test_the_authorities_of_other_distributions(secure, root, bundle, variables, code):
+    """A program that was built on Debian also finds the trusted certificates of RHEL."""
+    script = 'mount -t tmpfs none /etc && install -D "$0" "$1" && shift && exec "$@"'
+    private = ["unshare", "--mount", "sh", "-c", script, root.file, bundle]
+    if subprocess.run([*private, "true"], capture_output=True, check=False).returncode != 0:
+        pytest.skip("a private /etc needs root and mount namespaces")
+    env = {**secure.env, **variables, "PATH": os.environ["PATH"]}
+    del env["QUELL_CA_FILE"]
+    done = subprocess.run([*private, BINARY, "tenant", "list"], env=env, cwd="/",
+                          capture_output=True, text=True, timeout=DEADLINE, check=False)
+    assert done.returncode == code, done
+
+
 def test_one_refused_certificate_does_not_hide_the_other_nodes(secure, root, tmp_path):
     """The node is listed with the cause. If it is the only one, the cause is the error."""
     wrong = root.issue("wrong-name", "other.example")
