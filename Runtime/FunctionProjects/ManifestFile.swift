@@ -48,15 +48,7 @@ struct ManifestFile {
 
     /// Reads the text of a function.yaml.
     static func parse(_ text: String, path: String) throws(ConfigError) -> ManifestFile {
-        let root: Yams.Node?
-        do {
-            root = try Yams.compose(yaml: text)
-        } catch let error as YamlError {
-            let words = error.description.split(separator: "\n").joined(separator: " ")
-            throw ConfigError("\(path): not YAML: \(words)")
-        } catch {
-            throw ConfigError("\(path): not YAML")
-        }
+        let root: Yams.Node? = try YAMLSyntax.parse(text, name: path)
         guard let root else { throw ConfigError("\(path):1: is empty; write `name: NAME` first") }
         let top = try ManifestSection(root, "", path, allowed: topKeys)
         return try ManifestFile(top)
@@ -165,13 +157,12 @@ struct ManifestFile {
             throw top.wrong("state", "is set", "only kind check can keep state; remove it")
         }
         let text = try section.text("lifetime")
-        let units: [Character: Int] = ["m": 1, "h": 60, "d": 1_440]
-        guard text.utf8.count <= 6, let unit = text.last.flatMap({ units[$0] }),
-            let count = Int(text.dropLast()), FunctionSpec.stateMinutes.contains(count * unit)
+        guard let minutes = TimeSpan(text)?.whole(.minutes),
+            FunctionSpec.stateMinutes.contains(minutes)
         else {
             throw section.wrong("lifetime", "is `\(text)`", "write 24h; from 1m to 35d")
         }
-        return count * unit
+        return minutes
     }
 
     /// How much a function may stage, and for an answer to which requests.

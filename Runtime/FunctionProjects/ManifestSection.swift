@@ -25,7 +25,8 @@ struct ManifestSection {
         self.prefix = prefix
         line = node.mark?.line ?? 1
         guard case .mapping(let mapping) = node else {
-            throw ConfigError("\(path):\(line): \(prefix) takes `key: value` lines")
+            let hint: String = YAMLSyntax.hint(for: node.string ?? "")
+            throw ConfigError("\(path):\(line): \(prefix) takes `key: value` lines\(hint)")
         }
         var values: [String: (line: Int, node: Yams.Node)] = [:]
         for (key, value) in mapping {

@@ -9,7 +9,7 @@ public struct ConfigError: Error, CustomStringConvertible {
     public let description: String
 
     /// Names the cause and the fix.
-    public init(_ description: String) { self.description = description }
+    public init(_ description: String) { self.description = YAMLSyntax.revealing(description) }
 
     /// A key is set under its name and under its alias in the same place.
     public static func setTwice(as name: String, and alias: String) -> ConfigError {
@@ -48,14 +48,7 @@ enum ConfigFile {
         _ text: String,
         path: String
     ) throws(ConfigError) -> [ConfigKey: ConfigValue] {
-        let root: Yams.Node?
-        do {
-            root = try Yams.compose(yaml: text)
-        } catch let error as YamlError {
-            throw ConfigError("\(path): not YAML: \(oneLine(error))")
-        } catch {
-            throw ConfigError("\(path): not YAML")
-        }
+        let root: Yams.Node? = try YAMLSyntax.parse(text, name: path)
         guard let root else { return [:] }
         guard case .mapping(let mapping) = root else {
             throw ConfigError("\(path):1: expected `key: value` lines, as in quell.example.yaml")
@@ -107,10 +100,6 @@ enum ConfigFile {
             .min { $0.distance < $1.distance }
         if let near, near.distance <= 3 { return "did you mean `\(near.key.rawValue)`?" }
         return "quell.example.yaml lists every key"
-    }
-
-    private static func oneLine(_ error: YamlError) -> String {
-        error.description.split(separator: "\n").joined(separator: " ")
     }
 }
 

@@ -76,27 +76,19 @@ struct ConfigReader {
         return choice
     }
 
-    /// A number with `ms`, `s`, `m` or `h`; plain 0 is fine.
+    /// A `TimeSpan` in nanoseconds; plain 0 is fine.
     func duration(
         _ key: ConfigKey,
         default fallback: String,
         in range: ClosedRange<UInt64>
     ) throws(ConfigError) -> UInt64 {
         let text = text(key, default: fallback)
-        let digits = text.prefix { $0.isASCII && $0.isNumber }
-        let units: [String: UInt64] = [
-            "ms": 1_000_000, "s": 1_000_000_000, "m": 60_000_000_000, "h": 3_600_000_000_000,
-        ]
-        let unit = String(text.dropFirst(digits.count))
-        guard digits.count <= 9, let number = UInt64(digits),
-            let scale = number == 0 && unit.isEmpty ? 1 : units[unit]
-        else {
+        guard let span = TimeSpan(UInt64(text) == 0 ? "0s" : text) else {
             throw ConfigError(
-                "\(place(key)): `\(text)` is not a duration; write 500ms, 60s, 5m or 1h"
+                "\(place(key)): `\(text)` is not a duration; write 500ms, 60s, 5m, 1h or 1d"
             )
         }
-        let nanos = number * scale
-        guard range.contains(nanos) else {
+        guard let nanos = span.nanos, range.contains(nanos) else {
             throw ConfigError(
                 "\(place(key)): `\(text)` is outside \(range.lowerBound / 1_000_000_000)s to "
                     + "\(range.upperBound / 1_000_000_000)s"

@@ -5,6 +5,7 @@
 
 import CommandSupport
 import Foundation
+import NodeConfig
 import Wire
 import Yams
 
@@ -22,14 +23,18 @@ struct FileValue {
     let content: Content
 
     /// An error that names the file and the line of this value.
-    func fault(_ cause: String) -> Failure { Failure(.configuration, "\(place): \(cause)") }
+    func fault(_ cause: String) -> Failure {
+        Failure(.configuration, "\(place): \(YAMLSyntax.revealing(cause))")
+    }
 
     /// The entries of a map; a key without a value counts as an empty one.
     func entries(of name: String) throws(Failure) -> [(key: String, value: FileValue)] {
         switch content {
         case .nothing: return []
         case .map(let entries): return entries
-        case .text, .list: throw fault("`\(name)` must have `key: value` entries")
+        case .text(let text):
+            throw fault("`\(name)` must have `key: value` entries" + YAMLSyntax.hint(for: text))
+        case .list: throw fault("`\(name)` must have `key: value` entries")
         }
     }
 
@@ -65,7 +70,9 @@ struct FileReader {
         var reader = FileReader(name: path == "-" ? "standard input" : path)
         let text: String = try reader.text(of: try reader.bytes(at: path))
         let root: Yams.Node?
-        do { root = try Yams.compose(yaml: text) } catch { throw reader.failure(error) }
+        do throws(ConfigError) { root = try YAMLSyntax.parse(text, name: reader.name) } catch {
+            throw Failure(.configuration, error.description)
+        }
         guard let root else { return FileValue(place: reader.name, content: .nothing) }
         return try reader.value(root, line: root.mark?.line, depth: 0)
     }
@@ -103,20 +110,6 @@ struct FileReader {
             throw Failure(.configuration, "\(name): not UTF-8 text; save the file as UTF-8")
         }
         return text
-    }
-
-    private func failure(_ error: any Error) -> Failure {
-        switch error as? YamlError {
-        case .scanner(_, let problem, let mark, _)?, .parser(_, let problem, let mark, _)?,
-            .composer(_, let problem, let mark, _)?:
-            return Failure(.configuration, "\(name):\(mark.line): not YAML: \(problem)")
-        case .duplicatedKeysInMapping(let keys, let context)?:
-            let cause: String = "`\(keys.first ?? "")` is set twice; keep one"
-            return Failure(.configuration, "\(name):\(context.mark.line): \(cause)")
-        case .reader(let problem, _, _, _)?:
-            return Failure(.configuration, "\(name): not YAML: \(problem)")
-        default: return Failure(.configuration, "\(name): not YAML")
-        }
     }
 
     private mutating func value(

@@ -56,7 +56,8 @@ struct RestoreVerb: ParsableCommand {
     var zone = "z1"
     @Option(
         name: .long,
-        help: "Use only backups made up to this time, such as 2026-12-22T14:30:00Z."
+        help: "Use only backups made up to this time, such as 2026-12-22T14:30:00Z or 2h (ago).",
+        transform: TimeArgument.past
     )
     var until: String?
     @Option(

@@ -4,6 +4,7 @@ import ArgumentParser
 import Client
 import CommandSupport
 import Foundation
+import NodeConfig
 
 struct Audit: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -233,12 +234,9 @@ struct Audit: ParsableCommand {
     }
 
     private func graceMillis() throws(Failure) -> UInt64 {
-        let units: [Character: UInt64] = [
-            "s": 1_000, "m": 60_000, "h": 3_600_000, "d": 86_400_000,
-        ]
-        guard let unit = grace.last.flatMap({ units[$0] }), let number = UInt64(grace.dropLast()),
-            number <= 3_650
-        else { throw Failure(.usage, "--grace \(grace): write 60s, 10m, 24h or 10d") }
-        return number * unit
+        guard let span = TimeSpan(grace), span.millis <= 3_650 * TimeSpan.Unit.days.rawValue else {
+            throw Failure(.usage, "--grace \(grace): write 60s, 10m, 24h or 10d")
+        }
+        return span.millis
     }
 }

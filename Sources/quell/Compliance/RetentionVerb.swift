@@ -3,6 +3,7 @@
 import ArgumentParser
 import Client
 import CommandSupport
+import NodeConfig
 
 struct RetentionVerb: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
@@ -46,7 +47,7 @@ struct RetentionVerb: ParsableCommand {
     private static func rule(_ text: String) throws(Failure) -> (reason: String, days: Int?) {
         let parts: [String] = text.split(separator: "=").map { String($0) }
         if parts.count == 2, parts[1] == "forever" { return (parts[0], nil) }
-        guard parts.count == 2, parts[1].hasSuffix("d"), let days = Int(parts[1].dropLast()) else {
+        guard parts.count == 2, let days = TimeSpan(parts[1])?.whole(.days) else {
             throw Failure(.usage, "\(text): write soft_bounce=90d or soft_bounce=forever")
         }
         return (parts[0], days)

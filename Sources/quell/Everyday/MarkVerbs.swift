@@ -31,10 +31,11 @@ struct Suppress: ParsableCommand {
     @Option(
         name: .long,
         help: """
-            When a soft_bounce or pause expires, such as 2030-01-31T12:00:00Z. A date means the \
-            end of that day in UTC. Other reasons never expire. (default: 14 days for soft_bounce, \
-            30 days for pause)
-            """
+            When a soft_bounce or pause expires: a duration from now such as 30d, a time such as \
+            2030-01-31T12:00:00Z, or a date (its end in UTC). Other reasons never expire. \
+            (default: 14 days for soft_bounce, 30 days for pause)
+            """,
+        transform: TimeArgument.future
     )
     var until: String?
     @Option(

@@ -28,9 +28,12 @@ struct StatsVerb: ParsableCommand {
         "at", "person", "stream", "topic", "reason", "source", "tag", "counted", "id",
     ]
 
-    @Option(name: .long, help: "First day in UTC, or a time with --events. (default: 29 days ago)")
+    @Option(
+        name: .long,
+        help: "First day in UTC, an age such as 7d, or a time with --events. (default: 29d)"
+    )
     var from: String?
-    @Option(name: .long, help: "Last day in UTC, or a time with --events. (default: today)")
+    @Option(name: .long, help: "Last day in UTC, an age, or a time with --events. (default: today)")
     var to: String?
     @Option(
         name: .long,
@@ -67,8 +70,12 @@ struct StatsVerb: ParsableCommand {
     }
 
     func run() throws {
+        func time(_ text: String) -> String {
+            events ? TimeArgument.past(text) : TimeArgument.pastDay(text)
+        }
         let given: [(StaticString, String?)] = [
-            ("from", from), ("to", to), ("by", by), ("stream", stream), ("topic", topic),
+            ("from", from.map(time)), ("to", to.map(time)),
+            ("by", by), ("stream", stream), ("topic", topic),
             ("reason", reason), ("source", source), ("tag", tag), ("provider", provider),
         ]
         let query: [(StaticString, String)] = given.compactMap { name, value in

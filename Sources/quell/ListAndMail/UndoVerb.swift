@@ -30,12 +30,14 @@ struct UndoVerb: ParsableCommand {
     var tag: String?
     @Option(
         name: .long,
-        help: "Start of the range: the time of the first bounce or opt-out, or a date in UTC."
+        help: "Time of the first bounce or opt-out, a date in UTC, or an age such as 2h.",
+        transform: TimeArgument.past
     )
     var from: String
     @Option(
         name: .long,
-        help: "End of the range: a minute after the last bounce or opt-out, or its date."
+        help: "A minute after the last bounce or opt-out, its date, or an age such as 0s.",
+        transform: TimeArgument.past
     )
     var to: String
     @Flag(name: .long, help: "Remove the suppressions instead of only counting them.")

@@ -36,11 +36,8 @@ struct KeyLimitOptions: ParsableArguments {
     /// The expiry as the node takes it, which validates it; nil for never.
     var time: String? {
         guard let expires, expires != "never" else { return nil }
-        let units: [Character: Double] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
-        if let unit = expires.last.flatMap({ units[$0] }), let count = UInt32(expires.dropLast()) {
-            return Date(timeIntervalSinceNow: Double(count) * unit + 1).ISO8601Format()
-        }
-        return expires.count == "2031-01-31".count ? expires + "T23:59:59Z" : expires
+        let time: String = TimeArgument.future(expires)
+        return time.count == "2031-01-31".count ? time + "T23:59:59Z" : time
     }
 }
 

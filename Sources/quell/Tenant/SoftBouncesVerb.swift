@@ -3,6 +3,7 @@
 import ArgumentParser
 import Client
 import CommandSupport
+import NodeConfig
 
 struct SoftBouncesVerb: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
@@ -36,7 +37,7 @@ struct SoftBouncesVerb: ParsableCommand {
     }
 
     func run() throws {
-        let days: Int? = window.flatMap { $0.hasSuffix("d") ? Int($0.dropLast()) : nil }
+        let days: Int? = window.flatMap { TimeSpan($0)?.whole(.days) }
         guard window == nil || days != nil else {
             throw Failure(.usage, "--window takes a number of days, such as 60d")
         }
