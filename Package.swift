@@ -2,15 +2,27 @@
 import Foundation
 import PackageDescription
 
+/// Warnings fail the project's own builds, but not a user's build with a newer compiler.
+let warnings: [SwiftSetting] =
+    Context.environment["QUELL_STRICT"] == nil && Context.environment["QUELL_OPTIMISED"] == nil
+    ? [] : [.treatAllWarnings(as: .error)]
+
 /// One place for the compiler's strictness; every target of ours gets all of it.
-let strict: [SwiftSetting] = [
-    .swiftLanguageMode(.v6),
-    .strictMemorySafety(),
-    .treatAllWarnings(as: .error),
-    .enableUpcomingFeature("ExistentialAny"),
-    .enableUpcomingFeature("MemberImportVisibility"),
-    .enableUpcomingFeature("InternalImportsByDefault"),
-]
+let strict: [SwiftSetting] =
+    [.swiftLanguageMode(.v6), .strictMemorySafety()] + warnings + [
+        .enableUpcomingFeature("ExistentialAny"),
+        .enableUpcomingFeature("MemberImportVisibility"),
+        .enableUpcomingFeature("InternalImportsByDefault"),
+    ]
+
+/// swift-asn1 is listed only to pin a dependency of swift-crypto.
+///
+/// SwiftPM warns about a package that no target uses; this use is never built on Linux.
+let pinnedOnly: Target.Dependency = .product(
+    name: "SwiftASN1",
+    package: "swift-asn1",
+    condition: .when(platforms: [.windows])
+)
 
 /// For Suppression, where Scripts/test.sh asks: the tests spend more time in no other module.
 /// A trap keeps its message. Optimising the other modules takes as long as it saves.
@@ -39,10 +51,11 @@ let package = Package(
         .library(name: "QuellClient", targets: ["QuellClient"]),
     ],
     dependencies: [
-        .package(url: "https://github.com/apple/swift-argument-parser.git", from: "1.8.2"),
+        .package(url: "https://github.com/apple/swift-argument-parser.git", exact: "1.8.2"),
+        .package(url: "https://github.com/apple/swift-asn1.git", exact: "1.7.4"),
         .package(url: "https://github.com/apple/swift-crypto.git", exact: "4.5.2"),
-        .package(url: "https://github.com/apple/swift-log.git", from: "1.16.2"),
-        .package(url: "https://github.com/jpsim/Yams.git", from: "6.2.2"),
+        .package(url: "https://github.com/apple/swift-log.git", exact: "1.16.2"),
+        .package(url: "https://github.com/jpsim/Yams.git", exact: "6.2.2"),
     ],
     targets: [
         .systemLibrary(name: "CUV", path: "Runtime/CUV", providers: [.apt(["libuv1-dev"])]),
@@ -169,11 +182,12 @@ let package = Package(
             ],
             swiftSettings: strict
         ),
+        .target(name: "Disk", swiftSettings: strict),
         .target(name: "ChildProcess", path: "Runtime/ChildProcess", swiftSettings: strict),
         .target(
             name: "FunctionHost",
             dependencies: [
-                "ChildProcess", "CWasmtime", "FunctionKit",
+                "ChildProcess", "CWasmtime", "Disk", "FunctionKit",
                 .product(name: "Crypto", package: "swift-crypto"),
             ],
             path: "Runtime/FunctionHost",
@@ -279,7 +293,7 @@ let package = Package(
         ),
         .target(
             name: "CommandSupport",
-            dependencies: ["Client", "Unpack", "Wire"],
+            dependencies: ["Client", "Disk", "Unpack", "Wire"],
             swiftSettings: strict
         ),
         .target(
@@ -308,7 +322,7 @@ let package = Package(
                 "Backups", "BulkLists", "CCommit", "ChildProcess", "Client", "CommandSupport",
                 "Forwarding", "FunctionProjects", "Node", "NodeCatalog", "NodeConfig", "Serving",
                 "RecipientPages", "SettingsFile", "Suppression", "Token",
-                "CPortable",
+                "CPortable", "Disk", pinnedOnly,
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: strict
@@ -334,7 +348,7 @@ let package = Package(
             name: "NodeCatalog",
             dependencies: [
                 "Address", "Cluster", "FunctionHost", "NodeAPI", "NodeConfig", "Servers", "Storage",
-                "Suppression", "Token", "Wire",
+                "Suppression", "Token", "Wire", "Disk",
             ],
             path: "Runtime/NodeCatalog",
             swiftSettings: strict
@@ -352,7 +366,7 @@ let package = Package(
             name: "Backups",
             dependencies: [
                 "ChildProcess", "Cluster", "EventLoop", "FunctionHost", "NodeCatalog", "NodeConfig",
-                "Storage", "Suppression", "Token", "Wire",
+                "Storage", "Suppression", "Token", "Wire", "Disk",
             ],
             path: "Runtime/Backups",
             swiftSettings: strict
@@ -390,7 +404,7 @@ let package = Package(
                 "Address", "CheckFunction", "ChildProcess", "Cluster", "EventLoop", "FunctionHost",
                 "FunctionKit", "Lists", "Mail", "NodeAPI", "NodeCatalog", "NodeConfig",
                 "NodeShared", "PreferencesFunction", "Servers", "Storage", "Suppression", "Token",
-                "Milter", "RecipientPages", "UnsubscribeFunction", "Wire",
+                "Milter", "RecipientPages", "UnsubscribeFunction", "Wire", "Disk",
             ],
             path: "Runtime/Serving",
             swiftSettings: strict

@@ -39,7 +39,7 @@ build() {
     local objects=() parts=(Suppression Cluster Wire Lists CGMime Mail Address FunctionKit
         FunctionHost CWasmtime Token EventLoop Servers Storage CLLHTTP Crypto CryptoBoringWrapper
         Cipher CCipher CCryptoBoringSSL CCryptoBoringSSLShims CXKCP CXKCPShims Unpack
-        WebhookFunction ChildProcess Milter)
+        WebhookFunction ChildProcess Milter Disk)
     for module in "${parts[@]}"; do
         [[ -d $built/$module.build ]] || continue
         mapfile -t -O "${#objects[@]}" objects < <(find "$built/$module.build" -name '*.o')

@@ -5,6 +5,7 @@
 // The digest at the end needs no key, so whoever keeps backups finds a changed byte without being
 // able to read them. Whoever changes the digest as well fails at the seals.
 
+import Disk
 import Foundation
 import Suppression
 import Token
@@ -72,6 +73,21 @@ public struct BackupFile {
         var file = try BackupFile(path)
         while try file.next() != nil {}
         return file.head
+    }
+
+    /// Stores the pieces that `make` produces, and verifies them on disk before naming the file.
+    package static func store(
+        draft: String,
+        name: (BackupHead) -> String,
+        make: (_ hand: ([UInt8]) throws -> Void) throws -> Void
+    ) throws -> (head: BackupHead, path: String) {
+        let file: DurableFile = try DurableFile(draft: draft, mode: 0o600)
+        try make { try file.write($0) }
+        try file.finish(evicting: true)
+        let head: BackupHead = try check(draft)
+        let path: String = name(head)
+        try file.commit(as: path)
+        return (head, path)
     }
 
     private static func read(_ count: Int, of file: FileHandle) throws(BackupFault) -> [UInt8] {

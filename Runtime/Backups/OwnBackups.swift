@@ -9,6 +9,7 @@
 // The directory says when the last one was made, so restarts make none too many, and nodes that
 // share one take turns. A node that has no majority makes none: it would push out better ones.
 
+import Disk
 import Foundation
 import Glibc
 package import NodeConfig
@@ -131,31 +132,20 @@ package struct BackupPlace: Sendable {
 
     /// Writes what `make` hands over, and proves that it lies on the disk.
     func write(_ make: (_ hand: ([UInt8]) throws -> Void) throws -> Void) throws {
-        let beside = "\(folder)/quell-\(nodeName).part"
-        guard
-            FileManager.default.createFile(
-                atPath: beside,
-                contents: nil,
-                attributes: [.posixPermissions: 0o600]
-            ), let file = FileHandle(forWritingAtPath: beside)
-        else { throw unwritable }
+        let node: String? = isUploaded ? nodeName : nil
+        let head: BackupHead
         do {
-            try make { try file.write(contentsOf: Data($0)) }
-            try file.synchronize()
-            // From the disk, and not from memory.
-            _ = posix_fadvise(file.fileDescriptor, 0, 0, POSIX_FADV_DONTNEED)
-            try file.close()
-            let head = try BackupFile.check(beside)
-            let node: String? = isUploaded ? nodeName : nil
-            let name = "\(folder)/\(BackupFolder.name(of: head, in: folder, node: node))"
-            guard unsafe rename(beside, name) == 0 else { throw unwritable }
-            let all = try backups(of: head.clusterID).found
-            for old in BackupChains(all).expired(keeping: keepCount) {
-                try FileManager.default.removeItem(atPath: old)
-            }
-        } catch {
-            _ = unsafe unlink(beside)
-            throw error
+            (head, _) = try BackupFile.store(
+                draft: "\(folder)/quell-\(nodeName).part",
+                name: { "\(folder)/\(BackupFolder.name(of: $0, in: folder, node: node))" },
+                make: make
+            )
+        } catch let error as DiskError {
+            throw StorageError.unsupported("\(error): check `backup` and its directory")
+        }
+        let all = try backups(of: head.clusterID).found
+        for old in BackupChains(all).expired(keeping: keepCount) {
+            try FileManager.default.removeItem(atPath: old)
         }
     }
 }

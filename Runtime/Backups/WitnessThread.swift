@@ -5,6 +5,7 @@
 //                                       one that did not open is moved away first
 
 package import Cluster
+import Disk
 import EventLoop
 import Foundation
 package import NodeConfig
@@ -104,7 +105,9 @@ package final class WitnessThread: Sendable {
                     try FileManager.default.moveItem(atPath: file, toPath: aside)
                 }
                 desk.withLock { $0.isStrange = false }
-                try Data(bytes).write(to: URL(filePath: file), options: .atomic)
+                // Several nodes may be configured with the same file.
+                let draft: String = "\(file).\(UUID().uuidString).part"
+                try DurableFile.replace(file, with: bytes, mode: 0o644, draft: draft)
                 hasFailed = false
             } catch {
                 if !hasFailed {

@@ -9,6 +9,7 @@
 // that a node that starts alone serves what it served, whatever it hears later.
 
 package import Cluster
+import Disk
 import Foundation
 package import FunctionHost
 import Glibc
@@ -120,7 +121,6 @@ package struct FunctionShelf: Sendable {
     }
 
     private func write(_ bytes: [UInt8], to path: String) throws(LoadError) {
-        let beside = path + ".tmp"
         do {
             try FileManager.default.createDirectory(
                 atPath: folder,
@@ -128,25 +128,17 @@ package struct FunctionShelf: Sendable {
                 attributes: [.posixPermissions: 0o700]
             )
         } catch { throw .engine("\(folder): cannot be created") }
-        let descriptor = unsafe open(beside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw .engine("\(beside): cannot be written") }
-        let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-        do {
+        do throws(DiskError) {
+            let file: DurableFile = try DurableFile(draft: path + ".tmp", mode: 0o600)
             #if FAULTS
-                if path.hasSuffix(".qfn") {
-                    try file.write(contentsOf: bytes.prefix(bytes.count / 2))
-                    try file.synchronize()
-                    FaultPoint.artifactHalf.reach()
-                    try file.seek(toOffset: 0)
-                }
+                try file.write(Array(bytes.prefix(bytes.count / 2)))
+                if path.hasSuffix(".qfn") { FaultPoint.artifactHalf.reach() }
+                try file.write(Array(bytes.dropFirst(bytes.count / 2)))
+            #else
+                try file.write(bytes)
             #endif
-            try file.write(contentsOf: bytes)
-            try file.synchronize()
-        } catch {
-            unsafe unlink(beside)
-            throw .engine("\(beside): cannot be written")
-        }
-        guard unsafe rename(beside, path) == 0 else { throw .engine("\(path): cannot be replaced") }
+            try file.commit(as: path)
+        } catch { throw .engine(error.description) }
     }
 }
 

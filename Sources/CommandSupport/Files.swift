@@ -1,5 +1,6 @@
 // Small files with secrets in them: written whole or not at all, readable by their owner only.
 
+import Disk
 import Foundation
 package import Glibc
 
@@ -17,26 +18,21 @@ package enum Files {
 
     /// Creates a file; refuses to touch one that is there, also one that appears meanwhile.
     package static func create(_ path: String, _ bytes: [UInt8], mode: mode_t) throws(Failure) {
-        let beside = try write(bytes, beside: path, mode: mode)
-        // A second name for the same file: link() fails where rename() would replace.
-        let code = unsafe link(beside, path) == 0 ? 0 : errno
-        unsafe unlink(beside)
-        if code == EEXIST {
+        do throws(DiskError) {
+            let file: DurableFile = try DurableFile(draft: path + ".part", mode: mode)
+            try file.write(bytes)
+            try file.commit(as: path, replacing: false)
+        } catch {
+            guard error.code == EEXIST else { throw failure(path, error.code) }
             throw Failure(.configuration, "\(path): exists; choose another directory or remove it")
         }
-        guard code == 0 else { throw failure(path, code) }
-        try keepNames(of: path)
     }
 
     /// Writes beside, syncs, renames: a reader sees the old file or the new one.
     package static func replace(_ path: String, _ bytes: [UInt8], mode: mode_t) throws(Failure) {
-        let beside = try write(bytes, beside: path, mode: mode)
-        guard unsafe rename(beside, path) == 0 else {
-            let code = errno
-            unsafe unlink(beside)
-            throw failure(path, code)
+        do throws(DiskError) { try DurableFile.replace(path, with: bytes, mode: mode) } catch {
+            throw failure(path, error.code)
         }
-        try keepNames(of: path)
     }
 
     /// Rewrites a private file, if it exists and the change makes a difference.
@@ -54,7 +50,9 @@ package enum Files {
 
     /// Gives a file another name, in the place of whatever has that one.
     package static func move(_ path: String, to other: String) throws(Failure) {
-        guard unsafe rename(path, other) == 0 else { throw failure(other, errno) }
+        do throws(DiskError) { try DurableFile.move(path, to: other) } catch {
+            throw failure(other, error.code)
+        }
     }
 
     /// Whether two paths lead to one file that is there.
@@ -70,42 +68,6 @@ package enum Files {
         var about = stat()
         guard unsafe stat(path, &about) == 0, about.st_mode & S_IFMT == S_IFREG else { return 0 }
         return Int(about.st_size)
-    }
-
-    /// A file of its own, never one that somebody left there with a wider mode.
-    private static func write(
-        _ bytes: [UInt8],
-        beside path: String,
-        mode: mode_t
-    ) throws(Failure) -> String {
-        let beside = path + ".part"
-        if unsafe unlink(beside) != 0, errno != ENOENT { throw failure(beside, errno) }
-        let flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC
-        let descriptor = unsafe open(beside, flags, mode)
-        guard descriptor >= 0 else { throw failure(path, errno) }
-        defer { close(descriptor) }
-        let span = bytes.span
-        let count = unsafe span.withUnsafeBytes {
-            unsafe Glibc.write(descriptor, $0.baseAddress, $0.count)
-        }
-        // A short write of a small file means a full disk.
-        let code = count < 0 ? errno : count < bytes.count ? ENOSPC : 0
-        guard code == 0, fsync(descriptor) == 0 else {
-            let code = code == 0 ? errno : code
-            unsafe unlink(beside)
-            throw failure(path, code)
-        }
-        return beside
-    }
-
-    /// Syncs the directory: a key that was shown as made must survive a power cut.
-    package static func keepNames(of path: String) throws(Failure) {
-        let slash = path.lastIndex(of: "/")
-        let directory = slash.map { String(path[...$0]) } ?? "."
-        let descriptor = unsafe open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw failure(path, errno) }
-        defer { close(descriptor) }
-        guard fsync(descriptor) == 0 else { throw failure(path, errno) }
     }
 
     /// Adds to a file that its owner alone reads, and returns when the disk has it.

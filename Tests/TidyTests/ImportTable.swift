@@ -15,6 +15,7 @@ enum ImportTable {
         "Sources/Lists": ["Suppression", "Wire", "CZlib"],
         "Sources/Unpack": platform.union(["CUnpack", "Crypto", "Foundation"]),
         "Sources/Mail": ["Suppression", "CGMime", "FunctionKit"],
+        "Sources/Disk": ["Glibc"],
         "Sources/Milter": [],
         "Sources/FunctionKit": ["Suppression"],
         "Sources/Cluster": ["Suppression", "Wire"],
@@ -27,7 +28,9 @@ enum ImportTable {
         "Sources/Client": platform.union([
             "Suppression", "Address", "Lists", "Wire", "CLLHTTP", "CTLS", "Foundation",
         ]),
-        "Sources/CommandSupport": platform.union(["Client", "Foundation", "Unpack", "Wire"]),
+        "Sources/CommandSupport": platform.union([
+            "Client", "Disk", "Foundation", "Unpack", "Wire",
+        ]),
         "Sources/BulkLists": platform.union(["Client", "CommandSupport", "Foundation"]),
         "Sources/Forwarding": platform.union([
             "CKafka", "Client", "CommandSupport", "Foundation", "FunctionHost", "FunctionKit",
@@ -45,7 +48,7 @@ enum ImportTable {
             "CTLSServer", "Milter",
         ]),
         "Runtime/FunctionHost": platform.union([
-            "ChildProcess", "FunctionKit", "CWasmtime", "Crypto", "Foundation",
+            "ChildProcess", "FunctionKit", "CWasmtime", "Crypto", "Foundation", "Disk",
         ]),
         "Runtime/NodeConfig": platform.union([
             "Cluster", "EventLoop", "Foundation", "Logging", "Servers", "Storage", "Token", "Yams",
@@ -56,7 +59,7 @@ enum ImportTable {
         ],
         "Runtime/NodeCatalog": [
             "Address", "Cluster", "Foundation", "FunctionHost", "Glibc", "NodeAPI", "NodeConfig",
-            "Servers", "Storage", "Suppression", "Synchronization", "Token", "Wire",
+            "Servers", "Storage", "Suppression", "Synchronization", "Token", "Wire", "Disk",
         ],
         "Runtime/FunctionProjects": [
             "Foundation", "FunctionHost", "FunctionKit", "NodeConfig", "Suppression", "Token",
@@ -65,7 +68,7 @@ enum ImportTable {
         "Runtime/Backups": [
             "ChildProcess", "Cluster", "EventLoop", "Foundation", "FunctionHost", "Glibc",
             "NodeCatalog", "NodeConfig", "Storage", "Suppression", "Synchronization", "Token",
-            "Wire",
+            "Wire", "Disk",
         ],
         "Runtime/AdminAPI": [
             "Address", "Backups", "CConsole", "Cluster", "EventLoop", "FunctionHost", "FunctionKit",
@@ -83,6 +86,7 @@ enum ImportTable {
             "Address", "ChildProcess", "Cluster", "EventLoop", "Foundation", "FunctionHost",
             "FunctionKit", "Lists", "Mail", "NodeAPI", "NodeCatalog", "NodeConfig", "NodeShared",
             "Milter", "RecipientPages", "Servers", "Storage", "Suppression", "Token", "Wire",
+            "Disk",
         ]),
         "Runtime/Node": platform.union([
             "Address", "AdminAPI", "Backups", "Cluster", "EventLoop", "Foundation", "FunctionHost",
@@ -93,6 +97,7 @@ enum ImportTable {
             "ArgumentParser", "Backups", "BulkLists", "CCommit", "ChildProcess", "Client",
             "CommandSupport", "Forwarding", "Foundation", "FunctionProjects", "Node", "NodeCatalog",
             "NodeConfig", "RecipientPages", "Serving", "SettingsFile", "Suppression", "Token",
+            "Disk",
         ]),
     ]
 

@@ -3,6 +3,7 @@
 // The node acknowledges a message only after its file and the directory entry are on disk. The
 // node never deletes a message. When the folder is full, the mail server keeps further ones.
 
+import Disk
 import Foundation
 import Glibc
 import Servers
@@ -25,18 +26,23 @@ package struct ReviewFolder: Sendable {
             )
         }
         let name = "\(Int(Date().timeIntervalSince1970)).\(UUID().uuidString).quell"
-        let draft = "\(path)/tmp/\(name)"
-        defer { _ = unsafe unlink(draft) }
-        try write(ReviewFolder.message(mail, cause: cause), to: draft)
-        guard unsafe rename(draft, "\(path)/new/\(name)") == 0 else { throw failure("rename") }
-        try sync("\(path)/new")
+        do throws(DiskError) {
+            try DurableFile.replace(
+                "\(path)/new/\(name)",
+                with: ReviewFolder.message(mail, cause: cause),
+                mode: 0o640,
+                draft: "\(path)/tmp/\(name)"
+            )
+        } catch { throw ReviewError(text: error.description) }
     }
 
     /// Creates the folders if necessary, and returns the number of messages.
     private func prepare() throws(ReviewError) -> Int {
         for folder in [path, "\(path)/tmp", "\(path)/new", "\(path)/cur"] {
             if unsafe mkdir(folder, 0o750) == 0 {
-                try sync("\(folder)/..")
+                do throws(DiskError) { try DurableFile.syncDirectory(of: folder + "/../") } catch {
+                    throw ReviewError(text: error.description)
+                }
             } else if errno != EEXIST {
                 throw failure("mkdir")
             }
@@ -63,23 +69,6 @@ package struct ReviewFolder: Sendable {
             bytes.append(byte)
         }
         return bytes
-    }
-
-    private func write(_ bytes: [UInt8], to file: String) throws(ReviewError) {
-        let descriptor = unsafe open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o640)
-        guard descriptor >= 0 else { throw failure("open") }
-        defer { close(descriptor) }
-        do {
-            try FileHandle(fileDescriptor: descriptor).write(contentsOf: bytes)
-        } catch { throw ReviewError(text: "write: \(error.localizedDescription)") }
-        guard fsync(descriptor) == 0 else { throw failure("fsync") }
-    }
-
-    private func sync(_ folder: String) throws(ReviewError) {
-        let descriptor = unsafe open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw failure("open") }
-        defer { close(descriptor) }
-        guard fsync(descriptor) == 0 else { throw failure("fsync") }
     }
 
     private func failure(_ call: String) -> ReviewError {

@@ -174,7 +174,7 @@ struct ImportJournal {
         guard let list, let place, !isBroken else { return }
         let record = Record(place: place, options: options, list: list, progress: progress, id: id)
         do {
-            try JSONEncoder().encode(record).write(to: URL(fileURLWithPath: file), options: .atomic)
+            try Files.replace(file, Array(try JSONEncoder().encode(record)), mode: 0o644)
         } catch {
             isBroken = true
             note("\(path): cannot be written; the import continues, but cannot be resumed")

@@ -9,6 +9,7 @@ import ArgumentParser
 import Backups
 import Client
 import CommandSupport
+import Disk
 import Foundation
 import Glibc
 import Node
@@ -90,7 +91,10 @@ struct Backup: ParsableCommand {
     func run() throws {
         if let check { return try BackupCheck(path: check, isJSON: json).run() }
         guard let to else { return }
-        let made = to == "-" ? try write(to: .standardOutput) : try write(toFileAt: to)
+        let output: ([UInt8]) throws -> Void = {
+            try FileHandle.standardOutput.write(contentsOf: Data($0))
+        }
+        let made = to == "-" ? try write(to: output) : try write(toFileAt: to)
         if increment || after != nil, made.head.parent == nil {
             note(
                 "quell: this is a full backup: there is no earlier backup, or too much has "
@@ -124,36 +128,20 @@ struct Backup: ParsableCommand {
         guard isFolder || !path.hasSuffix("/") && !path.hasSuffix("/.") else {
             throw Failure(.configuration, "\(path): no such directory; create or mount it first")
         }
-        let beside = isFolder ? "\(path)/quell.qbk.part" : path + ".part"
-        guard
-            FileManager.default.createFile(
-                atPath: beside,
-                contents: nil,
-                attributes: [.posixPermissions: 0o600]
-            ), let file = FileHandle(forWritingAtPath: beside)
-        else { throw Failure(.configuration, "\(beside): cannot be written; check the directory") }
         let head: BackupHead
-        let isWhole: Bool
+        let name: String
+        var isWhole: Bool = false
         do {
-            isWhole = try write(to: file).isWhole
-            try file.synchronize()
-            // From the disk, and not from memory.
-            _ = posix_fadvise(file.fileDescriptor, 0, 0, POSIX_FADV_DONTNEED)
-            try file.close()
-            head = try BackupFile.check(beside)
-        } catch {
-            unsafe unlink(beside)
-            if let fault = error as? BackupFault {
-                throw Failure(.internal, "what was written to \(path) \(fault)")
-            }
-            throw error
+            (head, name) = try BackupFile.store(
+                draft: isFolder ? "\(path)/quell.qbk.part" : path + ".part",
+                name: { isFolder ? "\(path)/\(BackupFolder.name(of: $0, in: path))" : path },
+                make: { hand in isWhole = try write(to: hand).isWhole }
+            )
+        } catch let fault as BackupFault {
+            throw Failure(.internal, "what was written to \(path) \(fault)")
+        } catch let error as DiskError {
+            throw Failure(.configuration, "\(error); check the directory")
         }
-        let name = isFolder ? "\(path)/\(BackupFolder.name(of: head, in: path))" : path
-        guard unsafe rename(beside, name) == 0 else {
-            unsafe unlink(beside)
-            throw Failure(.configuration, "\(name): cannot be written; check the directory")
-        }
-        try Files.keepNames(of: name)
         if !isFolder, URL(filePath: path).pathExtension.isEmpty {
             note(
                 "quell: \(path) is not a directory, so the backup is a file of that name, which "
@@ -184,7 +172,9 @@ struct Backup: ParsableCommand {
     }
 
     /// Takes the pieces of a backup from the first node that makes one.
-    private func write(to file: FileHandle) throws -> (head: BackupHead, isWhole: Bool) {
+    private func write(
+        to hand: ([UInt8]) throws -> Void
+    ) throws -> (head: BackupHead, isWhole: Bool) {
         let doors = try target.adminDoors()
         var limits = ClientLimits()
         limits.answerMillis = 600_000  // the last piece waits until the backup was restored once
@@ -201,7 +191,7 @@ struct Backup: ParsableCommand {
                 refusal = Failure(error)
                 continue
             }
-            return (try write(backup, from: client, to: file), backup.isWhole)
+            return (try write(backup, from: client, to: hand), backup.isWhole)
         }
         throw refusal ?? Failure(.configuration, "no node address is configured")
     }
@@ -209,7 +199,7 @@ struct Backup: ParsableCommand {
     private func write(
         _ backup: BegunBackup,
         from client: QuellClient,
-        to file: FileHandle
+        to hand: ([UInt8]) throws -> Void
     ) throws -> BackupHead {
         var head: BackupHead?
         var (number, count) = (0, 0)
@@ -227,7 +217,7 @@ struct Backup: ParsableCommand {
             }
             if bytes.isEmpty { break }
             if head == nil { head = try BackupHead(whole: bytes) }
-            do { try file.write(contentsOf: Data(bytes)) } catch {
+            do { try hand(bytes) } catch {
                 throw Failure(.configuration, "the backup cannot be written: \(error)")
             }
             number += 1

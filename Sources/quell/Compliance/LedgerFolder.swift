@@ -83,11 +83,9 @@ struct LedgerFolder {
             try Files.append(draft, piece)
         }
         try Files.move(draft, to: name + ".next")
-        try Files.keepNames(of: name)
         let head: String = hexText(digest.bytes)
         try tell(head)
         try Files.move(name + ".next", to: name)
-        try Files.keepNames(of: name)
         return head
     }
 
