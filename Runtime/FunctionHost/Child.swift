@@ -1,8 +1,9 @@
 // Work that may end the process that does it: trying an engine, compiling a stranger's module.
 //
 // The program runs itself with a hidden verb. The child gets the standard descriptors and no
-// others, an empty environment and, when it compiles, little processor time and address space; it
-// says what is wrong on its standard error, which goes to a file, and by how it ends.
+// others, no variable but the engine's hash and, when it compiles, little processor time and
+// address space; it says what is wrong on its standard error, which goes to a file, and by how it
+// ends.
 
 import ChildProcess
 import Foundation
@@ -54,7 +55,12 @@ struct Child {
 
     private func start(_ command: [String], _ words: String) throws(LoadError) -> pid_t {
         do {
-            return try ChildProcess.start(program, arguments: command, streams: .creating(words))
+            return try ChildProcess.start(
+                program,
+                arguments: command,
+                environment: ["\(EngineLibrary.digestVariable)=\(EngineLibrary.requiredDigest)"],
+                streams: .creating(words)
+            )
         } catch { throw .engine("\(program): cannot be started as a child process") }
     }
 }

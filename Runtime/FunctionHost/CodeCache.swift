@@ -7,6 +7,7 @@
 // fsynced, renamed.
 
 import Crypto
+import Disk
 import Foundation
 import FunctionKit
 import Glibc
@@ -25,12 +26,14 @@ struct CodeCache {
         self.folder = folder
         self.key = SymmetricKey(data: key)
         var hash = SHA256()
-        hash.update(data: Data(EngineLibrary.digest.utf8))
+        hash.update(data: Data(EngineLibrary.requiredDigest.utf8))
         hash.update(data: Data(Engine.words(profile).utf8))
         // What the processor can do; another machine's disk may be put into this one.
         let processor = FileManager.default.contents(atPath: "/proc/cpuinfo") ?? Data()
         let text = String(decoding: processor, as: UTF8.self)
-        let flags = text.split(separator: "\n").first { $0.hasPrefix("flags") }
+        let flags = text.split(separator: "\n").first {
+            $0.hasPrefix("flags") || $0.hasPrefix("Features")  // x86-64, arm64
+        }
         hash.update(data: Data((flags ?? "").utf8))
         engine = String(hexText(Array(hash.finalize())).prefix(16))
         try CodeCache.make(folder)
@@ -70,17 +73,11 @@ struct CodeCache {
     func keep(_ code: [UInt8], of digest: String) -> Bool {
         // Several commands may share the folder.
         let temporary = path(digest) + ".\(getpid()).tmp"
-        let descriptor = unsafe open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { return false }
-        let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-        do {
-            try file.write(contentsOf: code + mac(digest, code))
-            try file.synchronize()
-        } catch {
-            unsafe unlink(temporary)
-            return false
-        }
-        return unsafe rename(temporary, path(digest)) == 0
+        let bytes: [UInt8] = code + mac(digest, code)
+        do throws(DiskError) {
+            try DurableFile.replace(path(digest), with: bytes, mode: 0o600, draft: temporary)
+            return true
+        } catch { return false }
     }
 
     private func safeCompare(_ a: [UInt8], _ b: [UInt8]) -> Bool {

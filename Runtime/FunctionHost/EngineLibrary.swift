@@ -19,6 +19,19 @@ public struct EngineLibrary: Sendable {
     static let digest = "e3b6f82a76730979875b0c336e573583e1bd9deb052ac44be771e19b1dc51e00"
     private static let inWheel = "wasmtime/linux-x86_64/_libwasmtime.so"
 
+    /// The variable with the SHA-256 of a patched library, which replaces the pinned one.
+    static let digestVariable: String = "QUELL_WASM_ENGINE_SHA256"
+    /// The only library that this process loads.
+    static let requiredDigest: String = {
+        let given: String = ProcessInfo.processInfo.environment[digestVariable] ?? ""
+        // `sha256sum` prints the file's name after the hash.
+        return given.split(whereSeparator: { $0.isWhitespace }).first?.lowercased() ?? digest
+    }()
+    /// The pinned version, or the hash of a patched library, whose version is unknown.
+    static var label: String {
+        requiredDigest == digest ? version : "sha256:\(requiredDigest.prefix(12))"
+    }
+
     /// Absolute path.
     public let path: String
 
@@ -78,10 +91,16 @@ public struct EngineLibrary: Sendable {
             read = try file.read(upToCount: Limits.libraryBytes)
         } catch { throw .engine("\(path): cannot be read") }
         let found = hexText(Array(SHA256.hash(data: read ?? Data())))
-        guard found == Self.digest else {
+        guard found == Self.requiredDigest else {
+            guard Self.requiredDigest == Self.digest else {
+                throw .engine(
+                    "\(path): does not match \(Self.digestVariable) (its SHA-256 is \(found))"
+                )
+            }
             throw .engine(
                 "\(path): not the library of wasmtime \(Self.version) that Quell was built for, "
-                    + "or a part of it; install Quell again (its SHA-256 is \(found))"
+                    + "or a part of it; install Quell again, or set \(Self.digestVariable) for a "
+                    + "patched library (its SHA-256 is \(found))"
             )
         }
         return file

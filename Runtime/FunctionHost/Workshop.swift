@@ -46,7 +46,7 @@ public final class Workshop: Sendable {
     }
 
     /// Engine and profile, for people.
-    public var words: String { "wasmtime \(EngineLibrary.version), \(engine.profile.rawValue)" }
+    public var words: String { "wasmtime \(EngineLibrary.label), \(engine.profile.rawValue)" }
 
     /// Makes a version of an artifact that somebody has verified: scanned, compiled, smoke-tested.
     public func version(of artifact: Artifact) throws(LoadError) -> FunctionVersion {

@@ -8,7 +8,7 @@ public enum Variables {
     /// Read by other parts than the configuration (Docs/reference/configuration.md).
     private static let others = [
         "QUELL_URL", "QUELL_API_KEY", "QUELL_ADMIN_URL", "QUELL_ADMIN_KEY", "QUELL_DEPLOYER_KEY",
-        "QUELL_WASM_ENGINE", "QUELL_FUNCTION_KIT", Release.variable,
+        "QUELL_WASM_ENGINE", "QUELL_WASM_ENGINE_SHA256", "QUELL_FUNCTION_KIT", Release.variable,
         "QUELL_CA_FILE", "QUELL_CLIENT_CERT", "QUELL_CLIENT_KEY",
     ]
 

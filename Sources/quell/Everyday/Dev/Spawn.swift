@@ -18,13 +18,16 @@ enum Spawn {
     ///   - logPath: where output goes, appended.
     /// - Returns: the process id.
     static func start(_ command: [String], logPath: String) throws(Failure) -> Int32 {
-        // One that was told to be another release starts its own kind.
-        let release: String? = ProcessInfo.processInfo.environment[Release.variable]
+        // The nodes run as the same release, and with the same engine, as this command.
+        let names: [String] = [Release.variable, "QUELL_WASM_ENGINE", "QUELL_WASM_ENGINE_SHA256"]
+        let inherited: [String] = names.compactMap { name in
+            ProcessInfo.processInfo.environment[name].map { "\(name)=\($0)" }
+        }
         do {
             return try ChildProcess.start(
                 command[0],
                 arguments: command,
-                environment: release.map { ["\(Release.variable)=\($0)"] } ?? [],
+                environment: inherited,
                 streams: .appending(to: logPath),
                 inNewSession: true
             )
