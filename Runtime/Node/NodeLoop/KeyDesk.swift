@@ -74,6 +74,6 @@ private struct RivalKeys: Error, CustomStringConvertible {
 
     var description: String {
         "this node encrypts backups for \(here ?? "none"), and a peer for \(there ?? "none"); keep "
-            + "both keys, and see Deploy/playbooks/keys.md"
+            + "both keys, and see Docs/operating/key-rotation.md"
     }
 }

@@ -98,7 +98,7 @@ struct RecoveryKeyVerb: ParsableCommand {
             }
             throw Failure(
                 .no,
-                "nodes use different recovery keys; keep them all, and see the playbook keys.md"
+                "nodes use different recovery keys; keep them all, and see key-rotation.md"
             )
         }
     }

@@ -10,6 +10,7 @@ import yaml
 from cluster import BINARY, ROOT, free_block
 
 BOOKS = sorted((ROOT / "Deploy/playbooks").glob("*.md"))
+BOOKS.append(ROOT / "Docs/operating/key-rotation.md")
 
 
 @pytest.mark.parametrize("book", BOOKS, ids=[book.stem for book in BOOKS])

@@ -1,4 +1,4 @@
-"""Each key leaked: Deploy/playbooks/keys.md as printed, on three nodes that serve meanwhile.
+"""Each key leaked: Docs/operating/key-rotation.md as printed, on three nodes that serve meanwhile.
 
 `pytest -s` prints commands, seconds and failed requests of each.
 """
@@ -15,7 +15,7 @@ from cluster import BINARY, ROOT, Cluster, address, eventually, quell
 from fn import CACHE, deploy, greet, greets
 from rekeying import sending, states, verb
 
-BOOK = (ROOT / "Deploy/playbooks/keys.md").read_text()
+BOOK = (ROOT / "Docs/operating/key-rotation.md").read_text()
 STEPS = dict(re.findall(r"(?ms)^## ([^\n]+)\n(?:(?!^## ).)*?```sh\n(.*?)```", BOOK))
 
 
