@@ -11,7 +11,7 @@ static const unsigned char style[] = {
 static const unsigned char script[] = {
 #embed "page/console.js"
 };
-/* Chart.js, from the package libjs-chart.js (Docs/decisions/0052-chart-library.md). */
+/* Chart.js, from the package libjs-chart.js (Docs/decisions/0001-libraries.md). */
 static const unsigned char chart[] = {
 #embed "/usr/share/javascript/chart.js/chart.min.js"
 };
