@@ -15,9 +15,14 @@ import FunctionKit
 public struct EngineLibrary: Sendable {
     /// The release whose declarations CWasmtime has.
     public static let version = "51.0.0"
-    /// SHA-256 of `_libwasmtime.so` in the wheel for x86-64.
-    static let digest = "e3b6f82a76730979875b0c336e573583e1bd9deb052ac44be771e19b1dc51e00"
-    private static let inWheel = "wasmtime/linux-x86_64/_libwasmtime.so"
+    // The SHA-256 and the path of the library in the wheel for this processor.
+    #if arch(arm64)
+        static let digest = "ed81f5ae191b0215640b9ea6df1ea16205240e70f2c238333065badca78cd3c2"
+        private static let inWheel = "wasmtime/linux-aarch64/_libwasmtime.so"
+    #else
+        static let digest = "e3b6f82a76730979875b0c336e573583e1bd9deb052ac44be771e19b1dc51e00"
+        private static let inWheel = "wasmtime/linux-x86_64/_libwasmtime.so"
+    #endif
 
     /// The variable with the SHA-256 of a patched library, which replaces the pinned one.
     static let digestVariable: String = "QUELL_WASM_ENGINE_SHA256"
