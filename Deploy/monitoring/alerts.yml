@@ -655,9 +655,19 @@ groups:
         annotations:
           summary: '{{ $labels.function }} fails on {{ $labels.instance }}: {{ $labels.cause }}'
           description: >-
-            No opt-out is lost: the previous or the built-in version handled each failed request. A
-            failing `check` function denies, so mail may be held back. First: `quell fn status`,
-            then `quell fn rollback NAME`.
+            Another version handled each failed call, or the caller was told to retry. First:
+            `quell fn status`, then `quell fn logs NAME`.
+
+      - alert: QuellFunctionPostpones
+        expr: increase(quell_function_postponed_total[10m]) > 0
+        labels: {severity: page}
+        annotations:
+          summary: '{{ $labels.function }} fails and postpones mail or opt-outs'
+          description: >-
+            A failing `check` holds back mail. A failing webhook refuses events, which providers
+            retry only for some hours. Quell does not roll back such an active version. First:
+            `quell fn logs NAME`; then deploy a fix, or run `quell fn rollback NAME` if the previous
+            version has the rules and event types that you need.
 
       - alert: QuellEventsUnread
         expr: increase(quell_function_events_total{outcome="unread"}[10m]) > 0
@@ -754,7 +764,7 @@ groups:
           summary: 'a version of {{ $labels.function }} was rolled back automatically'
           description: >-
             The version's circuit breaker opened on a majority of voters, so the previous version
-            now handles all requests. No request failed because of it. First: `quell fn status`,
+            now handles all requests. First: `quell fn status`,
             which shows the voters and their reasons, then `quell fn logs NAME`.
 
       - alert: QuellShadowLoosens

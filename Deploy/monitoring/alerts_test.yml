@@ -291,6 +291,8 @@ tests:
     input_series:
       - {series: 'quell_function_failures_total{instance="n1", cause="trap"}', values: '0 0 1x30'}
       - {series: 'quell_function_failures_total{instance="n2", cause="trap"}', values: '7x30'}
+      - {series: 'quell_function_postponed_total{instance="n1"}', values: '7x30'}
+      - {series: 'quell_function_postponed_total{instance="n2"}', values: '0 0 1x30'}
       - {series: 'quell_function_events_total{instance="n1", outcome="unread"}', values: '3x30'}
       - {series: 'quell_function_events_total{instance="n2", outcome="ignored"}', values: '0 9 9x30'}
       - {series: 'quell_function_events_total{instance="n3", outcome="unread"}', values: '0 0 1x30'}
@@ -318,6 +320,7 @@ tests:
         eval_time: 5m
         exp_samples:
           - {labels: '{alertname="QuellFunctionFails", instance="n1"}', value: 1}
+          - {labels: '{alertname="QuellFunctionPostpones", instance="n2"}', value: 1}
           - {labels: '{alertname="QuellEventsUnread", instance="n3"}', value: 1}
           - {labels: '{alertname="QuellWebhookCertificateUnknown", instance="n2"}', value: 1}
           - {labels: '{alertname="QuellFunctionMissing", instance="n2"}', value: 1}

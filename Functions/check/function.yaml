@@ -4,6 +4,7 @@ name: check
 version: 1.0.0
 abi: 1
 kind: check
+classes: [marketing]       # other mail skips the rule, so a bug cannot delay it
 isolation: reset           # the host puts its memory back before each call
 limits:
   artifact_bytes: 8192

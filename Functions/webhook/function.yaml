@@ -43,7 +43,7 @@ callers:                   # besides `Authorization: Bearer KEY`
   - proof: mandrill
     secret: MANDRILL_WEBHOOK_KEY
 failure:
-  policy: last-good
+  policy: closed           # the provider retries a request that fails
 smoke:
   - request: fixtures/events.http
     expect: fixtures/events.txt

@@ -5,8 +5,10 @@
 //
 // One batch may go to several versions: a canary, the active one, a shadow. Addresses and names
 // are therefore kept beside the items, and added to the request only for a version that sees them.
+// Likewise, a version is called only for the stream classes that it governs, and allows the others.
 
 public import FunctionKit
+import Glibc
 
 /// Questions for one call, and their answers.
 public struct CheckCall: Sendable {
@@ -15,6 +17,8 @@ public struct CheckCall: Sendable {
     private var details: CheckDetailsBuffer = CheckDetailsBuffer()
     /// The version that was asked may count what it allows.
     public private(set) var mayCount = false
+    /// The items that the function has failed to decide; their decision is `deny`.
+    public private(set) var unanswered: [Int] = []
     /// Items so far.
     public private(set) var count = 0
 
@@ -67,7 +71,7 @@ public struct CheckCall: Sendable {
         Abi.writeCheckHeader(count: count, nowMillis: nowMillis, into: &request)
         guard grants.seesFlags != 0 else { return request }
         let most: Int = FunctionKit.Limits.requestBytes
-        let end: Int = details.encode(request, from: 0, grants.seesFlags, mostBytes: most)
+        let end: Int = details.encode(request, 0..<count, grants.seesFlags, mostBytes: most)
         return end == count ? details.request : nil
     }
 
@@ -81,44 +85,133 @@ public struct CheckCall: Sendable {
         nowMillis: UInt64
     ) throws(CallFailure) {
         Abi.writeCheckHeader(count: count, nowMillis: nowMillis, into: &request)
-        let isolation = guest.version.spec.isolation
+        if !unanswered.isEmpty { unanswered = [] }
+        mayCount = guest.version.spec.stateMinutes > 0
+        let only: StreamClass? = guest.version.grants.onlyClass
         do throws(CallFailure) {
-            let flags: UInt8 = guest.version.grants.seesFlags
-            if flags == 0 {
-                try guest.call(request, isolation, tenant: tenant.raw, into: &response)
-            } else {
-                try askInParts(guest, flags, tenant: tenant)
+            var answers: CheckAnswers = CheckAnswers()
+            while answers.count < count {
+                let first: Int = answers.count
+                var end: Int = only == nil ? count : first
+                while end < count, streamClass(end) == only { end += 1 }
+                guard end > first else {
+                    answers.append(.allow)
+                    continue
+                }
+                let answered: Int = try call(guest, about: first..<end, tenant: tenant)
+                if answered == count { return }
+                answers.append(response, count: answered)
             }
-            guard CheckCall.isWhole(response, count: count) else { throw .badResponse }
-            mayCount = guest.version.spec.stateMinutes > 0
+            response = answers.encoded
         } catch {
             guest.note(error, "\(count) checks at once", at: nowMillis)
             throw error
         }
     }
 
-    /// Asks a version that sees more, in as many calls as its request buffer needs.
-    private mutating func askInParts(
+    /// After `ask` has failed, calls the function once for each item.
+    ///
+    /// A failed call costs a new instance or a whole deadline, and a good one microseconds. This is
+    /// therefore cheaper than halving the batch, which fails nine times for one bad item.
+    ///
+    /// - Returns: the processor time that it took, and whether the function works: it has decided
+    ///   an item, and there was time for all of them.
+    public mutating func askSeparately(
         _ guest: Guest,
-        _ flags: UInt8,
         tenant: TenantID
-    ) throws(CallFailure) {
-        let isolation: Isolation = guest.version.spec.isolation
-        var (words, times): ([UInt8], [UInt8]) = ([], [])
-        var first: Int = 0
-        while first < count {
-            let end = details.encode(request, from: first, flags, mostBytes: guest.requestBytesMost)
-            guard end > first else { throw .unavailable }
-            try guest.call(details.request, isolation, tenant: tenant.raw, into: &response)
-            if end - first == count { return }
-            guard CheckCall.isWhole(response, count: end - first) else { throw .badResponse }
-            // "Not before" without a time is a plain denial.
-            let isTimed: Bool = response.count > end - first
-            words += response.prefix(end - first).map { $0 == Abi.later && !isTimed ? 2 : $0 }
-            times += response.dropFirst(end - first)
-            first = end
+    ) -> (nanos: UInt64, works: Bool) {
+        let started: UInt64 = nanosecondsNow(CLOCK_THREAD_CPUTIME_ID)
+        var answers: CheckAnswers = CheckAnswers()
+        var (nanos, works): (UInt64, Bool) = (0, false)
+        for index in 0..<count {
+            guard guest.version.grants.governs(streamClass(index)) else {
+                answers.append(.allow)
+                continue
+            }
+            guard nanos < Limits.separateChecksNanos else {
+                guest.version.log.note("a failed batch took too long; its rest was postponed")
+                works = false
+                break
+            }
+            do throws(CallFailure) {
+                _ = try call(guest, about: index..<index + 1, tenant: tenant)
+                answers.append(response, count: 1)
+                works = true
+            } catch {
+                answers.append(.deny)
+                unanswered.append(index)
+            }
+            nanos = nanosecondsNow(CLOCK_THREAD_CPUTIME_ID) - started
         }
-        response = words + times
+        skip(after: answers, guest.version.grants)
+        return (nanos, works)
+    }
+
+    /// Leaves all items that a version governs unanswered, without calling it.
+    public mutating func skip(_ version: FunctionVersion) {
+        unanswered = []
+        skip(after: CheckAnswers(), version.grants)
+    }
+
+    private mutating func skip(after known: CheckAnswers, _ grants: Grants) {
+        var answers: CheckAnswers = known
+        for index in known.count..<count {
+            let isGoverned: Bool = grants.governs(streamClass(index))
+            answers.append(isGoverned ? .deny : .allow)
+            if isGoverned { unanswered.append(index) }
+        }
+        response = answers.encoded
+    }
+
+    /// The class of the first item that a version governs; nil if it governs none.
+    public func firstClass(governedBy version: FunctionVersion) -> StreamClass? {
+        guard let only = version.grants.onlyClass else { return count > 0 ? streamClass(0) : nil }
+        return (0..<count).contains { streamClass($0) == only } ? only : nil
+    }
+
+    private func streamClass(_ index: Int) -> StreamClass {
+        let byte: UInt8 = request[Abi.requestHeaderBytes + index * Abi.checkItemBytes + 24]
+        return byte == StreamClass.transactional.rawValue ? .transactional : .marketing
+    }
+
+    /// One call about as many of these items as fit into a request; returns their number.
+    private mutating func call(
+        _ guest: Guest,
+        about range: Range<Int>,
+        tenant: TenantID
+    ) throws(CallFailure) -> Int {
+        let isolation: Isolation = guest.version.spec.isolation
+        let (flags, most): (UInt8, Int) = (guest.version.grants.seesFlags, guest.requestBytesMost)
+        var taken: Int = count
+        do throws(CallFailure) {
+            if flags == 0, range.count == count, request.count <= most {
+                try guest.call(request, isolation, tenant: tenant.raw, into: &response)
+            } else {
+                taken = details.encode(request, range, flags, mostBytes: most) - range.lowerBound
+                guard taken > 0 else { throw .unavailable }
+                try guest.call(details.request, isolation, tenant: tenant.raw, into: &response)
+            }
+            guard CheckCall.isWhole(response, count: taken) else { throw .badResponse }
+            return taken
+        } catch {
+            if taken == 1 { log(error, about: range.lowerBound, guest) }
+            throw error
+        }
+    }
+
+    private func log(_ failure: CallFailure, about index: Int, _ guest: Guest) {
+        let bytes: [UInt8] = request
+        guard let item = try? Abi.decodeCheckItem(bytes.span, index) else { return }
+        let hash: String = hexText(item.recipient.high) + hexText(item.recipient.low)
+        guest.version.log.note("failed for recipient \(hash): \(guest.words(for: failure))")
+    }
+
+    /// The request of the first call that `ask` would make, and the number of items in it.
+    mutating func firstRequest(to guest: Guest, nowMillis: UInt64) -> (bytes: [UInt8], count: Int) {
+        Abi.writeCheckHeader(count: count, nowMillis: nowMillis, into: &request)
+        let flags: UInt8 = guest.version.grants.seesFlags
+        let end: Int = details.encode(request, 0..<count, flags, mostBytes: guest.requestBytesMost)
+        return (details.request, end)
     }
 
     /// Whether an answer has a word for each item and, behind them, the times of those with one.
@@ -146,4 +239,24 @@ public struct CheckCall: Sendable {
 
     /// The whole request, for tests.
     var encoded: [UInt8] { request }
+}
+
+/// Joins the responses of several calls into one.
+private struct CheckAnswers {
+    private var words: [UInt8] = []
+    private var times: [UInt8] = []
+
+    var count: Int { words.count }
+    var encoded: [UInt8] { words + times }
+
+    mutating func append(_ permission: Permission) {
+        words.append(Abi.byte(permission: permission))
+    }
+
+    mutating func append(_ response: [UInt8], count: Int) {
+        // "Not before" without a time is a plain denial.
+        let isTimed: Bool = response.count > count
+        words += response.prefix(count).map { $0 == Abi.later && !isTimed ? 2 : $0 }
+        times += response.dropFirst(count)
+    }
 }

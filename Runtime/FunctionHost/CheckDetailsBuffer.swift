@@ -51,15 +51,22 @@ struct CheckDetailsBuffer: Sendable {
         items.append(Item(address: start..<text.count, localBytes: at - start, names: names))
     }
 
-    /// Makes `request` of as many items from `first` on as fit.
+    /// Makes `request` of as many items from the start of `range` as fit.
     ///
     /// `plain` is the request for all items, without details. The result is the index after the
-    /// last item taken; it is `first` if none fits, or its details are missing.
-    mutating func encode(_ plain: [UInt8], from first: Int, _ flags: UInt8, mostBytes: Int) -> Int {
+    /// last item taken; it is that start if none fits, or its details are missing.
+    mutating func encode(
+        _ plain: [UInt8],
+        _ range: Range<Int>,
+        _ flags: UInt8,
+        mostBytes: Int
+    ) -> Int {
+        let first: Int = range.lowerBound
+        let last: Int = flags == 0 ? range.upperBound : min(range.upperBound, items.count)
         let hasAddresses: Bool = flags & Abi.addressesFlag != 0
         let hasNames: Bool = flags & Abi.namesFlag != 0
         var (end, size): (Int, Int) = (first, Abi.requestHeaderBytes)
-        while end < items.count, !hasAddresses || !items[end].address.isEmpty {
+        while end < last, !hasAddresses || !items[end].address.isEmpty {
             size += Abi.checkItemBytes + (hasAddresses ? items[end].address.count : 0)
             if hasNames, isNewScope(end, from: first) { size += items[end].names.count }
             guard size <= mostBytes else { break }
@@ -72,7 +79,7 @@ struct CheckDetailsBuffer: Sendable {
         put(end - first, at: 44)
         request[Abi.flagsOffset] = flags
         var namesOffset: Int = 0
-        for index in first..<end {
+        for index in first..<end where flags != 0 {
             let (item, at): (Item, Int) = (items[index], offset(index - first))
             if hasAddresses {
                 request[at + 25] = UInt8(item.localBytes)

@@ -54,6 +54,14 @@ public final class FunctionVersion: Sendable {
     /// The loaded script; nil for a WebAssembly module.
     let script: Script?
 
+    /// Whether only an operator may replace it with the previous version.
+    ///
+    /// That version may lack a rule, or acknowledge and ignore an opt-out that this one stores. A
+    /// page is not pinned, because the node stores the link's opt-out itself.
+    public var isPinned: Bool {
+        spec.kind == .check || spec.kind == .http && spec.stagedEffects > 0 && !grants.usesPrevious
+    }
+
     /// SHA-256 of a script's memory image, which is the same on all nodes of one release.
     package var imageDigest: String? { script?.digest }
 

@@ -7,11 +7,13 @@
 //     routes: /pages/*,/offer                 paths beside /f/NAME/ (FunctionRoute.swift)
 //     sees: address,names                     what a check is told beside hashes and IDs
 //     forms: true                             a page has its own forms, and may attach feedback
+//     classes: marketing                      the one stream class that a check governs
+//     use_previous: true                      the previous version may replace one that suppresses
 //
 // These lines stand behind the sixteen that every manifest has, in this order, each only where it
 // says something. So the manifests of earlier releases are as they were, to the byte.
 
-import FunctionKit
+public import FunctionKit
 
 /// A value that stands in the manifest itself.
 public struct Variable: Equatable, Sendable {
@@ -45,6 +47,15 @@ public struct Grants: Equatable, Sendable {
     public var seesNames: Bool = false
     /// A page gets the posts of its own forms, and may attach feedback to an opt-out.
     public var hasForms: Bool = false
+    /// The one stream class that a check governs; nil if it governs both.
+    public var onlyClass: StreamClass?
+    /// The previous version may replace this one after a failure, although this one can suppress.
+    public var usesPrevious: Bool = false
+
+    /// Whether a check is called for messages of this class.
+    public func governs(_ streamClass: StreamClass) -> Bool {
+        onlyClass == nil || onlyClass == streamClass
+    }
 
     /// The flags of its batches of checks.
     var seesFlags: UInt8 {
@@ -59,10 +70,12 @@ public struct Grants: Equatable, Sendable {
         let variables = variables.map { "\($0.name)=\(Grants.encoded($0.value))" }
         let sees: [String] = (seesAddress ? ["address"] : []) + (seesNames ? ["names"] : [])
         let forms: [String] = hasForms ? ["true"] : []
+        let classes: [String] = onlyClass.map { [$0.name] } ?? []
+        let previous: [String] = usesPrevious ? ["true"] : []
         return [
             ("callers", callers.map(\.words)), ("headers", headers), ("variables", variables),
             ("secrets", secrets), ("routes", routes.map(\.pattern)), ("sees", sees),
-            ("forms", forms),
+            ("forms", forms), ("classes", classes), ("use_previous", previous),
         ].compactMap { name, words in
             words.isEmpty ? nil : "\(name): \(words.joined(separator: ","))\n"
         }
@@ -82,6 +95,8 @@ public struct Grants: Equatable, Sendable {
             case "sees":
                 (seesAddress, seesNames) = (words.contains("address"), words.contains("names"))
             case "forms": hasForms = true
+            case "classes": onlyClass = words == ["marketing"] ? .marketing : .transactional
+            case "use_previous": usesPrevious = true
             default: throw .artifact("`\(parts.first ?? "")` of its manifest is not known")
             }
         }
@@ -144,6 +159,12 @@ public struct Grants: Equatable, Sendable {
         }
         if seesFlags != 0, kind != .check {
             return ("sees", "only a function of kind check can have it")
+        }
+        if onlyClass != nil, kind != .check {
+            return ("classes", "only a function of kind check can have it")
+        }
+        if usesPrevious, !mayStage || kind != .http {
+            return ("failure", "only an http function that can suppress can have `use_previous`")
         }
         if hasForms, kind.abi != .link {
             return ("capabilities", "only kinds unsubscribe and preferences can have `forms`")

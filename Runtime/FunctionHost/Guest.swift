@@ -136,7 +136,7 @@ import FunctionKit
         _ request: [UInt8],
         into response: inout [UInt8]
     ) throws(CallFailure) {
-        let limits = limits.scaled(toRequestBytes: request.count, scriptChecks: checks(in: request))
+        let limits = scaledLimits(for: request)
         do throws(CallFailure) {
             unsafe try instance.call(kind, request, window, limits, values, into: &response)
         } catch {
@@ -144,6 +144,11 @@ import FunctionKit
             exception = threw ? version.script?.exception(in: instance) : nil
             throw exception?.failure ?? error
         }
+    }
+
+    /// The limits of a call with this request.
+    func scaledLimits(for request: [UInt8]) -> CallLimits {
+        limits.scaled(toRequestBytes: request.count, scriptChecks: checks(in: request))
     }
 
     /// The number of messages in a request to a JavaScript check; 0 for other functions.

@@ -51,6 +51,11 @@ enum Limits {
     static let deadlineRequestBytes: Int = 1_081_344
     /// Messages of a JavaScript check that one deadline covers. A full batch gets eight.
     static let deadlineScriptChecksCount: Int = 64
+    /// Nanoseconds of processor time for repeating a failed batch of checks one by one, while the
+    /// worker thread does nothing else: about 15 timeouts at the default deadline, 3% of a batch.
+    static let separateChecksNanos: UInt64 = 250_000_000
+    /// Runs of a full batch before a rule is called too slow; the first also creates the instance.
+    static let fullBatchRoundsCount: Int = 3
     /// Seconds of processor time of a compiling child: 80 KB take 0.1 s.
     static let compileSeconds: UInt = 5
     /// The same for the JavaScript engine, which takes 1.5 s on a fast processor.

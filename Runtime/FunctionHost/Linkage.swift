@@ -61,10 +61,7 @@ import Glibc
     /// the first time starts a count of processor time, and the guest ends once it has really run
     /// for its whole deadline after that, or has asked too often.
     func mayGoOn() -> Bool {
-        var time = timespec()
-        // Cannot fail for this clock.
-        _ = unsafe clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
-        let now = UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_nsec)
+        let now: UInt64 = nanosecondsNow(CLOCK_THREAD_CPUTIME_ID)
         call.extensions += 1
         let first = call.passedNanos ?? now
         call.passedNanos = first

@@ -31,6 +31,7 @@ public final class Tally: Sendable {
     private let begun = Atomic<UInt64>(0)
     private let failed = InlineArray<8, Atomic<UInt64>> { _ in Atomic<UInt64>(0) }
     private let overruledCount = Atomic<UInt64>(0)
+    private let postponedCount: Atomic<UInt64> = Atomic<UInt64>(0)
     private let openings = Atomic<UInt64>(0)
     private let comparedCount = Atomic<UInt64>(0)
     private let differingCount = Atomic<UInt64>(0)
@@ -81,6 +82,11 @@ public final class Tally: Sendable {
         if times > 0 { overruledCount.wrappingAdd(UInt64(times), ordering: .relaxed) }
     }
 
+    /// Counts messages and opt-out requests that their callers must repeat after a failure.
+    public func postponed(_ times: Int) {
+        postponedCount.wrappingAdd(UInt64(times), ordering: .relaxed)
+    }
+
     /// Counts a loop's word that the version is broken.
     public func opened() { openings.wrappingAdd(1, ordering: .relaxed) }
 
@@ -112,6 +118,8 @@ public final class Tally: Sendable {
     public var seconds: Double { Double(nanos.load(ordering: .relaxed)) / 1_000_000_000 }
     /// Allows that the host did not follow.
     public var overruled: UInt64 { overruledCount.load(ordering: .relaxed) }
+    /// Messages and opt-out requests that failures have postponed.
+    public var postponedTotal: UInt64 { postponedCount.load(ordering: .relaxed) }
     /// How often a loop has called it broken.
     public var openedCount: UInt64 { openings.load(ordering: .relaxed) }
     /// Answers compared with those that were given.

@@ -72,6 +72,25 @@ public struct PackedFunction: Sendable {
         } catch { throw .configuration("\(path): \(error.description)") }
     }
 
+    /// Warns if the check that was read from `path` cannot decide a full batch.
+    ///
+    /// A machine without the engine can still deploy the file, which the nodes verify.
+    package func tryFullBatch(path: String) {
+        guard artifact.manifest.kind == .check else { return }
+        let scratch: String = NSTemporaryDirectory() + "/quell-" + UUID().uuidString
+        defer { try? FileManager.default.removeItem(atPath: scratch) }
+        let isScript: Bool = artifact.manifest.javaScriptLevel > 0
+        do {
+            let workshop: Workshop = try Workshop.local(
+                program: try FunctionKitSources.program(),
+                cache: isScript ? Toolchain.cache(scratch) + "/code" : scratch
+            )
+            if let warning = try workshop.untried(artifact).guest()?.fullBatchWarning() {
+                note("\(path): \(warning)")
+            }
+        } catch { note("\(path): was not tested with a full batch: \(error)") }
+    }
+
     /// Says something of this version to people; it has another digest from then on.
     public mutating func say(_ message: String) throws(NodeFailure) {
         do throws(LoadError) { try artifact.say(message) } catch {
@@ -231,18 +250,9 @@ public struct FunctionProject {
             )
         }
         do throws(LoadError) {
-            let workshop = try Workshop(
-                FunctionSettings(
-                    program: program,
-                    engineOverride: ProcessInfo.processInfo.environment["QUELL_WASM_ENGINE"],
-                    modules: nil,
-                    // All scripts share the engine's code, which takes a second to compile.
-                    cache: entry == nil ? scratch : Toolchain.cache(scratch) + "/code",
-                    // Nobody else reads this folder's code; the key only tells whole from cut.
-                    cacheKey: [UInt8](repeating: 0, count: 32),
-                    loops: 1
-                )
-            )
+            // All scripts share the engine's code, which takes a second to compile.
+            let cache: String = entry == nil ? scratch : Toolchain.cache(scratch) + "/code"
+            let workshop = try Workshop.local(program: program, cache: cache)
             guard let guest = try workshop.untried(artifact).guest() else {
                 throw LoadError.engine("no memory for an instance")
             }
@@ -250,6 +260,15 @@ public struct FunctionProject {
             var reports =
                 guest.measuredOutcomes(rounds: Limits.fixtureRoundsCount, others: others)
                 .map { FixtureReport($0) } + unreadable
+            if withTests, let warning = guest.fullBatchWarning(others: others) {
+                note("\(folder)/\(warning)")
+            }
+            if file.asksForFallback, guest.version.isPinned {
+                note(
+                    "\(folder)/function.yaml: `policy: last-good` has no effect on a function that "
+                        + "can suppress; remove it, or add `use_previous: true` beside it"
+                )
+            }
             if entry == nil {
                 for at in artifact.smoke.count..<reports.count { reports[at].isRequired = false }
             } else if withTests {
@@ -326,5 +345,22 @@ public struct FunctionProject {
     /// The public half of a deployer key, as hexadecimal digits; nil for what is none.
     public static func publicKey(of deployerKey: [UInt8]) -> String? {
         DeployerKey(hex: deployerKey).map { hexText($0.publicKey) }
+    }
+}
+
+extension Workshop {
+    /// The engine for trying functions on this machine.
+    fileprivate static func local(program: String, cache: String) throws(LoadError) -> Workshop {
+        try Workshop(
+            FunctionSettings(
+                program: program,
+                engineOverride: ProcessInfo.processInfo.environment["QUELL_WASM_ENGINE"],
+                modules: nil,
+                cache: cache,
+                // Nobody else reads this folder's code; the key only tells whole from cut.
+                cacheKey: [UInt8](repeating: 0, count: 32),
+                loops: 1
+            )
+        )
     }
 }

@@ -34,6 +34,8 @@ struct ManifestFile {
     let sizeLine: Int
     /// Bytes of the guest's own stack.
     let stackBytes: Int
+    /// Whether `policy: last-good` is written, and not merely the default.
+    let asksForFallback: Bool
 
     /// Reads `path`.
     static func read(path: String) throws(ConfigError) -> ManifestFile {
@@ -57,6 +59,7 @@ struct ManifestFile {
     private static let topKeys = [
         "name", "version", "abi", "kind", "isolation", "limits", "routes", "capabilities",
         "failure", "smoke", "build", "callers", "headers", "variables", "secrets", "state", "sees",
+        "classes",
     ]
 
     private init(_ top: ManifestSection) throws(ConfigError) {
@@ -120,6 +123,9 @@ struct ManifestFile {
         }
         sources = folder ?? "Sources"
         stackBytes = limits.stackBytes
+        asksForFallback =
+            try top.section("failure", allowed: ManifestGrants.failureKeys)?.has("policy") == true
+            && failure == .lastGood
     }
 
     private static func capabilities(
@@ -204,9 +210,8 @@ struct ManifestFile {
             case .unsubscribe, .preferences: [.builtIn]
             case .http: [.lastGood, .closed]
             }
-        guard let section = try top.section("failure", allowed: ["policy"]) else {
-            return allowed[0]
-        }
+        guard let section = try top.section("failure", allowed: ManifestGrants.failureKeys)
+        else { return allowed[0] }
         return try section.word("policy", allowed, otherwise: allowed[0])
     }
 

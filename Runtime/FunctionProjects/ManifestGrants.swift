@@ -2,11 +2,14 @@
 // told.
 
 import FunctionHost
+import FunctionKit
 import NodeConfig
 
 enum ManifestGrants {
     /// The keys of the section `capabilities`.
     static let capabilityKeys: [String] = ["stage", "log", "forms"]
+    /// The keys of the section `failure`.
+    static let failureKeys: [String] = ["policy", "use_previous"]
 
     /// Reads it; `stagedEffects` is what one call may stage, `routes` are its own paths.
     static func read(
@@ -28,10 +31,30 @@ enum ManifestGrants {
         grants.seesNames = sees.contains("names")
         grants.hasForms =
             try top.section("capabilities", allowed: capabilityKeys)?.flag("forms") ?? false
+        grants.onlyClass = try onlyClass(top, kind)
+        grants.usesPrevious =
+            try top.section("failure", allowed: failureKeys)?.flag("use_previous") ?? false
         if let fault = grants.fault(kind, mayStage: stagedEffects > 0) {
             throw top.wrong(fault.line, "is not valid", fault.fix)
         }
         return grants
+    }
+
+    private static func onlyClass(
+        _ top: ManifestSection,
+        _ kind: FunctionKind
+    ) throws(ConfigError) -> StreamClass? {
+        guard top.has("classes") else { return nil }
+        let all: [StreamClass] = [.marketing, .transactional]
+        let names: [String] = try top.list("classes", among: all.map(\.name))
+        let named: [StreamClass] = all.filter { names.contains($0.name) }
+        guard kind == .check else {
+            throw top.wrong("classes", "is set", "only kind check can have it; remove it")
+        }
+        guard !named.isEmpty else {
+            throw top.wrong("classes", "is empty", "write `classes: [marketing]`")
+        }
+        return named == all ? nil : named[0]
     }
 
     private static func callers(_ top: ManifestSection) throws(ConfigError) -> [CallerProof] {

@@ -138,6 +138,9 @@ struct ManifestSection {
         return flag
     }
 
+    /// Whether the key is written.
+    func has(_ key: String) -> Bool { values[key] != nil }
+
     /// A list of a few words; empty when it is missing.
     func list(_ key: String, among words: [String]) throws(ConfigError) -> [String] {
         guard let value = values[key] else { return [] }

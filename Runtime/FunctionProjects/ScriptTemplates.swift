@@ -147,6 +147,7 @@ package enum ScriptTemplates {
         Template(
             manifest: """
                 kind: check                # can deny messages that Quell would allow
+                classes: [marketing]       # other mail skips the rule, so a bug cannot delay it
                 smoke:                     # every node runs these before the version serves
                   - request: fixtures/marketing.http
                     expect: fixtures/marketing.txt

@@ -32,8 +32,13 @@ enum Limits {
     /// because each brings a change and an answer; 16,384 of 200 bytes are 3 MiB.
     static let loopMailboxCount = 2 * Cluster.Limits.waitingWritesCount
     /// Milliseconds after which a sender asks again about a message that a `check` has not answered
-    /// for: voters take a version that fails back within seconds.
+    /// for: the longest time for which a breaker stays open.
     static let checkRetryMillis: UInt64 = 60_000
+    /// Nanoseconds that a caller's consecutive failed checks may take before they count toward its
+    /// breaker: 25 timeouts at the default deadline.
+    static let ruleWastedNanos: UInt64 = 250_000_000
+    /// Callers whose failed checks a worker thread remembers, at about 100 bytes each.
+    static let ruleBreakersCount: Int = 4_096
     /// Bytes behind a cursor that are looked at: a dot, and 60 bytes as hexadecimal digits.
     static let cursorSealBytes = 121
     /// Spellings of one address of a function's effect: 128 people with as many fill half a write.

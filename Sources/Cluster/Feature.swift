@@ -33,6 +33,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case notices
     case localAcknowledgments = "local_acknowledgments"
     case scans
+    case failureOptions = "failure_options"
 
     /// The first format, and version of the peer protocol, that has the feature.
     public var firstFormat: UInt16 { row.format }
@@ -73,6 +74,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .notices: (4, "cluster-wide key usage and configuration checks")
         case .localAcknowledgments: (4, "stored counts of `local` acknowledgments")
         case .scans: (4, "scans through cache nodes")
+        case .failureOptions: (5, "`classes` and `use_previous` in function.yaml")
         }
     }
 }

@@ -123,6 +123,7 @@ struct RolloutStory {
         _ n: UInt8,
         at site: Int,
         broken: Bool = false,
+        isPinned: Bool = false,
         loosened: UInt64 = 0,
         generation: UInt64
     ) {
@@ -132,6 +133,7 @@ struct RolloutStory {
             digest: RolloutStory.digest(n)
         )
         report.isBroken = broken
+        report.isPinned = isPinned
         report.cause = broken ? 0 : 255
         report.calls = 10
         report.failed = broken ? 3 : 0

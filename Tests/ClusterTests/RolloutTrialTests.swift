@@ -149,6 +149,22 @@ struct RolloutTrialTests {
         #expect(story.registers["greet"]?.generation == 3)
     }
 
+    @Test("a pinned version gets votes against it as a canary, and none while it is active")
+    func pinned() {
+        var story = served()
+        story.ask(2, at: 1)
+        story.lease()
+        // The third voter runs an earlier release, and would count the votes of the others.
+        for site in 1...3 {
+            story.sees(2, at: site, broken: true, isPinned: site < 3, generation: 2)
+        }
+        story.pass(5_000)
+        #expect(story.registers["greet"]?.generation == 2)
+        story = onTrial()
+        for site in 1...2 { story.sees(2, at: site, broken: true, isPinned: true, generation: 2) }
+        #expect(story.registers["greet"]?.activation.revert?.digest == RolloutStory.digest(2))
+    }
+
     @Test("what has served for ten minutes, and a first version, are an operator's to judge")
     func notFresh() {
         var story = served()

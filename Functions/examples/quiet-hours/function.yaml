@@ -2,6 +2,7 @@
 name: check
 version: 1.0.0
 kind: check
+classes: [marketing]     # other mail skips the rule, so a bug cannot delay it
 state:
   lifetime: 24h            # the period over which `atMost` counts
 smoke:

@@ -2,6 +2,7 @@
 name: check
 version: 1.0.0
 kind: check
+classes: [marketing]     # other mail skips the rule, so a bug cannot delay it
 sees: [address]            # only an admin can activate the first version that has this line
 smoke:
   - request: fixtures/person.http

@@ -47,6 +47,9 @@ extension AdminService {
         try asker.mayChange(name)
         if artifact.manifest.javaScriptLevel > 0 { try catalog.require(.javaScript) }
         if artifact.manifest.needsFormat4 { try catalog.require(.functionOptions) }
+        if artifact.manifest.grants.onlyClass != nil || artifact.manifest.grants.usesPrevious {
+            try catalog.require(.failureOptions)
+        }
         guard let digest = ArtifactDigest(artifact.digest) else {
             throw Refused(.badRequest, "The artifact has no digest.")
         }

@@ -440,6 +440,7 @@ final class RolloutDoor: FunctionDeployments {
                 baseline.generation == reports[at].generation
             else { continue }
             baseline.add(version.tally, to: &reports[at])
+            reports[at].isPinned = version.isPinned
         }
         step(.observed(reports))
     }

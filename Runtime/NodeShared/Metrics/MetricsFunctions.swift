@@ -29,6 +29,7 @@ extension MetricsPage {
                 )
             }
         }
+        counter(.functionPostponed, versions) { "\($0.tally.postponedTotal)" }
         counter(.functionTime, versions) { "\($0.tally.seconds)" }
         counter(.functionOverruled, versions) { "\($0.tally.overruled)" }
         counter(.functionCompared, trials) { "\($0.tally.comparedTotal)" }

@@ -85,6 +85,7 @@ enum MetricName: String, CaseIterable {
     case functionCompared = "quell_function_compared_total"
     case functionDiffering = "quell_function_differing_total"
     case functionLoosened = "quell_function_loosened_total"
+    case functionPostponed = "quell_function_postponed_total"
     case functionReverted = "quell_function_reverted_state"
     case keptBytes = "quell_function_kept_bytes"
     case keptLimit = "quell_function_kept_limit_bytes"
@@ -241,8 +242,7 @@ enum MetricName: String, CaseIterable {
             "Commit acknowledgments exchanged with peers, by direction (sent or received)."
         case .functionCalls: "Calls of WebAssembly functions, by function and version."
         case .functionFailures:
-            "Failed function calls, by function, version and cause. A fallback handled the "
-                + "request, or the check was denied."
+            "Failed function calls, by function, version and cause."
         case .functionEvents:
             "Events reported to functions at /f/NAME/, by outcome: staged (suppresses a "
                 + "recipient), ignored (needs no action), unread (not understood, or names no "
@@ -263,6 +263,9 @@ enum MetricName: String, CaseIterable {
             "Responses of a shadow version that differed from those of the active version."
         case .functionLoosened:
             "Checks that a shadow version allowed and the active version denied."
+        case .functionPostponed:
+            "Messages postponed because the active check failed, and requests refused because "
+                + "a function that can suppress failed."
         case .functionReverted:
             "Whether the function was rolled back automatically and not activated again "
                 + "since (1 or 0)."

@@ -6,8 +6,8 @@
 //
 // Each lane is a batch of at most 512 items and one call. Where no version serves, the built-in
 // decides item by item, and no main lane is filled. A check can only tighten (DESIGN 9): the words
-// of a guest about what the host denies are counted and ignored, and what serves and fails has said
-// deny to everything.
+// of a guest about what the host denies are counted and ignored, and a message on which the active
+// version fails is postponed.
 
 import CheckFunction
 import Cluster
@@ -155,7 +155,7 @@ struct CheckLanes {
         begin()
     }
 
-    /// Lets what serves decide; false where it has no answer, and nobody may be written to then.
+    /// Lets what serves decide; false if it has failed on some message.
     ///
     /// Static, as the next two: a method would get a copy of both lanes, and so of their buffers.
     private static func serve(
@@ -166,18 +166,14 @@ struct CheckLanes {
         _ counted: inout [CountedAllow],
         _ postponed: inout [Int: UInt64]
     ) -> Bool {
-        guard isAnswered(&lane, serving, run) else {
-            for index in lane.indices {
-                // Nobody said no to the person: the message can wait until somebody answers.
-                if decisions[index] == .allow {
-                    postponed[index] = run.nowMillis + Limits.checkRetryMillis
-                }
-                decisions[index] = tightened(decisions[index], by: .deny)
-            }
-            return false
+        serving.decide(&lane.call, run.sender, tenant: run.tenant, nowMillis: run.nowMillis)
+        for place in lane.call.unanswered where decisions[lane.indices[place]] == .allow {
+            // Nobody said no to the person: the message can wait until somebody answers.
+            postponed[lane.indices[place]] = run.nowMillis + Limits.checkRetryMillis
+            serving.guest.version.tally.postponed(1)
         }
         follow(lane, serving, run, &decisions, &counted, &postponed)
-        return true
+        return lane.call.unanswered.isEmpty
     }
 
     private static func isAnswered(
@@ -185,6 +181,11 @@ struct CheckLanes {
         _ version: ServedVersion,
         _ run: CheckRun
     ) -> Bool {
+        guard lane.call.firstClass(governedBy: version.guest.version) != nil else {
+            // Without a call, the canary's breaker has no success to count.
+            lane.call.skip(version.guest.version)
+            return true
+        }
         let answer: Void? = version.answer(run.sender) { guest throws(CallFailure) in
             try lane.call.ask(guest, tenant: run.tenant, nowMillis: run.nowMillis)
         }

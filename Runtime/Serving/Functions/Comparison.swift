@@ -72,10 +72,14 @@ struct Comparisons {
             guard let other else { return }
             tally.compared((reply.response, reply.effects), (other.response, other.effects))
         case .checks(var call, let words, let tenant, let nowMillis):
-            let isAnswered: Void? = shadow.answer(sender) { guest throws(CallFailure) in
-                try call.ask(guest, tenant: tenant, nowMillis: nowMillis)
+            if call.firstClass(governedBy: shadow.guest.version) == nil {
+                call.skip(shadow.guest.version)
+            } else {
+                let isAnswered: Void? = shadow.answer(sender) { guest throws(CallFailure) in
+                    try call.ask(guest, tenant: tenant, nowMillis: nowMillis)
+                }
+                guard isAnswered != nil else { return }
             }
-            guard isAnswered != nil else { return }
             var (differing, loosened) = (0, 0)
             for (place, word) in words.enumerated() {
                 let isAllowed = call.decision(place) == .allow

@@ -2,8 +2,8 @@
 //
 //     unsubscribe   wasm ─► fails ─► the version before ─► fails ─► the built-in, in one request
 //     preferences   the same
-//     /f/NAME/      wasm ─► fails ─► the version before ─► fails ─► 503
-//     check         wasm ─► fails ─► deny
+//     /f/NAME/      wasm ─► fails ─► the version before ─► fails ─► 503; at once if it can suppress
+//     check         wasm ─► fails ─► each message by itself ─► fails ─► deny, for a minute
 //
 // A canary is asked before, for its share (ServedFunction.swift); a shadow once the answers of the
 // turn have left (Comparison.swift).
@@ -260,6 +260,9 @@ final class LoopFunctions {
     /// Writes into a function's log.
     func note(_ name: [UInt8], _ text: String) { direct[name]?.state.version?.log.note(text) }
 
+    /// Writes into the log of the deployed preferences page.
+    func notePreferences(_ text: String) { preferences?.state.version?.log.note(text) }
+
     /// Counts what a function staged: marks, and addresses that are none.
     func staged(_ name: [UInt8], marks: Int, strays: Int) {
         let tally = direct[name]?.state.version?.tally
@@ -339,9 +342,9 @@ final class LoopFunctions {
         names: ScopeNames,
         _ decisions: inout [Decision]
     ) {
-        guard let checking, !checking.isLacking else { return withhold(&decisions, now: now) }
         // On a cache node, a run may have begun to wait before this version was activated.
-        if seesAddresses, addresses.count != queries.count { return withhold(&decisions, now: now) }
+        guard let checking, !checking.isLacking, !seesAddresses || addresses.count == queries.count
+        else { return withhold(queries, &decisions, now: now) }
         lanes.run(
             checking,
             queries,
@@ -359,8 +362,10 @@ final class LoopFunctions {
     }
 
     /// A check that should be asked cannot be: what it would have to say counts as no, for now.
-    private func withhold(_ decisions: inout [Decision], now: Instant) {
+    private func withhold(_ queries: [Query?], _ decisions: inout [Decision], now: Instant) {
+        let grants: Grants = checking?.state.version?.grants ?? Grants()
         for index in decisions.indices where decisions[index] == .allow {
+            if let query = queries[index], !grants.governs(query.streamClass) { continue }
             postponed[index] = now.wallMillis + Limits.checkRetryMillis
             decisions[index] = .deny
         }

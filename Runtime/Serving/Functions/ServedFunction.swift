@@ -8,6 +8,8 @@
 // everybody's (FairBreaker.swift). A version is called broken, which is this node's vote against it
 // (TrialBaseline.swift), only over a request that what stands behind it could answer: what fails
 // there as well is a bad request.
+//
+// No other version answers in place of a function that can suppress (`FunctionVersion.isPinned`).
 
 import EventLoop
 import FunctionHost
@@ -18,6 +20,7 @@ import Suppression
 final class ServedVersion {
     let guest: Guest
     private var breaker = FairBreaker()
+    private var ruleBreakers: RuleBreakers = RuleBreakers()
     /// Whose request it has just failed, until it is known what others make of that.
     private var accuser: Sender?
 
@@ -50,6 +53,39 @@ final class ServedVersion {
             // A node without room for an instance says nothing about the version.
             if error != .unavailable { accuser = sender }
             return nil
+        }
+    }
+
+    /// Decides a batch as the active check; a failure leaves only its own item unanswered.
+    func decide(_ call: inout CheckCall, _ sender: Sender, tenant: TenantID, nowMillis: UInt64) {
+        let version: FunctionVersion = guest.version
+        guard let streamClass = call.firstClass(governedBy: version) else {
+            return call.skip(version)
+        }
+        let key: RuleBreakers.Key = .init(sender: sender.number, streamClass: streamClass)
+        let started: UInt64 = Clock.kernelNanoseconds()
+        guard ruleBreakers.permits(key, now: started) else {
+            version.tally.failed(.breakerOpen)
+            return call.skip(version)
+        }
+        do throws(CallFailure) {
+            try call.ask(guest, tenant: tenant, nowMillis: nowMillis)
+            let nanos: UInt64 = Clock.kernelNanoseconds() - started
+            version.tally.answered(nanoseconds: nanos, to: sender.number)
+            ruleBreakers.succeeded(key)
+        } catch {
+            version.tally.failed(error)
+            // A call is stopped after about twice its deadline.
+            var wasted: UInt64 =
+                error == .deadline ? UInt64(version.spec.deadlineMillis) * 2_000_000 : 0
+            if call.count == 1 {
+                call.skip(version)
+            } else {
+                let (nanos, works): (UInt64, Bool) = call.askSeparately(guest, tenant: tenant)
+                if works { return ruleBreakers.succeeded(key) }
+                wasted += nanos
+            }
+            ruleBreakers.failed(key, wastedNanos: wasted, now: Clock.kernelNanoseconds())
         }
     }
 
@@ -156,7 +192,7 @@ final class ServedFunction {
         _ body: (Guest) throws(CallFailure) -> Answer
     ) -> Answer? {
         if let answer = serving?.answer(sender, body) { return answer }
-        guard let before = lastGood else {
+        guard state.version?.isPinned != true, let before = lastGood else {
             serving?.blame()
             return nil
         }
@@ -175,6 +211,12 @@ final class ServedFunction {
         let answer = answer(sender, body)
         // Without a version that serves, the built-in answers whatever is asked.
         if answer != nil || serving == nil { canary?.blame() }
+        if let version = canary?.guest.version, version.isPinned {
+            // The active version was called only to tell a broken canary from a bad request.
+            version.tally.postponed(1)
+            return nil
+        }
+        if answer == nil, let active = state.version, active.isPinned { active.tally.postponed(1) }
         return answer
     }
 

@@ -126,6 +126,8 @@ public struct TrialReport: Equatable, Sendable {
     public var cause: UInt8
     /// A breaker has opened: this node calls the version broken.
     public var isBroken: Bool
+    /// Only an operator may replace the version while it is active. Not sent to peers.
+    public var isPinned: Bool = false
     /// Answers that were compared with those of the version that serves.
     public var compared: UInt64
     /// Of them others.

@@ -8,7 +8,10 @@
 // What a node has seen it tells everybody, and nobody forgets it while the generation lasts: a node
 // that starts again does not take its vote, or a difference, back with it. A version on trial goes
 // alone; one that serves goes to the version before it, where there is one: never to what the nodes
-// came with, since a `check` that fails denies and its absence would allow.
+// came with.
+//
+// No node votes against an active version that is pinned, such as a `check`. The vote is withheld
+// rather than ignored, because a voter of an earlier release would count it.
 
 public import Suppression
 
@@ -122,6 +125,11 @@ extension Rollout {
         now: UInt64,
         into effects: inout [RolloutEffect]
     ) {
+        var seen: [TrialReport] = seen
+        for at in seen.indices where seen[at].isPinned {
+            if running[seen[at].name]?.digest == seen[at].digest { seen[at].isBroken = false }
+            seen[at].isPinned = false
+        }
         reports.told(seen, by: own)
         guard seen != reports.said else { return }
         let isUrgent = seen.contains { report in

@@ -76,7 +76,6 @@ def test_a_failing_check_denies_and_is_named(three, tmp_path):
             assert found["decision"] == "deny" and found["not_before"], found
         status = fn(three, "status", "check")
         assert "last error: deadline" in status, status
-        # After a few of them nobody waits for the deadline any more.
         for _ in range(5):
             found = Api(three.node).check(address())
             assert found["decision"] == "deny" and found["not_before"], found

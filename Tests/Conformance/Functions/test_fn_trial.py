@@ -187,8 +187,8 @@ def test_a_check_never_goes_back_to_none(three, tmp_path):
         for count in range(60):
             assert Api(three.nodes[count % 3]).decision(address()) == "deny"
         eventually(
-            lambda: {one["node"]: one["broken"] for one in activation(three, "check")["reports"]}
-            == {"n1": True, "n2": True, "n3": True}, "three votes on n1", every=0.05)
+            lambda: {one["node"]: one["failed"] for one in activation(three, "check")["reports"]}
+            == {"n1": 20, "n2": 20, "n3": 20}, "three reports on n1", every=0.05)
         assert activation(three, "check")["generation"] == done["generation"]
     finally:
         fn(three, "rollback", "check")

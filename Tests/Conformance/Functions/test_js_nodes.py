@@ -8,7 +8,7 @@ import pytest
 
 from api import Api, one_click, visit
 from cluster import BINARY, Cluster, address, background, call, eventually, quell
-from fn import CACHE, admin, artifact, edit, get, seed, unpacked
+from fn import CACHE, activation, admin, artifact, edit, get, seed, unpacked
 from releases import RELEASED, needs_released, released_format
 from scripts import deploy, line_of, needs_engine, project, run
 
@@ -174,27 +174,27 @@ def test_a_rollback_does_not_drop_all_rules(fresh, tmp_path):
     cluster = fresh()
     api = Api(cluster.node)
 
-    def rule(number, body='return "deny";'):
+    def rule(number, body='return "deny";', flags=()):
         source = f"export default {{ number: {number}, check(message) {{ {body} }} }};"
-        return deploy(cluster, project(tmp_path, "check", source))["digest"]
+        return deploy(cluster, project(tmp_path, "check", source), *flags)
 
     def refusal():
         done = quell("fn", "rollback", "check", "--cluster", cluster.file)
         assert api.decision(address()) == "deny"
         return done.stderr if done.returncode else ""
 
-    for number in range(4):
-        rule(number)
-    assert "--to DIGEST" in "".join(refusal() for _ in range(4))
-
-    good = rule(4)
-    rule(5, 'if (message.topic) throw new Error(); return "deny";')
+    rule(4)
+    rule(5, 'if (message.topic) throw new Error(); return "deny";', ("--canary", "100"))
 
     def is_rolled_back():
         api.decision(address(), topic="news")
-        return listed(cluster, cluster.node, "check")["digest"] == good
+        return "reverted" in activation(cluster, "check")
     eventually(is_rolled_back, "the automatic rollback", seconds=60, every=0.02)
     assert "already rolled check back" in refusal()
+
+    for number in range(4):
+        rule(number)
+    assert "--to DIGEST" in "".join(refusal() for _ in range(4))
     done = quell("fn", "rm", "check", "--cluster", cluster.file)
     assert done.returncode == 0, done
     eventually(lambda: api.decision(address()) == "allow", "the built-in function")

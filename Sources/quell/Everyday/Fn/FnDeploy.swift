@@ -429,6 +429,7 @@ extension FnFolder {
         var packed: PackedFunction
         do throws(NodeFailure) {
             packed = try PackedFunction(prebuilt: folder)
+            packed.tryFullBatch(path: folder)
             if let message {
                 let built = packed.digest
                 try packed.say(message)
