@@ -102,7 +102,9 @@ public struct TopicTicks: Equatable, Sendable {
 
     /// Reads the fields `had` and `send`; nil if one of them is malformed.
     public init?(_ form: Form) {
-        guard let text = form.value(of: "had"), text.count % 8 == 0,
+        var text: [UInt8] = []
+        for value in form.values(of: "had") { text.append(contentsOf: value) }
+        guard form.value(of: "had") != nil, text.count % 8 == 0,
             text.count <= 8 * Limits.topicsCount
         else { return nil }
         var (had, sent): ([UInt32], [UInt32]) = ([], [])

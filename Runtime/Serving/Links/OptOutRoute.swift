@@ -93,6 +93,9 @@ struct OptOutRoute {
             page(call, described, .page, of: tenant, exchange, into: &answer)
             return .answered
         case .oneClick: (outcome, source) = (.oneClick, .oneClick)
+        case .confirm where call.asksForPreferences && call.hasUnreadableTopics:
+            refuseTopics(call, tenant, into: &answer)
+            return .answered
         case .confirm(let all):
             outcome = all ? .confirmedAll : .confirmed
             if all { own.append(.suppress(.tenant, .unsubscribe)) }
@@ -343,6 +346,19 @@ final class Described {
 }
 
 extension Call {
+    /// Whether the body chooses topics and does not say which.
+    ///
+    /// Stopping the link's own topic instead might stop the one that the recipient has kept.
+    fileprivate var hasUnreadableTopics: Bool {
+        guard let form = Intent.read(body, contentType) else {
+            return body.split(separator: UInt8(ascii: "&")).contains {
+                $0.elementsEqual("choice=topics".utf8)
+            }
+        }
+        return form.value(of: "confirm") == nil
+            && form.value(of: "choice")?.equals("topics") == true && Choice(form) == nil
+    }
+
     /// Whether the page is that of what a link offers beyond its one click: what was added behind
     /// the word, tracking or a bracket of the mail's text, changes nothing.
     fileprivate var asksForPreferences: Bool {

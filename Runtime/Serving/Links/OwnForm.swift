@@ -21,6 +21,15 @@ import Token
 import Wire
 
 extension OptOutRoute {
+    /// Refuses a choice of topics that cannot be read, and tells the page's author why.
+    func refuseTopics(_ call: Call, _ tenant: KnownTenant, into answer: inout HTTPAnswer) {
+        worker.functions.notePreferences(
+            "a form was refused: `had` takes topic IDs without separators, "
+                + "and each `send` or `topic` takes one ID"
+        )
+        UnsavedForm.badTopics.write(call, tenant, into: &answer)
+    }
+
     /// Passes the form to the page's function, and stores the feedback that it attaches.
     func ownForm(
         _ posted: Request,
@@ -180,7 +189,7 @@ private final class FeedbackWrite: Waiting {
 
 /// Why the answer in a page's own form was not stored.
 private enum UnsavedForm {
-    case unreadable, unavailable, noForms, subscribed, erased
+    case unreadable, unavailable, noForms, subscribed, erased, badTopics
 
     /// The sentences are those of `PageSentences`, which has their translations.
     func write(_ call: Call, _ tenant: KnownTenant, into answer: inout HTTPAnswer) {
@@ -190,6 +199,7 @@ private enum UnsavedForm {
             case .unreadable:
                 (.contentTooLarge, "It is too long or incomplete. Please go back and shorten it.")
             case .unavailable: (.unavailable, "Please go back and send it again in a moment.")
+            case .badTopics: (.badRequest, "This page does not accept answers.")
             case .noForms: (.conflict, "This page does not accept answers.")
             case .subscribed: (.conflict, "We save answers only after you unsubscribe.")
             case .erased: (.conflict, "Your data was erased, and nothing more is kept about you.")

@@ -162,6 +162,7 @@ extension HTTPStatus {
     static func of(_ code: UInt16) -> HTTPStatus {
         switch code {
         case 200: .ok
+        case 400: .badRequest
         case 404: .notFound
         case 409: .conflict
         case 413: .contentTooLarge

@@ -165,7 +165,7 @@ def test_nothing_ticked_changes_nothing(api, node):
 
 
 @pytest.mark.parametrize("body", [
-    "choice=", "choice=none", "choice=topics&topic=zzzzzzzz", "choice=topics&topic=00000001",
+    "choice=", "choice=none", "choice=topics&topic=00000001",
     "confirm=0", "", "topic=00000001"])
 def test_what_cannot_be_read_stops_the_link(api, node, body):
     """any other POST is an opt-out too: a choice that nobody can read stops what the link stops."""
@@ -173,6 +173,29 @@ def test_what_cannot_be_read_stops_the_link(api, node, body):
     answer = preferences(node, api.token(reader), body)
     assert answer.header("quell-durability") == "quorum", answer
     assert marks(api, reader) == {("marketing", "news", "unsubscribe")}
+
+
+@pytest.mark.parametrize("fields", [
+    "had={news}%2C{offers}&send={news}", "had={news}+{offers}&send={news}", "topic=zzzzzzzz",
+    "had={news}{offers}&send=news", "had={news}{offers}&send=%"])
+def test_unreadable_topics_are_refused(api, node, fields):
+    """Stopping the link's topic instead would stop the one that the recipient has kept."""
+    reader = address()
+    token = api.token(reader)
+    page = preferences(node, token)
+    body = "choice=topics&" + fields.format(news=box(page, "news"), offers=box(page, "offers"))
+    answer = call(node.http, "POST", f"/u/{token}?preferences", body, {"Content-Type": FORM})
+    assert answer.status == 400 and "Your subscriptions have not changed" in answer.text, answer
+    assert api.marks(reader) == []
+
+
+def test_had_may_be_repeated(api, node):
+    """A page can have one hidden field for each box."""
+    reader = address()
+    token = api.token(reader)
+    news, offers = (box(preferences(node, token), name) for name in ("news", "offers"))
+    preferences(node, token, f"choice=topics&had={news}&had={offers}&send={news}")
+    assert marks(api, reader) == {("marketing", "offers", "unsubscribe")}
 
 
 @pytest.mark.parametrize("query", ["", "?preferences=1", "?x&preferences", "?Preferences"])
