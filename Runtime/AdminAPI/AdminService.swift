@@ -104,9 +104,9 @@ package final class AdminService: HTTPService {
         do {
             guard case (let route, _?) = try admitted(head, bytes) else { return .unread }
             switch route {
-            case .backup: return .whole(limit: NodeAPI.Limits.batchBodyBytes)
+            case .route(.backup): return .whole(limit: NodeAPI.Limits.batchBodyBytes)
             // An artifact is the largest thing that an admin sends.
-            case .functions, .publish, .remove:
+            case .route(.functions), .route(.publish), .route(.remove):
                 return .whole(limit: Int(Cluster.Limits.artifactBytes))
             default: return .whole(limit: NodeAPI.Limits.apiBodyBytes)
             }
@@ -120,29 +120,33 @@ package final class AdminService: HTTPService {
         into answer: inout HTTPAnswer
     ) -> Disposition {
         do {
-            let (route, asker) = try admitted(head, bytes)
+            let (endpoint, asker) = try admitted(head, bytes)
             if asker != nil, let refusal = apiKey(keyText(head, bytes))?.refusal(at: now()) {
                 throw refusal.refused
             }
-            if config.isCache, route.needsMember {
+            if config.isCache, endpoint.needsMember {
                 throw Refused(
                     .unavailable,
                     "This node holds a cache only. Use a node that holds all data."
                 )
             }
             let call = Call(head, bytes)
-            switch asker {
-            case .admin(let admin):
+            switch (endpoint, asker) {
+            case (.get(let kind), .admin?): try show(kind.setting, call, into: &answer)
+            case (.set(let kind), .admin(let admin)?):
+                return try change(setting: kind.setting, call, by: admin, exchange)
+            case (.get, _), (.set, _): throw Refused.noAdminPath
+            case (.route(let route), .admin(let admin)?):
                 return try serve(route, call, by: admin, exchange, into: &answer)
-            case .deployer(let deployer):
+            case (.route(let route), .deployer(let deployer)?):
                 return try serve(route, call, for: deployer, exchange, into: &answer)
-            case .viewer(let viewer):
+            case (.route(let route), .viewer(let viewer)?):
                 switch route {
                 case .logIn: try openSession(head, bytes, for: viewer, into: &answer)
                 case .logOut: endSession(head, bytes, into: &answer)
                 default: return try serve(route, call, for: viewer, exchange, into: &answer)
                 }
-            case nil: try serve(route, call, into: &answer)
+            case (.route(let route), nil): try serve(route, call, into: &answer)
             }
         } catch let refused as Refused {
             answer.refuse(refused)
@@ -153,7 +157,8 @@ package final class AdminService: HTTPService {
     }
 
     package func routeName(head: borrowing RequestHead, bytes: Span<UInt8>) -> String {
-        AdminRoute.find(bytes.extracting(head.path.range), head.method)?.row.path.description ?? "-"
+        AdminEndpoint.find(bytes.extracting(head.path.range), head.method)?.row.path.description
+            ?? "-"
     }
 
     /// What anybody who reaches the port may ask.
@@ -171,7 +176,7 @@ package final class AdminService: HTTPService {
             answer.start(.ok)
             answer.send("text/plain; version=0.0.4; charset=utf-8", monitor.metricsPage().span)
         case .openAPI:
-            let text = OpenAPI.adminText
+            let text = AdminEndpoint.openAPIText
             answer.start(.ok)
             answer.send("application/json", text.span)
         case .page: answer.console("text/html; charset=utf-8", ConsoleFile.page)
@@ -195,15 +200,9 @@ package final class AdminService: HTTPService {
             .check, .suppressions, .history, .status, .members, .voters, .repairProgress, .streams,
             .topics, .traffic, .chart, .counts, .suppress, .consent, .preferences, .setPreferences:
             throw Refused.noAdminPath
-        case .softBounces: try softBounces(call, into: &answer)
-        case .setSoftBounces: return try setSoftBounces(call, by: admin, exchange)
         case .facts: try facts(call, into: &answer)
         case .tellHead: return try tellHead(call, by: admin, exchange)
         case .trail: try trail(call, into: &answer)
-        case .look: try pages(call, into: &answer)
-        case .setLook: return try setPages(call, by: admin, exchange)
-        case .retention: try retention(call, into: &answer)
-        case .setRetention: return try setRetention(call, by: admin, exchange)
         case .leave: leave(into: &answer)
         case .leaveMember: return try leaveMember(call, exchange, into: &answer)
         case .evict: try evict(call, by: admin, into: &answer)
@@ -228,8 +227,6 @@ package final class AdminService: HTTPService {
         case .endStream: return try endStream(call, by: admin, exchange)
         case .addTopic: return try addTopic(call, by: admin, exchange)
         case .endTopic: return try endTopic(call, by: admin, exchange)
-        case .labels: try labels(call, into: &answer)
-        case .setLabels: return try setLabels(call, by: admin, exchange)
         case .domainRules: try domainRules(call, into: &answer)
         case .enableDomainRules:
             return try enableDomainRules(call, by: admin, exchange, into: &answer)
@@ -237,8 +234,6 @@ package final class AdminService: HTTPService {
         case .addKey: return try addKey(call, by: admin, exchange)
         case .endKey: return try endKey(call, by: admin, exchange)
         case .setKeyLimits: return try setKeyLimits(call, by: admin, exchange)
-        case .domains: try domains(call, into: &answer)
-        case .setDomains: return try setDomains(call, by: admin, exchange)
         case .checkup: checkup(into: &answer)
         case .receiptKeys: receiptKeys(into: &answer)
         case .addReceiptKey: return try addReceiptKey(by: admin, exchange)
@@ -337,9 +332,9 @@ package final class AdminService: HTTPService {
     private func admitted(
         _ head: borrowing RequestHead,
         _ bytes: Span<UInt8>
-    ) throws(Refused) -> (AdminRoute, Asker?) {
+    ) throws(Refused) -> (AdminEndpoint, Asker?) {
         let path = bytes.extracting(head.path.range)
-        guard let route = AdminRoute.find(path, head.method) else { throw .noAdminPath }
+        guard let route = AdminEndpoint.find(path, head.method) else { throw .noAdminPath }
         let access = route.row.access
         let asker = try access == .anybody ? nil : authorize(keyText(head, bytes), access)
         try route.refuseOthers(head.method, path)

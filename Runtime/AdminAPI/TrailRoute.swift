@@ -96,10 +96,11 @@ extension AdminService {
     private func tenantName(of register: Register) -> String? {
         let parts: [Substring] = register.printableName.split(separator: "/")
         let kinds: [Substring] = [
-            "tenant", "stream", "topic", "key", "token-key", "secret", "pages", "retention",
-            "erased", "key-limits", "domains", "labels", "domain-rules", "soft-bounces",
+            "tenant", "stream", "topic", "key", "token-key", "secret", "erased", "key-limits",
+            "domain-rules",
         ]
-        guard parts.count > 1, kinds.contains(parts[0]), let id = UInt64(parts[1], radix: 16)
+        guard parts.count > 1, let id = UInt64(parts[1], radix: 16),
+            kinds.contains(parts[0]) || TenantValue.Kind(rawValue: String(parts[0])) != nil
         else { return nil }
         return tenantName(TenantID(raw: id))
     }
@@ -149,8 +150,7 @@ extension AdminService {
         case .keyLimits(_, let name, let limits)?:
             let expiry: String = limits.expiresMillis.map(Timestamp.text(millis:)) ?? "never"
             return "expiry \(expiry) and rate limit \(limits.rate?.text ?? "none") of key \(name)"
-        case .domains(_, let publicURL, let mailDomain)?:
-            return "public_url=\(publicURL) mail_domain=\(mailDomain)"
+        case .tenantValue(_, let value)?: return value.kind.setting.auditText(of: value)
         case .recoveryClaim(let claim)?:
             return "request for recovery key " + (RecoveryLock(claim.key)?.id ?? "")
         case .admin(_, _, let name)?: return "admin key " + (name.isEmpty ? "first" : name)
@@ -166,13 +166,9 @@ extension AdminService {
         case .action(_, let words)?: return words
         case .format(let number)?: return "format \(number)"
         case .ledger(let number, let head, _)?: return "seal \(number): \(hexText(head))"
-        case .retention(_, let rule)?:
-            return "\(rule.reason.name ?? "newer")=" + (rule.days.map { "\($0)d" } ?? "forever")
         case .erased(let tenant)?:
             let name = String(decoding: catalog.tenant(tenant)?.name ?? [], as: UTF8.self)
             return "erasure of tenant " + name
-        case .softBounces(_, let rule)?:
-            return "soft bounces " + (rule.map { "\($0.count) in \($0.windowDays)d" } ?? "off")
         case .signers(let roster)?:
             let lists: [String] = [roster.admins, roster.retired].map { keys in
                 let names: [String] = keys.map { authors[$0] ?? hexText($0) }

@@ -17,7 +17,7 @@ package struct Route: Sendable {
     package let methods: Methods
     package let access: Access
 
-    init(_ path: StaticString, _ methods: Methods, _ access: Access) {
+    package init(_ path: StaticString, _ methods: Methods, _ access: Access) {
         self.path = path
         self.methods = methods
         self.access = access
@@ -139,11 +139,11 @@ package enum AdminRoute: RouteTable {
 
     case live, ready, metrics, openAPI
     case page, style, script, chart
-    case counts, softBounces, setSoftBounces
+    case counts
     case session, logIn, logOut
     case check, suppressions, suppress, consent, history
     case preferences, setPreferences
-    case facts, tellHead, trail, look, setLook, traffic, retention, setRetention
+    case facts, tellHead, trail, traffic
     case status, members, leave, leaveMember, evict
     case voters, changeVoters
     case releases, finalize
@@ -154,9 +154,9 @@ package enum AdminRoute: RouteTable {
     case tenants, addTenant, endTenant
     case streams, addStream, endStream
     case topics, addTopic, endTopic
-    case labels, setLabels, domainRules, enableDomainRules
+    case domainRules, enableDomainRules
     case keys, addKey, endKey
-    case setKeyLimits, domains, setDomains, checkup
+    case setKeyLimits, checkup
     case receiptKeys, addReceiptKey, endReceiptKey
     case secrets, setSecret, endSecret
     case linkKeys, addLinkKey, endLinkKey
@@ -180,8 +180,6 @@ package enum AdminRoute: RouteTable {
         case .script: Route("/console.js", [.get, .head], .anybody)
         case .chart: Route("/chart.js", [.get, .head], .anybody)
         case .counts: Route("/v1/counts", .get, .viewing)
-        case .softBounces: Route("/v1/soft-bounces", .get, .admin)
-        case .setSoftBounces: Route("/v1/soft-bounces", .post, .admin)
         case .session: Route("/v1/session", .get, .viewing)
         case .logIn: Route("/v1/session", .post, .viewing)
         case .logOut: Route("/v1/session", .delete, .viewing)
@@ -195,10 +193,6 @@ package enum AdminRoute: RouteTable {
         case .facts: Route("/v1/ledger", .get, .admin)
         case .tellHead: Route("/v1/ledger", .post, .admin)
         case .trail: Route("/v1/trail", .get, .admin)
-        case .look: Route("/v1/pages", .get, .admin)
-        case .setLook: Route("/v1/pages", .post, .admin)
-        case .retention: Route("/v1/retention", .get, .admin)
-        case .setRetention: Route("/v1/retention", .post, .admin)
         case .traffic: Route("/v1/traffic", .get, .viewing)
         case .status: Route("/v1/status", [.get, .head], .viewing)
         case .members: Route("/v1/members", [.get, .head], .viewing)
@@ -236,16 +230,12 @@ package enum AdminRoute: RouteTable {
         case .topics: Route("/v1/topics", .get, .viewing)
         case .addTopic: Route("/v1/topics", .post, .admin)
         case .endTopic: Route("/v1/topics", .delete, .admin)
-        case .labels: Route("/v1/labels", .get, .admin)
-        case .setLabels: Route("/v1/labels", .post, .admin)
         case .domainRules: Route("/v1/domain-rules", .get, .admin)
         case .enableDomainRules: Route("/v1/domain-rules", .post, .admin)
         case .keys: Route("/v1/keys", .get, .admin)
         case .addKey: Route("/v1/keys", .post, .admin)
         case .endKey: Route("/v1/keys", .delete, .admin)
         case .setKeyLimits: Route("/v1/key-limits", .post, .admin)
-        case .domains: Route("/v1/domains", .get, .admin)
-        case .setDomains: Route("/v1/domains", .post, .admin)
         case .checkup: Route("/v1/doctor", .get, .admin)
         case .receiptKeys: Route("/v1/receipt-keys", .get, .admin)
         case .addReceiptKey: Route("/v1/receipt-keys", .post, .admin)

@@ -106,13 +106,9 @@ struct TenantParts: Sendable {
     var streams: NameTable<KnownStream> = NameTable()
     var secrets: [String: [UInt8]] = [:]
     var linkSecretIDs: Set<UInt64> = []
-    var domains: TenantDomains?
-    var look: PageLook?
-    var labels: [Scope: Labels] = [:]
+    var settings: TenantSettings = TenantSettings()
     var domainRules: DomainRules = .off
-    var retention: [Reason: Retention] = [:]
     var isErased: Bool = false
-    var softBounces: SoftBounceRule?
 }
 
 /// A legal sender with everything that its requests need.
@@ -129,18 +125,10 @@ package final class KnownTenant: Sendable {
     package let secrets: [String: [UInt8]]
     /// The link secrets of which it has a key that was not retired by itself.
     package let linkSecretIDs: Set<UInt64>
-    /// Its own link URL and mail domain; nil if it never had any.
-    package let domains: TenantDomains?
-    /// How its pages look; nil for as they come.
-    package let look: PageLook?
-    /// What recipients read about its streams and topics.
-    package let labels: [Scope: Labels]
+    package let settings: TenantSettings
     package let domainRules: DomainRules
-    package let retention: [Reason: Retention]
     /// An admin has ordered its recipients' data to be erased.
     package let isErased: Bool
-    /// Nil if repeated soft bounces always expire.
-    package let softBounces: SoftBounceRule?
 
     init(_ parts: TenantParts) {
         id = parts.id
@@ -151,13 +139,9 @@ package final class KnownTenant: Sendable {
         streams = parts.streams
         secrets = parts.secrets
         linkSecretIDs = parts.linkSecretIDs
-        domains = parts.domains
-        look = parts.look
-        labels = parts.labels
+        settings = parts.settings
         domainRules = parts.domainRules
-        retention = parts.retention
         isErased = parts.isErased
-        softBounces = parts.softBounces
     }
 
     /// The hash of an address's domain if checks must read it; every listener asks here.
@@ -464,7 +448,7 @@ package final class Catalog: Sendable {
     package func horizons(nowMillis millis: UInt64) -> [TenantID: [Reason: UInt64]] {
         var all: [TenantID: [Reason: UInt64]] = [:]
         for tenant in tenants(.hasRetention) {
-            var horizons = tenant.retention.mapValues { $0.horizon(nowMillis: millis) }
+            var horizons = tenant.settings.retention.mapValues { $0.horizon(nowMillis: millis) }
             // Exceptions and first consents follow the rule of the reason that they answer.
             for (reason, horizon) in horizons {
                 horizons[reason.exception(toAllMail: false)] = horizon
@@ -556,7 +540,6 @@ package struct CatalogBuilder {
         case .receiptKey: sealedReceiptKeys.append(register)
         case .keyLimits(let tenant, let name, let limits):
             keyLimits[tenant, default: [:]][name] = limits
-        case .domains: byRank[1].append((register, setting))
         case .recoveryClaim: break
         case .voters(let set): voters = set
         case .format(let number): format = number
@@ -594,9 +577,7 @@ package struct CatalogBuilder {
         case .ban(let digest, let name): bans.append(KnownBan(digest: digest, name: name))
         case .ledger(let number, let head, let millis):
             ledgerHead = LedgerHead(number: number, hash: head, sealedMillis: millis)
-        case .pages, .retention, .erased: byRank[1].append((register, setting))
-        case .labels, .domainRules: byRank[1].append((register, setting))
-        case .softBounces: byRank[1].append((register, setting))
+        case .tenantValue, .domainRules, .erased: byRank[1].append((register, setting))
         case .tenant: byRank[0].append((register, setting))
         case .stream: byRank[1].append((register, setting))
         case .topic: byRank[2].append((register, setting))
@@ -638,10 +619,6 @@ package struct CatalogBuilder {
                     later: linkSecrets.dropFirst().map(\.secret)
                 )
             )
-        case .domains(let tenant, let publicURL, let mailDomain):
-            guard let domains = try? TenantDomains(publicURL: publicURL, mailDomain: mailDomain)
-            else { throw .malformed }
-            tenants[tenant]?.domains = domains
         case .keyLimits, .receiptKey, .recoveryClaim: break
         case .stream(let tenant, let id, let name, let streamClass):
             let entry = KnownStream(
@@ -680,15 +657,14 @@ package struct CatalogBuilder {
             } else {
                 tenants[tenant]?.secrets[name] = opened
             }
-        case .pages(let tenant, let json): tenants[tenant]?.look = PageLook.kept(json)
-        case .labels(let tenant, let scope, let json):
-            tenants[tenant]?.labels[scope] = Labels.stored(json)
         case .domainRules(let tenant, let stage):
             let reached: DomainRules = max(stage, tenants[tenant]?.domainRules ?? .off)
             tenants[tenant]?.domainRules = reached
-        case .retention(let tenant, let rule): tenants[tenant]?.retention[rule.reason] = rule
+        case .tenantValue(let tenant, let value):
+            do throws(Refused) { try tenants[tenant]?.settings.adopt(value) } catch {
+                throw .malformed
+            }
         case .erased(let tenant): tenants[tenant]?.isErased = true
-        case .softBounces(let tenant, let rule): tenants[tenant]?.softBounces = rule
         case .ledger, .action: break
         case .key, .admin, .clusterSecret, .voters, .format, .deployer, .function, .ban,
             .prefix, .recovery, .backup, .era, .accept, .clusterKey, .linkSecret, .signers:

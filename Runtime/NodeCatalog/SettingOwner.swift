@@ -29,9 +29,8 @@ package enum SettingOwner: ShardKey {
             self = .key(id, name: Array(name.utf8))
         case .secret(let id, _, _): self = id == .everybody ? .cluster : .tenant(id)
         case .tenant(let id, _, _), .stream(let id, _, _, _), .topic(let id, _, _, _),
-            .domains(let id, _, _), .tokenKey(let id, _, _, _), .pages(let id, _),
-            .labels(let id, _, _), .domainRules(let id, _), .retention(let id, _), .erased(let id),
-            .softBounces(let id, _):
+            .tokenKey(let id, _, _, _), .tenantValue(let id, _), .domainRules(let id, _),
+            .erased(let id):
             self = .tenant(id)
         case .receiptKey, .recoveryClaim, .admin, .clusterSecret, .clusterKey, .linkSecret,
             .signers, .voters, .format, .deployer, .function, .ban, .prefix, .ledger, .recovery,

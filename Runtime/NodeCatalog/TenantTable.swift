@@ -28,7 +28,7 @@ extension KnownTenant {
         var traits: Set<TenantTrait> = [.exists, .named(name)]
         for key in ring.keys { traits.insert(.hasLinkKey(key.id)) }
         if isErased { traits.insert(.erased) }
-        if !retention.isEmpty { traits.insert(.hasRetention) }
+        if !settings.retention.isEmpty { traits.insert(.hasRetention) }
         guard !isDeleted else { return traits }
         traits.insert(.active)
         if !ring.isEmpty { traits.insert(.usable) }

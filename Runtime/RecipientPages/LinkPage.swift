@@ -29,17 +29,19 @@ package struct LinkPage {
     ) {
         self.tenant = tenant
         let languages: [String] =
-            tenant.labels.isEmpty ? [] : PageLanguage(call.acceptLanguage, tenant.look).keys
+            tenant.settings.labels.isEmpty
+            ? [] : PageLanguage(call.acceptLanguage, tenant.settings.look).keys
         self.languages = languages
         func title(_ scope: Scope, or name: [UInt8]?) -> [UInt8] {
-            tenant.labels[scope]?.title(in: languages).map { Array($0.text.utf8) } ?? name ?? []
+            tenant.settings.labels[scope]?.title(in: languages).map { Array($0.text.utf8) } ?? name
+                ?? []
         }
         let words = tenant.words(of: scope)
         let whole = Scope(stream: scope.stream, topic: .any)
         claims = TokenClaims(
             scope: scope,
             person: person,
-            tenantName: tenant.look?.name ?? tenant.name,
+            tenantName: tenant.settings.look?.name ?? tenant.name,
             streamName: scope.stream == .any ? [] : title(whole, or: words?.stream),
             topicName: scope.topic == .any ? [] : title(scope, or: words?.topic)
         )
@@ -62,7 +64,7 @@ package struct LinkPage {
 
     /// The names of the stream, the topic and the listed topics; empty if none has a title.
     package var encodedNames: [UInt8] {
-        guard !tenant.labels.isEmpty else { return [] }
+        guard !tenant.settings.labels.isEmpty else { return [] }
         let scope: Scope = claims.scope
         let words = tenant.words(of: scope)
         let own: [[UInt8]?] = [
@@ -83,7 +85,7 @@ package struct LinkPage {
     {
         if seen != nil, topics.isEmpty { topics = [TopicChoice(id: .any, name: claims.streamName)] }
         state.isManaged = seen != nil
-        state.signUpURL = tenant.look?.signUpURL ?? []
+        state.signUpURL = tenant.settings.look?.signUpURL ?? []
         state.link = list(claims.scope, known, seen)
         state.topics = topics.map { topic in
             var own: ListState = list(
@@ -128,7 +130,7 @@ package struct LinkPage {
         _ seen: [SeenSuppression]?
     ) -> ListState {
         var list = ListState()
-        if let description = tenant.labels[scope]?.description(in: languages) {
+        if let description = tenant.settings.labels[scope]?.description(in: languages) {
             list.description = Array(description.text.utf8)
             list.language = Array(LanguageTag.spelled(description.language).utf8)
         }
@@ -194,7 +196,7 @@ extension KnownStream {
 extension KnownTenant {
     /// Whether pages leave out a topic: it is hidden, or its stream is.
     package func isHidden(_ scope: Scope) -> Bool {
-        labels[scope]?.isHidden == true
-            || labels[Scope(stream: scope.stream, topic: .any)]?.isHidden == true
+        settings.labels[scope]?.isHidden == true
+            || settings.labels[Scope(stream: scope.stream, topic: .any)]?.isHidden == true
     }
 }

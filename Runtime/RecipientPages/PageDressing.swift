@@ -21,7 +21,7 @@ extension Response {
         names: @autoclosure () -> [[UInt8]]
     ) -> Response {
         guard body.holds(PageLanguage.pageStart, at: 0) else { return self }
-        let look: PageLook? = tenant?.look
+        let look: PageLook? = tenant?.settings.look
         var translator = PageTranslator(PageLanguage(call.acceptLanguage, look), look)
         translator.know(names: names())
         let page: [UInt8] = translator.translated(body)

@@ -7,7 +7,7 @@
 //     topic/T/S/P                          name
 //     key/T/NAME                           hash 32 B | scopes u16 | what it deploys
 //     key-limits/T/NAME                    name | as in KeyLimits.swift
-//     domains/T                            base of its links | mail domain; empty for the node's
+//     domains/T, pages/T and others        as in TenantValue.swift
 //     receipt-key/PUBLICKEY                that key | created, milliseconds u64 | sealed seed
 //     recovery-claim/K                     as in RecoveryClaim.swift; final once withdrawn
 //     token-key/T/K                        created u64 seconds | sealed master
@@ -21,11 +21,8 @@
 //     deployer/PUBLICKEY                   name
 //     function/NAME                        digest 0 or 32 B | previous digest 0 or 32 B | more
 //     ledger                               number u64 | head 32 B | when, milliseconds u64
-//     pages/T                              JSON: how its pages look
-//     labels/T/S/P                         JSON: titles and descriptions of a stream or a topic
 //     domain-rules/T/N                     stage N u8: 1 checks read them, 2 they may be written
 //     erased/T                             nothing but T: the deleted tenant's data is erased
-//     soft-bounces/T                       count u8, 0 for off | window in days u16
 //     ban/DIGEST                           digest 32 B | name of the function
 //     secret/T/NAME                        name | sealed value, empty for one that is no more
 //     prefix/PATH                          path | u8 1, or 0 for one that is allowed no more
@@ -113,8 +110,6 @@ public enum Setting: Equatable, Sendable {
     )
     /// When an API key expires, and its rate limit. Since format 4.
     case keyLimits(TenantID, name: String, KeyLimits)
-    /// A tenant's own `public_url` and `mail_domain`; empty for the node's. Since format 4.
-    case domains(TenantID, publicURL: String, mailDomain: String)
     /// A key that signs receipts, sealed under the cluster secret. Since format 4.
     case receiptKey(publicKey: [UInt8], createdMillis: UInt64, sealed: [UInt8])
     /// A request is about to name the next recovery key. Since format 4.
@@ -147,18 +142,12 @@ public enum Setting: Equatable, Sendable {
     case prefix(String, isAllowed: Bool)
     /// The newest seal of the history.
     case ledger(number: UInt64, head: [UInt8], sealedMillis: UInt64)
-    /// How the pages of a tenant look.
-    case pages(TenantID, json: [UInt8])
-    /// What recipients read about a stream or a topic. Since format 4.
-    case labels(TenantID, Scope, json: [UInt8])
+    /// One value of a tenant setting.
+    case tenantValue(TenantID, TenantValue)
     /// A stage of enabling a tenant's domain rules. Since format 4.
     case domainRules(TenantID, DomainRules)
-    /// How long a tenant keeps what has ended under one reason.
-    case retention(TenantID, Retention)
     /// Nodes keep no evidence, external IDs or history of this deleted tenant. Since format 4.
     case erased(TenantID)
-    /// When a tenant's soft bounces stop expiring; nil for never. Since format 4.
-    case softBounces(TenantID, SoftBounceRule?)
     /// The recovery key, by both public halves, that the founder or the one before it names.
     case recovery(after: [UInt8], key: [UInt8])
     /// When a backup was last made and proved.
@@ -186,7 +175,6 @@ public enum Setting: Equatable, Sendable {
             case .key(let tenant, let name, _, _, _): "key/" + hexText(tenant.raw) + "/" + name
             case .keyLimits(let tenant, let name, _):
                 "key-limits/" + hexText(tenant.raw) + "/" + name
-            case .domains(let tenant, _, _): "domains/" + hexText(tenant.raw)
             case .receiptKey(let publicKey, _, _): "receipt-key/" + hexText(publicKey)
             case .recoveryClaim(let claim): "recovery-claim/" + hexText(claim.id)
             case .tokenKey(let tenant, let id, _, _):
@@ -204,16 +192,10 @@ public enum Setting: Equatable, Sendable {
             case .secret(let tenant, let name, _): "secret/" + hexText(tenant.raw) + "/" + name
             case .ban(let digest, _): "ban/" + hexText(digest.bytes)
             case .ledger: "ledger"
-            case .pages(let tenant, _): "pages/" + hexText(tenant.raw)
-            case .labels(let tenant, let scope, _):
-                "labels/\(hexText(tenant.raw))/\(hexText(scope.stream.raw))/"
-                    + hexText(scope.topic.raw)
             case .domainRules(let tenant, let stage):
                 "domain-rules/\(hexText(tenant.raw))/\(stage.rawValue)"
-            case .retention(let tenant, let rule):
-                "retention/" + hexText(tenant.raw) + "/" + hexText(rule.reason.raw)
+            case .tenantValue(let tenant, let value): value.registerName(of: tenant)
             case .erased(let tenant): "erased/" + hexText(tenant.raw)
-            case .softBounces(let tenant, _): "soft-bounces/" + hexText(tenant.raw)
             // The path begins with the slash.
             case .prefix(let path, _): "prefix" + path
             case .recovery(let after, _): "recovery/" + hexText(after)
@@ -254,10 +236,6 @@ public enum Setting: Equatable, Sendable {
             out.append(bigEndian: tenant.raw)
             out.append(field: Array(name.utf8))
             limits.encode(into: &out)
-        case .domains(let tenant, let publicURL, let mailDomain):
-            out.append(bigEndian: tenant.raw)
-            out.append(field: Array(publicURL.utf8))
-            out.append(field: Array(mailDomain.utf8))
         case .receiptKey(let publicKey, let createdMillis, let sealed):
             out.append(field: publicKey)
             out.append(bigEndian: createdMillis)
@@ -308,25 +286,13 @@ public enum Setting: Equatable, Sendable {
             out.append(bigEndian: number)
             out.append(field: head)
             out.append(bigEndian: sealedMillis)
-        case .pages(let tenant, let json):
-            out.append(bigEndian: tenant.raw)
-            out.append(field: json)
-        case .labels(let tenant, let scope, let json):
-            out.append(bigEndian: tenant.raw)
-            out.append(bigEndian: scope.stream.raw)
-            out.append(bigEndian: scope.topic.raw)
-            out.append(field: json)
         case .domainRules(let tenant, let stage):
             out.append(bigEndian: tenant.raw)
             out.append(stage.rawValue)
-        case .retention(let tenant, let retention):
+        case .tenantValue(let tenant, let value):
             out.append(bigEndian: tenant.raw)
-            retention.encode(into: &out)
+            value.encode(into: &out)
         case .erased(let tenant): out.append(bigEndian: tenant.raw)
-        case .softBounces(let tenant, let rule):
-            out.append(bigEndian: tenant.raw)
-            out.append(UInt8(rule?.count ?? 0))
-            out.append(bigEndian: UInt16(rule?.windowDays ?? 0))
         case .prefix(let path, let isAllowed):
             out.append(field: Array(path.utf8))
             out.append(isAllowed ? 1 : 0)
@@ -382,10 +348,6 @@ public enum Setting: Equatable, Sendable {
             let tenant = TenantID(raw: try cursor.u64(bytes))
             let name = try cursor.name(bytes)
             self = .keyLimits(tenant, name: name, try KeyLimits(bytes, at: &cursor))
-        case "domains":
-            let tenant = TenantID(raw: try cursor.u64(bytes))
-            let publicURL = try cursor.domain(bytes)
-            self = .domains(tenant, publicURL: publicURL, mailDomain: try cursor.domain(bytes))
         case "receipt-key":
             let publicKey = try cursor.secret(bytes)
             let created = try cursor.u64(bytes, below: Limits.keyMillisEnd)
@@ -453,30 +415,11 @@ public enum Setting: Equatable, Sendable {
             let number = try cursor.u64(bytes)
             let head = try cursor.secret(bytes)
             self = .ledger(number: number, head: head, sealedMillis: try cursor.u64(bytes))
-        case "pages":
-            let tenant = TenantID(raw: try cursor.u64(bytes))
-            self = .pages(tenant, json: try cursor.field(bytes, limit: Limits.pagesSettingBytes))
-        case "labels":
-            let tenant = TenantID(raw: try cursor.u64(bytes))
-            let stream = StreamID(raw: try cursor.u32(bytes))
-            let scope = Scope(stream: stream, topic: TopicID(raw: try cursor.u32(bytes)))
-            let json: [UInt8] = try cursor.field(bytes, limit: Limits.pagesSettingBytes)
-            self = .labels(tenant, scope, json: json)
         case "domain-rules":
             let tenant = TenantID(raw: try cursor.u64(bytes))
             // A stage of a newer version at least makes checks read the rules.
             self = .domainRules(tenant, DomainRules(rawValue: try cursor.u8(bytes)) ?? .reading)
-        case "retention":
-            let tenant = TenantID(raw: try cursor.u64(bytes))
-            self = .retention(tenant, try Retention(bytes, at: &cursor))
         case "erased": self = .erased(TenantID(raw: try cursor.u64(bytes)))
-        case "soft-bounces":
-            let tenant = TenantID(raw: try cursor.u64(bytes))
-            let count = Int(try cursor.u8(bytes))
-            let days = Int(try cursor.u16(bytes))
-            let rule = SoftBounceRule(count: count, windowDays: days)
-            guard rule != nil || count == 0 && days == 0 else { throw .malformed }
-            self = .softBounces(tenant, rule)
         case "prefix":
             let path = try cursor.name(bytes)
             self = .prefix(path, isAllowed: try cursor.flag(bytes))
@@ -494,7 +437,10 @@ public enum Setting: Equatable, Sendable {
             let era = Era(number: try cursor.u32(bytes))
             self = .era(era, wholeMillis: try cursor.u64(bytes))
         case "accept": self = .accept(Era(number: try cursor.u32(bytes)))
-        default: return nil
+        case let other:
+            guard let known = TenantValue.Kind(rawValue: other) else { return nil }
+            let tenant = TenantID(raw: try cursor.u64(bytes))
+            self = .tenantValue(tenant, try TenantValue(known, bytes, at: &cursor))
         }
     }
 }

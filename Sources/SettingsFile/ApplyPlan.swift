@@ -3,6 +3,7 @@
 package import Client
 import Cluster
 package import CommandSupport
+import NodeCatalog
 import Wire
 
 extension SettingsPlan {
@@ -52,10 +53,10 @@ extension SettingsStep {
             _ = try client.removeTopic(tenant: names[0], stream: names[1], name: names[2])
         case (.set(let group, let changed), _):
             // Read again, because the question before a deletion may have waited for long.
-            let stored: [JSONMember] = group.replacesAll ? try group.stored(of: names, client) : []
+            let stored: [JSONMember] =
+                group.form.replacesAll ? try group.stored(of: names, client) : []
             let body: [JSONMember] = group.body(of: changed, over: stored)
-            let members = group.member.map { [JSONMember(name: $0, value: .object(body))] } ?? body
-            try client.setSettings(at: group.route, of: names, members)
+            try client.setSettings(at: group.route, of: names, group.fields(body))
         }
     }
 }

@@ -5,6 +5,7 @@
 
 package import CommandSupport
 import NodeAPI
+import NodeCatalog
 import Wire
 
 /// One line of the diff.
@@ -90,7 +91,7 @@ package struct SettingsPlan {
 
     private func warned(isPermanent: Bool) -> [String] {
         changes.flatMap { step -> [String] in
-            guard case .set(let group, _) = step.work, group.isPermanent == isPermanent else {
+            guard case .set(let group, _) = step.work, group.form.isPermanent == isPermanent else {
                 return []
             }
             return step.differences.filter { $0.warning != nil }.map(\.subject)
@@ -185,12 +186,12 @@ package struct SettingsPlan {
         for name in SettingsPlan.keys(old, new) {
             let before: JSONValue = JSONValue.object(stored)[name] ?? group.unset(name)
             let after: JSONValue
-            do throws(Refused) { after = try group.read(name, new[name] ?? .null) } catch {
+            do throws(Refused) { after = try group.form.read(name, new[name] ?? .null) } catch {
                 throw item.source.fault("\(group.path(of: [name])): \(error.detail)")
             }
             guard !SettingsPlan.isSame(before, after) else { continue }
             changed.append(JSONMember(name: name, value: after))
-            let shown: JSONValue = after == group.unset(name) ? .null : group.write(after)
+            let shown: JSONValue = after == group.unset(name) ? .null : group.form.write(after)
             differences += SettingsPlan.leaves(old[name] ?? .null, shown, at: [name]).map { leaf in
                 Difference(
                     action: leaf.old.isNull ? .add : leaf.new.isNull ? .remove : .change,
@@ -198,13 +199,13 @@ package struct SettingsPlan {
                     setting: group.path(of: leaf.path),
                     old: leaf.old,
                     new: leaf.new,
-                    warning: isNew ? nil : group.warning(before, after)
+                    warning: isNew ? nil : group.form.warning(before, after)
                 )
             }
         }
         guard !differences.isEmpty else { return }
         do throws(Refused) {
-            try group.check(.object(group.body(of: changed, over: stored)))
+            try group.check(group.body(of: changed, over: stored.filter { old[$0.name] != nil }))
         } catch { throw item.source.fault(error.detail) }
         changes.append(
             SettingsStep(names: names, work: .set(group, changed), differences: differences)
@@ -239,7 +240,7 @@ package struct SettingsPlan {
 extension SettingGroup {
     /// A title or description with its languages spelled as stored, because `pt-br` is `pt-BR`.
     fileprivate func respelled(_ setting: JSONMember, like old: JSONValue) -> JSONMember {
-        guard member == "labels", let texts = setting.value.members else { return setting }
+        guard form.member == "labels", let texts = setting.value.members else { return setting }
         let stored: [String] = (old[setting.name]?.members ?? []).map(\.name)
         let respelled: [JSONMember] = texts.map { text in
             let name: String? = stored.first { $0.lowercased() == text.name.lowercased() }
@@ -250,7 +251,7 @@ extension SettingGroup {
 
     /// What a POST must have so that these settings change, and no others.
     func body(of changed: [JSONMember], over stored: [JSONMember]) -> [JSONMember] {
-        guard replacesAll else { return changed }
+        guard form.replacesAll else { return changed }
         return stored.filter { JSONValue.object(changed)[$0.name] == nil }
             + changed.filter { !$0.value.isNull }
     }

@@ -3,6 +3,7 @@
 package import Client
 package import CommandSupport
 import NodeAPI
+import NodeCatalog
 import Wire
 
 /// What a setting belongs to.
@@ -104,7 +105,7 @@ extension StoredItem {
                 let known: [JSONMember] = group.inFile(stored)
                 unknown += stored.filter { group.inFile([$0]).isEmpty }
                     .map { "\(names.joined(separator: "/")): \(group.path(of: [$0.name]))" }
-                guard case .section(let key) = group.keys else {
+                guard case .section(let key) = group.form.keys else {
                     members += known
                     continue
                 }
@@ -123,28 +124,28 @@ extension SettingGroup {
     /// The settings that are not at their default, in a fixed order.
     func stored(of names: [String], _ client: QuellClient) throws(ClientError) -> [JSONMember] {
         guard let json = try client.settings(at: route, of: names) else { return [] }
-        guard let members = (member.map { json[$0] } ?? json)?.canonical.members else {
+        guard let members = (form.member.map { json[$0] } ?? json)?.canonical.members else {
             throw .malformedAnswer("\(route) did not return settings; is it a Quell node?")
         }
         return members.filter { ![.null, .object([]), unset($0.name)].contains($0.value) }
     }
 
     /// A setting's default, as the route has it.
-    func unset(_ name: String) -> JSONValue { (try? read(name, .null)) ?? .null }
+    func unset(_ name: String) -> JSONValue { (try? form.read(name, .null)) ?? .null }
 
     /// Stored settings as a file has them, without those that this release does not know.
     func inFile(_ stored: [JSONMember]) -> [JSONMember] {
         stored.compactMap { setting in
-            if case .direct(let names) = keys, !names.contains(setting.name) { return nil }
-            let value: JSONValue = write(setting.value)
-            guard (try? read(setting.name, value)) != nil else { return nil }
+            if case .direct(let names) = form.keys, !names.contains(setting.name) { return nil }
+            let value: JSONValue = form.write(setting.value)
+            guard (try? form.read(setting.name, value)) != nil else { return nil }
             return JSONMember(name: setting.name, value: value)
         }
     }
 
     /// How messages name a setting, such as `pages.color`.
     func path(of names: [String]) -> String {
-        guard case .section(let key) = keys else { return names.joined(separator: ".") }
+        guard case .section(let key) = form.keys else { return names.joined(separator: ".") }
         return ([key] + names).joined(separator: ".")
     }
 }

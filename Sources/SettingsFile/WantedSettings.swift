@@ -3,6 +3,7 @@
 import Address
 package import CommandSupport
 import NodeAPI
+import NodeCatalog
 import NodeConfig
 import Wire
 
@@ -78,7 +79,7 @@ extension WantedItem {
                 }
             } else if let group = level.groups.first(where: { $0.fileKeys.contains(key) }) {
                 var entries: [(key: String, value: FileValue)] = [(key, value)]
-                if case .section = group.keys { entries = try value.entries(of: key) }
+                if case .section = group.form.keys { entries = try value.entries(of: key) }
                 for entry in entries { try add(entry.key, entry.value, to: group) }
             } else {
                 var known: [String] = level.groups.flatMap(\.fileKeys)
@@ -96,7 +97,7 @@ extension WantedItem {
     ) throws(Failure) {
         let json: JSONValue = try value.json(of: name)
         do throws(Refused) {
-            _ = try group.read(name, JSONValue.null.overlaid(with: json))
+            _ = try group.form.read(name, JSONValue.null.overlaid(with: json))
         } catch { throw value.fault("\(group.path(of: [name])): \(error.detail)") }
         settings[group.route, default: []].append(JSONMember(name: name, value: json))
     }
@@ -111,7 +112,7 @@ extension WantedItem {
 
 extension SettingGroup {
     fileprivate var fileKeys: [String] {
-        switch keys {
+        switch form.keys {
         case .section(let key): [key]
         case .direct(let names): names
         }

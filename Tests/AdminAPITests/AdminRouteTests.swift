@@ -27,7 +27,7 @@ import Wire
     @Test("every route that needs a key refuses a missing and an unknown one")
     func authentication() {
         let before: Int = node.written.count
-        for route in AdminRoute.all where route.row.access != .anybody {
+        for route in AdminEndpoint.all where route.row.access != .anybody {
             let methods: [HTTPMethod] = [.get, .post, .delete]
             for method in methods where route.row.methods.contains(method) {
                 for key in ["", AdminKey.random().text] {

@@ -108,11 +108,19 @@ private struct Author {
         case 11:
             guard number == 1 else { return .secret(id, name: "S", sealed: []) }
             return sealed([UInt8(step)], .functionSecret) { .secret(id, name: "S", sealed: $0) }
-        case 12: return .domains(id, publicURL: "https://u\(step).example", mailDomain: "")
+        case 12:
+            return .tenantValue(id, .domains(publicURL: "https://u\(step).example", mailDomain: ""))
         case 13:
-            return .retention(id, Retention(.unsubscribe, days: step, after: nil, nowMillis: 1))
+            return .tenantValue(
+                id,
+                .retention(Retention(.unsubscribe, days: step, after: nil, nowMillis: 1))
+            )
         case 14: return number == 1 ? .erased(id) : .domainRules(id, .reading)
-        default: return .softBounces(id, SoftBounceRule(count: 2 + step % 3, windowDays: 30))
+        default:
+            return .tenantValue(
+                id,
+                .softBounces(SoftBounceRule(count: 2 + step % 3, windowDays: 30))
+            )
         }
     }
 }
@@ -127,8 +135,8 @@ private func text(of tenant: KnownTenant?) -> String {
     let parts: [Any?] = [
         tenant.id, tenant.name, tenant.isDeleted, tenant.isErased, streams.sorted(),
         tenant.ring.keys.map { "\($0.id) \($0.isRetired)" }, secrets?.map(\.bytes[0]),
-        tenant.linkSecretIDs.sorted(), tenant.secrets, tenant.domains?.publicURL,
-        tenant.domainRules, tenant.retention, tenant.softBounces,
+        tenant.linkSecretIDs.sorted(), tenant.secrets, tenant.settings.domains?.publicURL,
+        tenant.domainRules, tenant.settings.retention, tenant.settings.softBounces,
     ]
     return parts.map { "\($0 ?? "-")" }.joined(separator: " | ")
 }
@@ -160,7 +168,7 @@ private func compare(_ catalog: Catalog, with believed: [Register], _ secret: Cl
     try #require(catalog.isUsable == isUsable)
     let traits: [TenantTrait: (KnownTenant) -> Bool] = [
         .active: { !$0.isDeleted }, .erased: { $0.isErased },
-        .hasRetention: { !$0.retention.isEmpty },
+        .hasRetention: { !$0.settings.retention.isEmpty },
         .named(Array("t1".utf8)): { $0.name == Array("t1".utf8) },
         .hasSecret("S"): { !$0.isDeleted && $0.secrets["S"] != nil },
         .hasLinkKey(2): { $0.ring.keys.contains { $0.id == 2 } },

@@ -27,7 +27,7 @@ extension AdminService {
             json.key("tenants")
             json.beginArray()
             for tenant in tenants {
-                guard let url = tenant.domains?.publicURL, !url.isEmpty else { continue }
+                guard let url = tenant.settings.domains?.publicURL, !url.isEmpty else { continue }
                 json.beginObject()
                 json.field("name", String(decoding: tenant.name, as: UTF8.self))
                 json.field("public_url", url)

@@ -14,7 +14,7 @@ extension NodeLoop {
     /// The draft without its expiry, if it is a soft bounce that reaches its tenant's count.
     func withRepeatedBounces(_ draft: Draft) -> Draft {
         guard case .suppress(let key, let source, let expires) = draft, key.reason == .softBounce,
-            !source.isBulk, let rule = catalog.tenant(key.person.tenant)?.softBounces
+            !source.isBulk, let rule = catalog.tenant(key.person.tenant)?.settings.softBounces
         else { return draft }
         let seconds: UInt64 = now().wallMillis / 1_000
         do {

@@ -32,7 +32,7 @@ final class RetentionSweeper {
 
     /// Notes a setting that this node has applied under this local sequence number.
     func shown(_ register: Register, sequence: UInt64) {
-        if case .retention? = register.setting { expireSoon() }
+        if case .tenantValue(_, .retention)? = register.setting { expireSoon() }
         if case .erased(let tenant)? = register.setting {
             tenantErasureSequence = sequence
             orderedErasures.insert(tenant)

@@ -2,12 +2,12 @@
 
 import Cluster
 import Servers
-import Wire
+package import Wire
 
 extension AdminRoute: DescribedRoutes {
-    static let keyMeaning = "An admin key, such as the file `admin.key` from `quell init`."
+    package static let keyMeaning = "An admin key, such as the file `admin.key` from `quell init`."
 
-    func operation(_ method: HTTPMethod) -> Operation {
+    package func operation(_ method: HTTPMethod) -> Operation {
         switch self {
         case .live: .live
         case .ready: .ready
@@ -18,22 +18,14 @@ extension AdminRoute: DescribedRoutes {
         case .script: Operation("Get the console's script.", as: "text/javascript")
         case .chart: Operation("Get the console's chart library.", as: "text/javascript")
         case .counts, .preferences, .setPreferences: person(method)
-        case .softBounces: .softBounces
-        case .setSoftBounces: .setSoftBounces
         case .session, .logIn, .logOut: session
         case .check, .suppressions, .suppress, .consent, .history: person(method)
         case .facts: .facts
         case .tellHead: .tellHead
         case .trail: .trail
         case .traffic: .traffic
-        case .look: .look
-        case .setLook: .setLook
-        case .labels: .labels
-        case .setLabels: .setLabels
         case .domainRules: .domainRules
         case .enableDomainRules: .enableDomainRules
-        case .retention: .retention
-        case .setRetention: .setRetention
         case .status: Operation("Get the status of this node.", answer: .status)
         case .members:
             Operation(
@@ -119,8 +111,6 @@ extension AdminRoute: DescribedRoutes {
             .addTopic, .endTopic, .keys, .addKey, .endKey, .secrets, .setSecret, .endSecret:
             register
         case .setKeyLimits: .setKeyLimits
-        case .domains: .domains
-        case .setDomains: .setDomains
         case .checkup: .checkup
         case .receiptKeys: .receiptKeys
         case .addReceiptKey: .addReceiptKey

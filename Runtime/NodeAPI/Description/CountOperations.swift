@@ -1,4 +1,4 @@
-// The OpenAPI description of counts, events and the rule for repeated soft bounces.
+// The OpenAPI description of counts and events.
 
 import Cluster
 import Servers
@@ -61,26 +61,6 @@ extension Operation {
         .conflict,
         .unprocessable
     )
-
-    static let softBounces: Operation = Operation(
-        "Get a tenant's rule for repeated soft bounces. A count of 0 means off.",
-        query: [Parameter("tenant", .name, "The tenant.", isRequired: true)],
-        answer: .softBounceRule,
-        .notFound
-    )
-
-    static let setSoftBounces: Operation = Operation(
-        "Stop marketing mail after soft bounces on `count` days within `window_days`.",
-        json: .object(
-            ["tenant": .name, "count": .count],
-            optional: ["window_days": Shape.count.orNull],
-            isClosed: true
-        ),
-        answer: .softBounceRule,
-        .notFound,
-        .conflict,
-        .unprocessable
-    )
 }
 
 extension Parameter {
@@ -98,8 +78,5 @@ extension Shape {
     static let tagFilter: Shape = pattern("^[^@\\x00-\\x1f\\x7f-\\x9f]{1,64}$")
     fileprivate static let day: Shape = Shape([
         "type": .string("string"), "format": .string("date"),
-    ])
-    fileprivate static let softBounceRule: Shape = object([
-        "count": count, "window_days": count.orNull,
     ])
 }

@@ -7,7 +7,7 @@
 import Cluster
 import NodeConfig
 import Servers
-import Wire
+package import Wire
 
 /// The description of one listener.
 package enum OpenAPI {
@@ -17,14 +17,9 @@ package enum OpenAPI {
         title: "Quell",
         summary: "Check recipients, record opt-outs, and create unsubscribe links."
     )
-    /// What the admin listener answers.
-    package static let adminText = text(
-        of: AdminRoute.self,
-        title: "Quell, admin listener",
-        summary: "Inspect the cluster and change its settings."
-    )
 
-    private static func text<Table: DescribedRoutes>(
+    /// Describes the routes of a table.
+    package static func text<Table: DescribedRoutes>(
         of table: Table.Type,
         title: String,
         summary: String
@@ -166,7 +161,7 @@ package enum OpenAPI {
 }
 
 /// A table of routes whose operations are described.
-protocol DescribedRoutes: RouteTable {
+package protocol DescribedRoutes: RouteTable {
     /// Which key this listener asks for.
     static var keyMeaning: String { get }
     /// What the route takes and answers by this method, which is one of its row's.

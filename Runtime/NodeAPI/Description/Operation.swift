@@ -1,10 +1,10 @@
 // What one route takes and answers, for the description that the node gives of itself.
 
 import Servers
-import Wire
+package import Wire
 
 /// One method of one route.
-struct Operation: Sendable {
+package struct Operation: Sendable {
     /// One line for people.
     let summary: String
     /// Fields of the query string.
@@ -26,7 +26,7 @@ struct Operation: Sendable {
     var isFunctions = false
 
     /// JSON in, JSON out.
-    init(
+    package init(
         _ summary: String,
         query: [Parameter] = [],
         json body: Shape? = nil,
@@ -48,6 +48,13 @@ struct Operation: Sendable {
         self.refusals = refusals
     }
 
+    /// The fields of its JSON body, if it refuses all others.
+    package var onlyFields: [String]? {
+        guard let schema = body.first?.shape.json, schema["additionalProperties"]?.bool == false
+        else { return nil }
+        return schema["properties"]?.members?.map(\.name)
+    }
+
     /// The same operation with a change.
     func with(_ change: (inout Operation) -> Void) -> Operation {
         var changed = self
@@ -57,13 +64,13 @@ struct Operation: Sendable {
 }
 
 /// One field of a query string.
-struct Parameter: Sendable {
+package struct Parameter: Sendable {
     let name: String
     let shape: Shape
     let isRequired: Bool
     let meaning: String
 
-    init(_ name: String, _ shape: Shape, _ meaning: String, isRequired: Bool = false) {
+    package init(_ name: String, _ shape: Shape, _ meaning: String, isRequired: Bool = false) {
         self.name = name
         self.shape = shape
         self.meaning = meaning

@@ -1,5 +1,7 @@
 // The tags that group operations. Client generators make a class or a module of each.
 
+import Cluster
+
 /// One group of operations.
 struct OperationTag: Equatable, Sendable {
     let name: String
@@ -41,7 +43,8 @@ struct OperationTag: Equatable, Sendable {
         OperationTag(
             "Tenants",
             "Tenants and their settings.",
-            "tenants streams topics labels pages domains domain-rules soft-bounces"
+            "tenants streams topics domain-rules "
+                + TenantValue.Kind.allCases.map(\.rawValue).joined(separator: " ")
         ),
         OperationTag(
             "Keys",

@@ -1,4 +1,4 @@
-// What the routes of statements, seals, the trail, traffic and a tenant's pages take and answer.
+// What the routes of statements, seals, the trail and traffic take and answer.
 
 import Servers
 import Wire
@@ -60,37 +60,6 @@ extension Operation {
                 .object(["tenant": .text, "rows": .count, "first": .time, "last": .time])
             ),
         ])
-    )
-
-    static let retention = Operation(
-        "Get a tenant's history retention periods, in days per reason.",
-        query: [Parameter("tenant", .name, "The tenant.", isRequired: true)],
-        answer: .object(["days": .anyObject]),
-        .notFound
-    )
-
-    static let setRetention = Operation(
-        "Set retention in days per reason, or null for no limit. Older history is deleted.",
-        json: .object(["tenant": .name, "days": .anyObject]),
-        answer: .object(["days": .anyObject]),
-        .notFound,
-        .unprocessable
-    )
-
-    static let look = Operation(
-        "Get the branding of a tenant's recipient pages.",
-        query: [Parameter("tenant", .name, "The tenant.", isRequired: true)],
-        answer: .object(["pages": .anyObject]),
-        .notFound
-    )
-
-    static let setLook = Operation(
-        "Replace the name, logo, color, contact and translations of a tenant's recipient pages.",
-        json: .object(["tenant": .name, "pages": .anyObject]),
-        answer: .object(["pages": .anyObject]),
-        .notFound,
-        .conflict,
-        .unprocessable
     )
 }
 

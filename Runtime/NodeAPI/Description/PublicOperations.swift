@@ -2,15 +2,15 @@
 
 import Servers
 import Suppression
-import Wire
+package import Wire
 
 extension PublicRoute: DescribedRoutes {
-    static let keyMeaning = """
+    package static let keyMeaning = """
         An API key, created with `quell key add NAME --scopes check,link`. Each operation lists \
         the scope that it requires.
         """
 
-    func operation(_ method: HTTPMethod) -> Operation {
+    package func operation(_ method: HTTPMethod) -> Operation {
         switch self {
         case .optOut: method == .post ? .optOut : method == .options ? .linkMethods : .optOutPage
         case .check: method == .post ? .checkMany : .check

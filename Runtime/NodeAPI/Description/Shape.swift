@@ -6,20 +6,20 @@
 
 import Cluster
 import Suppression
-import Wire
+package import Wire
 
 /// The schema of one value.
-struct Shape: Sendable {
+package struct Shape: Sendable {
     let json: JSONValue
 
     init(_ members: KeyValuePairs<String, JSONValue>) { json = .object(members) }
 
     /// Whatever it is.
     static let any = Shape([:])
-    static let text = Shape(["type": .string("string")])
-    static let flag = Shape(["type": .string("boolean")])
+    package static let text = Shape(["type": .string("string")])
+    package static let flag = Shape(["type": .string("boolean")])
     static let number = Shape(["type": .string("number")])
-    static let count = Shape(["type": .string("integer"), "minimum": .integer(0)])
+    package static let count = Shape(["type": .string("integer"), "minimum": .integer(0)])
     static let time = Shape(["type": .string("string"), "format": .string("date-time")])
     /// An id: sixteen hexadecimal digits, because a JSON number would be rounded.
     static let id = pattern("^[0-9a-f]{16}$")
@@ -28,7 +28,7 @@ struct Shape: Sendable {
     /// The first digits of one, as many as tell it from others.
     static let shortDigest = pattern("^[0-9a-f]{8,64}$")
     /// What a tenant, stream, topic or API key may be called.
-    static let name = pattern("^[a-z0-9][a-z0-9._-]{0,63}$")
+    package static let name = pattern("^[a-z0-9][a-z0-9._-]{0,63}$")
     /// What functions call a secret.
     static let secretName = pattern("^[A-Z][A-Z0-9_]{0,63}$")
     /// Below which functions may have paths of their own.
@@ -46,7 +46,7 @@ struct Shape: Sendable {
     static let reason = words(Reason.known.compactMap(\.name)).named("Reason")
     static let scopes = list(words(KeyScopes.words.map(\.word)), 1)
     /// Any object.
-    static let anyObject = Shape(["type": .string("object")])
+    package static let anyObject = Shape(["type": .string("object")])
 
     static func text(atMost length: Int) -> Shape {
         Shape(["type": .string("string"), "maxLength": .integer(Int64(length))])
@@ -56,18 +56,18 @@ struct Shape: Sendable {
         Shape(["type": .string("string"), "pattern": .string(pattern)])
     }
 
-    static func words(_ words: [String]) -> Shape {
+    package static func words(_ words: [String]) -> Shape {
         Shape(["type": .string("string"), "enum": .array(words.map(JSONValue.string))])
     }
 
-    static func whole(_ range: ClosedRange<Int>) -> Shape {
+    package static func whole(_ range: ClosedRange<Int>) -> Shape {
         Shape([
             "type": .string("integer"), "minimum": .integer(Int64(range.lowerBound)),
             "maximum": .integer(Int64(range.upperBound)),
         ])
     }
 
-    static func list(_ element: Shape, _ fewest: Int = 0, _ most: Int? = nil) -> Shape {
+    package static func list(_ element: Shape, _ fewest: Int = 0, _ most: Int? = nil) -> Shape {
         var members: [JSONMember] = [
             JSONMember(name: "type", value: .string("array")),
             JSONMember(name: "items", value: element.json),
@@ -89,7 +89,7 @@ struct Shape: Sendable {
     ///   - alsoOptional: more of those, which several shapes share.
     ///   - isClosed: others are refused, not passed over.
     /// - Returns: its schema.
-    static func object(
+    package static func object(
         _ members: KeyValuePairs<String, Shape>,
         optional: KeyValuePairs<String, Shape> = [:],
         alsoOptional: KeyValuePairs<String, Shape> = [:],
@@ -119,14 +119,14 @@ struct Shape: Sendable {
     }
 
     /// This or null.
-    var orNull: Shape { .either(self, Shape(["type": .string("null")])) }
+    package var orNull: Shape { .either(self, Shape(["type": .string("null")])) }
 
     init(json: JSONValue) { self.json = json }
 }
 
 extension JSONValue {
     /// An object from names and values that stand in the program.
-    static func object(_ members: KeyValuePairs<String, JSONValue>) -> JSONValue {
+    package static func object(_ members: KeyValuePairs<String, JSONValue>) -> JSONValue {
         .object(members.map { JSONMember(name: $0.key, value: $0.value) })
     }
 }

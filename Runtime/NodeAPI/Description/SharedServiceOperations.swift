@@ -1,30 +1,9 @@
-// What the routes of tenants' domains, API key limits, receipt keys and `quell doctor` take and
-// answer.
+// What the routes of API key limits, receipt keys and `quell doctor` take and answer.
 
 import Servers
 import Wire
 
 extension Operation {
-    static let domains = Operation(
-        "Get a tenant's own link URL and mail domain; null means the node's.",
-        query: [Parameter("tenant", .name, "The tenant.", isRequired: true)],
-        answer: .domains,
-        .notFound
-    )
-
-    static let setDomains = Operation(
-        "Set a tenant's link URL or mail domain. Null clears one, and an omitted one is kept.",
-        json: .object(
-            ["tenant": .name],
-            optional: ["public_url": Shape.text.orNull, "mail_domain": Shape.text.orNull],
-            isClosed: true
-        ),
-        answer: .domains,
-        .notFound,
-        .conflict,
-        .unprocessable
-    )
-
     static let setKeyLimits = Operation(
         "Set an API key's expiry or rate limit. Null clears one, and an omitted one is kept.",
         json: .object(
@@ -83,5 +62,4 @@ extension Operation {
 
 extension Shape {
     static let rateLimit = pattern("^0*([1-9][0-9]{0,6}|10000000)/[smh]$")
-    fileprivate static let domains = object(["public_url": text.orNull, "mail_domain": text.orNull])
 }

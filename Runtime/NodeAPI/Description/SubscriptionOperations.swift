@@ -1,4 +1,4 @@
-// The OpenAPI description of preferences, manage links, labels and domain rules.
+// The OpenAPI description of preferences, manage links and domain rules.
 
 import Servers
 import Wire
@@ -60,29 +60,6 @@ extension Operation {
         $0.pages = managePage.pages
     }
 
-    static let labels = Operation(
-        "Get the titles and descriptions of a stream or a topic.",
-        query: [
-            .ofTenant, Parameter("stream", .name, "The stream.", isRequired: true),
-            Parameter("topic", .text, "The topic. If omitted, the stream itself."),
-        ],
-        answer: .object(["labels": .anyObject]),
-        .notFound
-    )
-
-    static let setLabels = Operation(
-        "Replace the titles and descriptions of a stream or a topic, and whether it is hidden.",
-        json: .object(
-            ["tenant": .name, "stream": .name, "labels": .anyObject],
-            optional: ["topic": Shape.text.orNull],
-            isClosed: true
-        ),
-        answer: .object(["labels": .anyObject]),
-        .notFound,
-        .conflict,
-        .unprocessable
-    )
-
     static let domainRules = Operation(
         "Get whether a tenant has domain rules.",
         query: [.ofTenant],
@@ -100,7 +77,7 @@ extension Operation {
 }
 
 extension Parameter {
-    fileprivate static let ofTenant = Parameter("tenant", .name, "The tenant.", isRequired: true)
+    package static let ofTenant = Parameter("tenant", .name, "The tenant.", isRequired: true)
     static let include = Parameter("include", .words(["exceptions"]), "Add rows for exceptions.")
     static let subject: [Parameter] = [
         Parameter("address", .address, "The recipient. Pass either this or `domain`."),

@@ -46,7 +46,8 @@ final class EventsJob: StateJob {
         let events = page.events.filter { filter.matches(CountKey($0.key, $0.suppression)) }
         let names = try worker.names(of: Set(events.map(\.suppression.label.tag)), tenant.id)
         let now: UInt64 = worker.now().wallMillis
-        let expired: UInt64 = tenant.retention.values.map { $0.horizon(nowMillis: now) }.max() ?? 0
+        let expired: UInt64 =
+            tenant.settings.retention.values.map { $0.horizon(nowMillis: now) }.max() ?? 0
         let whole: UInt64? = try worker.view.read { try $0.eventsFromMillis() }
         worker.completeHTTP(exchange) { answer in
             answer.json { json in

@@ -44,7 +44,7 @@ struct AddressRoutes {
 extension WorkerContext {
     /// Makes a tenant's links and headers, under its own domains if it has any.
     func listUnsubscribe(of tenant: KnownTenant) -> ListUnsubscribe {
-        tenant.domains?.headers(over: config.listUnsubscribe) ?? config.listUnsubscribe
+        tenant.settings.domains?.headers(over: config.listUnsubscribe) ?? config.listUnsubscribe
     }
 }
 

@@ -193,7 +193,7 @@ private enum UnsavedForm {
 
     /// The sentences are those of `PageSentences`, which has their translations.
     func write(_ call: Call, _ tenant: KnownTenant, into answer: inout HTTPAnswer) {
-        let look: PageLook? = tenant.look
+        let look: PageLook? = tenant.settings.look
         let (status, cause): (HTTPStatus, String) =
             switch self {
             case .unreadable:

@@ -60,7 +60,7 @@ struct ManageRoute {
             do { steps = try self.steps(form, link, call) } catch let refused as Refused
                 where refused.status == .unavailable
             {
-                answer.tryAgain(translator(link.tenant, call), link.tenant.look)
+                answer.tryAgain(translator(link.tenant, call), link.tenant.settings.look)
                 return .answered
             }
             if steps.isEmpty { result = .page }
@@ -74,7 +74,7 @@ struct ManageRoute {
             let outcome: WriteOutcome = $0
             worker.completeHTTP(exchange) { answer in
                 guard case .durable(let durability, let undo, _) = outcome else {
-                    return answer.tryAgain(translator(link.tenant, call), link.tenant.look)
+                    return answer.tryAgain(translator(link.tenant, call), link.tenant.settings.look)
                 }
                 show(link, call, result, undo: undo, durability, into: &answer)
             }
@@ -111,7 +111,7 @@ struct ManageRoute {
         }
         let title: String = claims == nil ? PageSentences.broken : PageSentences.expired
         let page: Response = translator(tenant, call)
-            .notice(404, title, PageSentences.askForLink, tenant?.look)
+            .notice(404, title, PageSentences.askForLink, tenant?.settings.look)
         page.write(body: page.body, durability: nil, into: &answer)
         return nil
     }
@@ -200,7 +200,10 @@ struct ManageRoute {
     }
 
     private func translator(_ tenant: KnownTenant?, _ call: Call) -> PageTranslator {
-        PageTranslator(PageLanguage(call.acceptLanguage, tenant?.look), tenant?.look)
+        PageTranslator(
+            PageLanguage(call.acceptLanguage, tenant?.settings.look),
+            tenant?.settings.look
+        )
     }
 
     private func show(

@@ -249,8 +249,14 @@ struct PreferenceRoutes {
                 let name = String(decoding: topic.name, as: UTF8.self)
                 json.beginObject()
                 json.field("name", name)
-                json.field("title", tenant.labels[scope]?.title(in: languages)?.text ?? name)
-                json.field("description", tenant.labels[scope]?.description(in: languages)?.text)
+                json.field(
+                    "title",
+                    tenant.settings.labels[scope]?.title(in: languages)?.text ?? name
+                )
+                json.field(
+                    "description",
+                    tenant.settings.labels[scope]?.description(in: languages)?.text
+                )
                 json.field("hidden", tenant.isHidden(scope))
                 state(of: topic.id, into: &json)
                 json.endObject()

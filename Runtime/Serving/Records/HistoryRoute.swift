@@ -84,7 +84,7 @@ struct HistoryRoute {
         let nowMillis = worker.now().wallMillis
         for person in hashes {
             try worker.view.forEachMark(of: person) { key, _ in
-                let rule: Retention? = tenant.retention[key.reason.answered]
+                let rule: Retention? = tenant.settings.retention[key.reason.answered]
                 expiredMillis = max(expiredMillis, rule?.horizon(nowMillis: nowMillis) ?? 0)
             }
         }

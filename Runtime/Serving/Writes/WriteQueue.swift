@@ -137,7 +137,7 @@ final class WriteQueue {
         case .http:
             var look: PageLook?
             if case .optOut(let response, let tenant, _) = waiting.answer, response.isPage {
-                look = worker.catalog.tenant(tenant)?.look
+                look = worker.catalog.tenant(tenant)?.settings.look
             }
             worker.completeHTTP(caller.exchange) {
                 outcome.write(waiting.answer, receipt: receipt, look: look, into: &$0)

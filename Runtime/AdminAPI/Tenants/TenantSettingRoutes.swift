@@ -1,0 +1,56 @@
+// The GET and the POST of every tenant setting (NodeCatalog's `TenantSetting`).
+
+import Cluster
+import NodeAPI
+import NodeCatalog
+import Servers
+import Suppression
+import Token
+import Wire
+
+extension AdminService {
+    func show(_ setting: any TenantSetting, _ call: Call, into answer: inout HTTPAnswer) throws {
+        let tenant: KnownTenant = try tenant(named: parameter(call, "tenant"))
+        var place: Scope = .tenant
+        if setting.isScoped {
+            let topic: String? = call.parameter("topic").map { String(decoding: $0, as: UTF8.self) }
+            place = try scope(stream: parameter(call, "stream"), topic: topic, of: tenant)
+        }
+        let json: JSONValue = try setting.json(of: tenant.settings, in: place)
+        AdminAnswer.json(Array(json.text.utf8)).write(into: &answer)
+    }
+
+    func change(
+        setting: any TenantSetting,
+        _ call: Call,
+        by admin: AdminKey,
+        _ exchange: Exchange
+    ) throws -> Disposition {
+        let body: JSONValue = try call.json()
+        if let fields = setting.setOperation.onlyFields { try body.refuseOthers(than: fields) }
+        let tenant: KnownTenant = try tenant(named: body.required("tenant"))
+        var request = SettingRequest(body)
+        request.current = tenant.settings
+        request.format = catalog.format
+        request.nowMillis = now().wallMillis
+        if setting.isScoped {
+            let topic: String? = try body.optional("topic")
+            request.scope = try scope(stream: body.required("stream"), topic: topic, of: tenant)
+        }
+        let (values, response) = try setting.outcome(of: request)
+        let writes: [(Setting, final: Bool)] = values.map {
+            (.tenantValue(tenant.id, $0), final: false)
+        }
+        return try set(writes, by: admin, exchange, .json(Array(response.text.utf8)))
+    }
+
+    private func scope(stream name: String, topic: String?, of tenant: KnownTenant) throws -> Scope
+    {
+        let stream: KnownStream = try stream(named: name, of: tenant)
+        guard let topic, topic != "*" else { return Scope(stream: stream.id, topic: .any) }
+        guard let found = stream.topics.find(Array(topic.utf8).span), !found.isDeleted else {
+            throw Refused(.notFound, "Unknown topic of this stream; `quell topic list` shows them.")
+        }
+        return Scope(stream: stream.id, topic: found.id)
+    }
+}

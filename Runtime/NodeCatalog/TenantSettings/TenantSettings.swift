@@ -1,0 +1,44 @@
+// The list of tenant settings, and their values as requests read them.
+
+package import Cluster
+import NodeAPI
+package import Suppression
+
+extension TenantValue.Kind {
+    /// Its definition.
+    package var setting: any TenantSetting {
+        switch self {
+        case .domains: DomainsSetting()
+        case .pages: PagesSetting()
+        case .retention: RetentionSetting()
+        case .softBounces: SoftBouncesSetting()
+        case .labels: LabelsSetting()
+        }
+    }
+}
+
+/// The settings of one tenant.
+package struct TenantSettings: Sendable {
+    /// Its own link URL and mail domain; nil if it never had any.
+    package private(set) var domains: TenantDomains?
+    /// The branding of its pages; nil for the default.
+    package private(set) var look: PageLook?
+    /// The same as stored, which may have fields of a newer release.
+    private(set) var pagesJSON: [UInt8]?
+    package private(set) var retention: [Reason: Retention] = [:]
+    /// Nil if repeated soft bounces always expire.
+    package private(set) var softBounces: SoftBounceRule?
+    /// What recipients read about its streams and topics.
+    package private(set) var labels: [Scope: Labels] = [:]
+
+    mutating func adopt(_ value: TenantValue) throws(Refused) {
+        switch value {
+        case .domains(let publicURL, let mailDomain):
+            domains = try TenantDomains(publicURL: publicURL, mailDomain: mailDomain)
+        case .pages(let json): (look, pagesJSON) = (PageLook.kept(json), json)
+        case .retention(let rule): retention[rule.reason] = rule
+        case .softBounces(let rule): softBounces = rule
+        case .labels(let scope, let json): labels[scope] = Labels.stored(json)
+        }
+    }
+}
