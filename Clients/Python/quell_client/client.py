@@ -21,12 +21,13 @@ from typing import (
 
 from . import compact
 from .addresses import REF_BYTES, batches, checked_refs, is_sendable, listed, mailbox, one_address
-from .answers import NO_LEASE, Answer, Answers, Kind, boot_seconds, read_checks
+from .answers import NO_LEASE, Answer, Answers, Kind, boot_seconds, document, read_checks
 from .cache import Cache, Found, KeptAllows
 from .envelopes import has_encoded_word
 from .errors import QuellError
 from .feed import Change, Event, Feed
-from .nodes import IDLE_CONNECTIONS, Failure, Node, Nodes, Request, first_usable, rest
+from .nodes import (
+    IDLE_CONNECTIONS, Failure, Node, Nodes, Request, first_usable, is_client_error, rest)
 from .pool import Gate, Joiner
 from .prepared import Prepared, PreparedAnswers, read_prepared
 from .results import (
@@ -81,16 +82,22 @@ class AsyncClient:
     - `tls`: for a private authority, `ssl.create_default_context(cafile=...)`; nodes from
       `QUELL_NODES` are verified with `QUELL_CA_FILE` if that is set
     - `cache`: keeps allows in this process until a node takes them back
+    - `on_refusal`: with `"unknown"`, a check for an unknown stream or topic returns `unknown`, as
+      in 0.2.0; by default the variable `QUELL_ON_REFUSAL`, or `"raise"`
     """
 
     def __init__(
             self, nodes: Optional[Sequence[str]] = None, key: Optional[str] = None, *,
             deadline: float = 5.0, hedge_after: float = 0.25, fresh_for: float = 60.0,
-            tls: Optional[ssl.SSLContext] = None, cache: Optional[Cache] = None) -> None:
+            tls: Optional[ssl.SSLContext] = None, cache: Optional[Cache] = None,
+            on_refusal: Optional[str] = None) -> None:
         tls = tls or (tls_of_environment() if nodes is None else None)
         nodes, key = nodes_and_key(nodes, key)
         self._nodes = Nodes([Node(url, printable(key, "key"), tls) for url in nodes])
         self._deadline, self._hedge_after, self._fresh_for = deadline, hedge_after, fresh_for
+        self._on_refusal = on_refusal or os.environ.get("QUELL_ON_REFUSAL", "").strip() or "raise"
+        if self._on_refusal not in ("raise", "unknown"):
+            raise ValueError("`on_refusal` and QUELL_ON_REFUSAL are either `raise` or `unknown`")
         self._kept = None if cache is None else KeptAllows(cache, key, tls)
         # Separate, so that writes which wait for a majority do not delay checks.
         self._reads, self._writes = Gate(IDLE_CONNECTIONS), Gate(IDLE_CONNECTIONS)
@@ -387,22 +394,37 @@ class AsyncClient:
             self._kept.leave()  # Its node is cut off from the others.
         return answers
 
+    async def _prepare_within(
+            self, seconds: float, question: Question,
+            recipients: List[Recipient]) -> List[Prepared]:
+        """One batch for a caller that may send on `unknown`, so a proxy's 4xx raises too."""
+        deadline = time.monotonic() + seconds
+        async with self._reads.turn(deadline):
+            return await self._prepare_batch(question, recipients, deadline, is_strict=True)
+
+    async def _observe(self, seconds: float, body: bytes) -> None:
+        """Waits for a slow node instead of calling a second one, because both would count."""
+        await self._have(
+            self._reads, Request("/v1/observe", body), partial(document, member="outcomes"),
+            seconds, seconds)
+
     async def _prepare_batch(
             self, question: Question, recipients: List[Recipient],
-            deadline: float) -> List[Prepared]:
+            deadline: float, is_strict: bool = False) -> List[Prepared]:
         addresses = [address for address, _ in recipients]
         refs = {index: ref for index, (_, ref) in enumerate(recipients) if ref is not None}
         # A mail library would decode such an address, and send to one that was not checked.
         refused = {index: Prepared.deny(address, "invalid") for index, address in
                    enumerate(addresses) if is_sendable(address) and has_encoded_word(address)}
         return await self._decide(
-            "/v1/prepare", Prepared, read_prepared, question, addresses, refs, refused, deadline)
+            "/v1/prepare", Prepared, read_prepared, question, addresses, refs, refused, deadline,
+            is_strict)
 
     async def _decide(
             self, path: str, kind: Type[Kind],
             read: Callable[[List[str], float, bytes], List[Kind]], question: Question,
             addresses: List[str], refs: Dict[int, str], answers: Dict[int, Kind],
-            deadline: float) -> List[Kind]:
+            deadline: float, is_strict: bool = False) -> List[Kind]:
         """Completes `answers`. Addresses that are `unknown` to one node go to the next one."""
         fresh_until, waiting = boot_seconds() + self._fresh_for, self._nodes.order()
         answers.update(
@@ -419,8 +441,10 @@ class AsyncClient:
                 deadline, self._patience(len(addresses)))
             if isinstance(found, Failure):
                 # Since 0.2.0, programs rely on a check with a revoked key being `unknown`.
-                is_unknown = kind is Answer and found.status in (401, 403)
-                if found.is_refusal and left[0] not in answers and not is_unknown:
+                is_unknown = kind is Answer and (
+                    found.status in (401, 403) or self._on_refusal == "unknown")
+                is_refusal = found.is_refusal or (is_strict and is_client_error(found.status or 0))
+                if is_refusal and left[0] not in answers and not is_unknown:
                     raise QuellError(found)
                 for index in left:
                     answers.setdefault(index, kind.unknown(addresses[index], found.cause))
@@ -467,8 +491,8 @@ class AsyncClient:
 
     async def _have(
             self, gate: Gate, request: Request, read: Callable[[bytes], Result],
-            patience: float) -> Result:
-        deadline = time.monotonic() + self._deadline
+            patience: float, seconds: Optional[float] = None) -> Result:
+        deadline = time.monotonic() + (seconds or self._deadline)
         async with gate.turn(deadline):
             found = await first_usable(self._nodes.order(), request, read, deadline, patience)
         if isinstance(found, Failure):

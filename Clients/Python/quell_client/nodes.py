@@ -127,7 +127,7 @@ class Failure(NamedTuple):
     def of_reply(status: int, body: bytes) -> "Failure":
         """What a response with an error status says."""
         said = detail(body)
-        is_refusal = 400 <= status < 500 and status not in (408, 429)
+        is_refusal = is_client_error(status)
         return Failure(f"{status} {said}".rstrip(), status, is_refusal if said else None)
 
     @staticmethod
@@ -200,6 +200,11 @@ async def first_usable(
         for task, node in asked.items():
             if task.cancel():
                 rest(node)
+
+
+def is_client_error(status: int) -> bool:
+    """Whether an HTTP status means that the same request would fail again."""
+    return 400 <= status < 500 and status not in (408, 429)
 
 
 def rest(node: Node) -> None:

@@ -11,11 +11,13 @@ import os
 import ssl
 import threading
 import weakref
+from concurrent.futures import Future
 from datetime import datetime
 from typing import (
     Awaitable, Callable, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, TypeVar,
     Union)
 
+from . import greenlets
 from .addresses import checked_refs, listed
 from .answers import Answer, Answers
 from .cache import Cache
@@ -36,14 +38,20 @@ class Background:
         self.client, self._process = client, os.getpid()
         # A question that is passed on before the end is noticed there; none comes after it.
         self._lock, self._is_closed = threading.Lock(), False
-        self._loop = asyncio.new_event_loop()
-        self._thread = threading.Thread(target=self._serve, name="quell-client", daemon=True)
-        self._thread.start()
+        self._thread: Union[threading.Thread, greenlets.NativeThread]
+        self._loop: asyncio.AbstractEventLoop
+        if greenlets.is_patched():
+            self._loop, self._thread = greenlets.start_loop(self._serve)
+        else:
+            self._loop = asyncio.new_event_loop()
+            self._thread = threading.Thread(
+                target=self._serve, args=[self._loop], name="quell-client", daemon=True)
+            self._thread.start()
 
-    def _serve(self) -> None:
-        self._loop.run_forever()
-        self._loop.run_until_complete(self._finish())
-        self._loop.close()
+    def _serve(self, loop: asyncio.AbstractEventLoop) -> None:
+        loop.run_forever()
+        loop.run_until_complete(self._finish())
+        loop.close()
 
     async def _finish(self) -> None:
         """Whoever still waits for an answer hears that there will be none."""
@@ -60,7 +68,9 @@ class Background:
         with self._lock:
             if self._is_closed:
                 raise RuntimeError("this client is closed")
-            future = asyncio.run_coroutine_threadsafe(work(), self._loop)
+            future: Union["Future[Result]", greenlets.Call[Result]] = (
+                greenlets.Call(work(), self._loop) if greenlets.is_patched()
+                else asyncio.run_coroutine_threadsafe(work(), self._loop))
         try:
             return future.result()
         finally:
@@ -93,14 +103,15 @@ class Client:
     def __init__(
             self, nodes: Optional[Sequence[str]] = None, key: Optional[str] = None, *,
             deadline: float = 5.0, hedge_after: float = 0.25, fresh_for: float = 60.0,
-            tls: Optional[ssl.SSLContext] = None, cache: Optional[Cache] = None) -> None:
+            tls: Optional[ssl.SSLContext] = None, cache: Optional[Cache] = None,
+            on_refusal: Optional[str] = None) -> None:
         tls = tls or (tls_of_environment() if nodes is None else None)
         nodes, key = nodes_and_key(nodes, key)
 
         def make() -> AsyncClient:
             return AsyncClient(
                 nodes, key, deadline=deadline, hedge_after=hedge_after, fresh_for=fresh_for,
-                tls=tls, cache=cache)
+                tls=tls, cache=cache, on_refusal=on_refusal)
         self._make = make
         # By process. That of a parent is kept: ending it here would end it there.
         self._running: Dict[int, Background] = {}

@@ -240,6 +240,20 @@ def test_the_worker_outlives_an_unknown_topic(three, installed, tmp_path):
             running.kill()
 
 
+def test_an_unknown_topic_can_return_unknown_as_in_0_2_0(three, monkeypatch):
+    """By an argument or a variable, and the argument wins."""
+    def check(**options):
+        with Client([f"http://{three.node.http}"], three.api_key, **options) as client:
+            return client.check(address(), stream="marketing", topic="nwes")
+    assert "Unknown topic" in check(on_refusal="unknown").reason
+    monkeypatch.setenv("QUELL_ON_REFUSAL", "unknown")
+    assert check().is_unknown
+    with pytest.raises(QuellError):
+        check(on_refusal="raise")
+    with pytest.raises(ValueError):
+        check(on_refusal="allow")
+
+
 def test_a_mail_server_with_moods(three, installed, tmp_path):
     """What it does not take is not called sent, and the worker goes on."""
     late, never, closed, fine = (address() for _ in range(4))
