@@ -13,16 +13,17 @@ from sending import Mailing, Sink, assert_lint_passes, sending_cluster
 
 pytestmark = pytest.mark.integration
 
-SETTING, _, _, RETRY_LOOP = examples("django.md")
+SETTING, _, _, RETRY_LOOP, *_ = examples("django.md")
 # Short timeouts, so that the loss of the majority makes the backend raise.
 APPLICATION = f"""
 import sys
 from django.conf import settings
 from django.core.mail import EmailMessage
 from quell_client import Client
+INSTALLED_APPS = []
 {SETTING}
 settings.configure(EMAIL_BACKEND=EMAIL_BACKEND, EMAIL_HOST="127.0.0.1", EMAIL_PORT=int(sys.argv[1]),
-                   QUELL={{"WAIT": 0, "CLIENT": Client(deadline=2)}})
+                   QUELL={{**QUELL, "WAIT": 0, "CLIENT": Client(deadline=2)}})
 messages = [EmailMessage("News", "Hello", "news@example.com", [line.strip()])
             for line in open("people")]
 {RETRY_LOOP}

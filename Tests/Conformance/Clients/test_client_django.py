@@ -12,13 +12,13 @@ import pytest
 
 from api import Api, one_click
 from cluster import address, background
-from installing import environment, examples, installed, line_count, with_django
-from pretender import reply
+from installing import environment, examples, installed, with_django
+from pretender import SILENCE, reply
 from sending import MAIL_DOMAIN, CountingProxy, Sink, assert_lint_passes, sending_cluster
 
 pytestmark = pytest.mark.integration
 
-SETTING, MAILERS, MARKED, RETRY_LOOP = examples("django.md")
+SETTING, MAILERS, MARKED, RETRY_LOOP, *_ = examples("django.md")
 APPS = ["django.contrib.auth", "django.contrib.contenttypes"]
 TEMPLATES = [{"BACKEND": "django.template.backends.django.DjangoTemplates", "OPTIONS": {"loaders": [
     ["django.template.loaders.locmem.Loader", {"subject": "Reset", "body": "Your link"}]]}}]
@@ -79,14 +79,13 @@ def started(major, own, site, settings):
 
 def assigned(example):
     """The settings that an example of the manual makes."""
-    names = {}
+    names = {"INSTALLED_APPS": list(APPS)}
     exec(example, {}, names)
     return names
 
 
 @pytest.fixture(scope="module", params=[5, 6], ids=["django5", "django6"])
 def running(request, own, site):
-    assert line_count(SETTING) == 1
     with started(request.param, own, site, lambda sink: {
             **assigned(SETTING), "EMAIL_HOST": "127.0.0.1", "EMAIL_PORT": sink.port}) as shop:
         yield shop
@@ -458,3 +457,141 @@ def test_the_mailers_setting(own, site):
                       for name in ("default", "news")]
             """, reader=reader) == [0, 1]
         assert_lint_passes(shop.sink.mails[0])
+
+
+def test_the_order_of_header_connection_callback_rule_and_module(shop):
+    shop.run("""
+        settings.QUELL = {
+            "RULES": ["header Subject=große auswahl marketing/offers", "sender @ops.example skip",
+                      "from news@example.com marketing/news", "default marketing/offers"],
+            "CLASSIFY": lambda message: "marketing" if message.body == "call" else None,
+            "TRANSACTIONAL_MODULES": ["shop"]}
+        def send(subject="Hi", body="x", sender="News <NEWS@example.com>", **more):
+            mail.EmailMessage(subject, body, sender, [ann], **more).send()
+        send(body="call", headers={"X-Quell-Stream": "transactional"})
+        send(body="call", connection=mail.get_connection(topic="offers"))
+        send(body="call")
+        send(subject="=?utf-8?q?Gro=C3=9Fe?=  Auswahl")
+        send()
+        send(sender="a@sub.ops.example")
+        settings.QUELL["TRANSACTIONAL_MODULES"] = ["sho"]
+        send(sender=None)
+        send(sender="a@ops.example", headers={"X-Quell-Tag": "none"})
+        """, ann=address())
+    assert ["{stream}/{topic}".format(**json.loads(one.body)) for one in shop.proxy.asked] == [
+        "transactional/*", "marketing/offers", "marketing/*", "marketing/offers", "marketing/news",
+        "transactional/*", "marketing/offers"]
+    skipped = shop.sink.mails[7]
+    assert skipped.sender == "a@ops.example" and not re.search(b"List-|X-Quell", skipped.content)
+
+
+QUEUE, OWN = "quell_client.django.QueueBackend", "quell_client.django.EmailBackend"
+MAILER, NAMED = "mailer.backend.DbBackend", {"STREAM": "marketing"}
+
+
+@pytest.mark.parametrize("quell, more, found", [
+    (assigned(SETTING)["QUELL"], {}, []),
+    ({"RULES": ["default skip"]}, {}, []),
+    ({}, {}, ["W001"]),
+    (NAMED, {"EMAIL_BACKEND": MAILER, "MAILER_EMAIL_BACKEND": OWN}, ["W002"]),
+    ({**NAMED, "QUEUE_BACKEND": MAILER}, {"EMAIL_BACKEND": QUEUE}, ["W003"]),
+    ({**NAMED, "DELIVERY_BACKEND": MAILER}, {}, ["W004"]),
+    *[(wrong, {}, ["E001"]) for wrong in [
+        {"MODE": "obsrve"}, {"RULES": "default skip"}, {"RULES": ["from example.com skip"]},
+        {"RULES": ["default skip", "header A skip"]}, {"CLASSIFY": "no.such"},
+        {"FAIL_OPEN_STREAMS": ["marketing"]}, {"FAIL_OPEN_AFTER": "1s"}]]])
+def test_system_checks(shop, quell, more, found):
+    assert shop.run("""
+        from django.core.checks import run_checks
+        from django.test import override_settings
+        with override_settings(QUELL=quell, **more):
+            result = [one.id[6:] for one in run_checks() if one.id.startswith("quell.")]
+        """, quell=quell, more=more) == found
+
+
+def test_suppress_mode_keeps_the_sites_own_headers(own, shop):
+    ann = address()
+    shop.run("""
+        settings.QUELL = {"MODE": "suppress"}
+        mail.EmailMessage("Hi", "QUELL_UNSUBSCRIBE_URL", to=people, headers={
+            "List-Unsubscribe": "<https://shop.example.com/leave>", "X-Quell-Topic": "news"}).send()
+        """, people=[stopped(own), ann])
+    mail, = shop.sink.mails
+    assert mail[:2] == ("shop@example.com", [ann]) and link(mail).endswith("/leave")
+    assert not re.search(b"X-Quell|List-Unsubscribe-Post|CFBL", mail.content)
+    assert Api(own.node).links([ann])[0]["url"] in parsed(mail).get_content()
+
+
+OUTAGE = """
+    from quell_client import Client
+    settings.QUELL = {"FAIL_OPEN_STREAMS": ["transactional"], "FAIL_OPEN_AFTER": 60, "WAIT": 0,
+                      "CLIENT": Client(), **quell}
+    messages = [mail.EmailMessage("Hi", text, to=to, headers={"X-Quell-Stream": stream})
+                for stream, text, to in rows]
+    from unittest import mock
+    # A pause that does not fit into the deadline leaves one attempt, with time for a slow machine.
+    with mock.patch("quell_client.django.deciding.PAUSE_SECONDS", 60):
+        mail.get_connection(fail_silently=True).send_messages(messages)
+    result = [status for message in messages for status in message.quell_status.values()]
+    """
+
+
+def test_only_undecided_transactional_mail_fails_open(own, shop):
+    ann, held = address(), address()
+    dead = stopped(own, stream="*", topic="*", reason="hard_bounce")
+    answering(shop, {ann: {"decision": "unknown"},
+                     held: {"decision": "deny", "not_before": "2030-01-31T07:00:00.000Z"}})
+    assert shop.run(OUTAGE, quell={}, rows=[
+        ("marketing", "x", [ann]), ("transactional", "QUELL_UNSUBSCRIBE_URL", [ann]),
+        ("transactional", "x", [dead, ann, held])]) == [
+            "unsent", "unsent", "suppressed", "unchecked", "postponed"]
+    assert [mail[:2] for mail in shop.sink.mails] == [("shop@example.com", [ann])]
+    assert "sent 1 recipients of stream transactional unchecked (1 since start)" in shop.log[0]
+
+
+@pytest.mark.parametrize("answer, seconds, status", [
+    (None, 60, "unchecked"), (SILENCE, 0.05, "unchecked"),
+    (reply(b"", "503 Down"), 60, "unchecked"), (reply(b"", "429 Slow"), 60, "unchecked"),
+    (reply({"detail": "wrong key"}, "401 No"), 60, "unsent"),
+    (reply(b"<html>", "403 Proxy"), 60, "unsent")])
+def test_what_counts_as_an_outage(shop, answer, seconds, status):
+    shop.proxy.answer = lambda _: answer
+    assert shop.run(OUTAGE, quell={"FAIL_OPEN_AFTER": seconds},
+                    rows=[("transactional", "x", [address()])]) == [status]
+    assert len(shop.sink.mails) == (status == "unchecked")
+
+
+def test_a_listed_marketing_stream_fails_closed(shop):
+    ann = address()
+    answering(shop, {ann: {"decision": "unknown"}})
+    forward = shop.proxy.answer
+
+    def as_marketing(asked):
+        asked.body = asked.body.replace(b"campaigns", b"marketing")
+        return forward(asked)
+    shop.proxy.answer = as_marketing
+    assert shop.run(OUTAGE, quell={"FAIL_OPEN_STREAMS": ["campaigns"]},
+                    rows=[("campaigns", "x", [ann])]) == ["unsent"]
+    assert "Remove the marketing stream campaigns" in shop.log[0] and not shop.sink.mails
+
+
+OBSERVE = """
+    from unittest import mock
+    from quell_client.django import observing
+    observing.observer.__init__()
+    settings.QUELL = {"MODE": "observe", **quell}
+    with mock.patch.multiple(observing, DEADLINE_SECONDS=60, PAUSE_SECONDS=600):
+        result = [mail.EmailMessage("Hi", "x", to=people, headers=one).send() for one in headers]
+    """
+
+
+@pytest.mark.parametrize("quell, requests", [
+    ({}, 1), ({"CLASSIFY": "json.loads"}, 1), ({"NODES": "x"}, 0), ({"RULES": ["nonsense"]}, 0)])
+def test_observe_mode_survives_outages_and_mistakes(own, shop, quell, requests):
+    """After the first failure it makes no further request."""
+    shop.proxy.answer = lambda _: reply(b"", "503 Down")
+    people = [address(), stopped(own)]
+    assert shop.run(OBSERVE, quell=quell, people=people, headers=[{"X-Quell-X": "1"}, {}]) == [1, 1]
+    assert [mail.recipients for mail in shop.sink.mails] == [people] * 2
+    assert shop.proxy.paths == ["/v1/observe"] * requests
+    assert "2 recipients were not observed" in shop.log[-1]

@@ -5,7 +5,6 @@
 import copy
 import email.utils
 import functools
-import re
 from typing import Any, Dict, List, Optional
 
 import django
@@ -13,9 +12,9 @@ from django.core.mail.utils import DNS_NAME
 
 from ..addresses import mailbox
 from ..envelopes import EMPTY_GROUP, django_address, django_entry
-from ..headers import PLACEHOLDER, WholeHeader, WholeLegacyHeader, set_on_django_message
-from ..prepared import Prepared, headers_to_add
-from .options import HEADER_PREFIX
+from ..headers import WholeHeader, WholeLegacyHeader, set_on_django_message
+from .placeholders import refuse_in_headers
+from .streams import HEADER_PREFIX
 
 
 def recipients(message: Any) -> List[str]:
@@ -35,30 +34,32 @@ def shared_message_id(message: Any) -> Optional[str]:
     return email.utils.make_msgid(domain=str(DNS_NAME))
 
 
-def copy_for(
-        message: Any, prepared: Prepared, message_id: Optional[str], use_return_path: bool) -> Any:
-    """The message for one allowed recipient. Its To and Cc headers show all, as the original's."""
+def with_headers(message: Any, headers: Dict[str, Any]) -> Any:
+    """A shallow copy with other headers."""
     made = copy.copy(message)
     for name in vars(made).keys() & {"connection", "_connection", "_quell_progress"}:
         setattr(made, name, None)  # Some backends make a deep copy, which must not include these.
-    made.extra_headers = {name: value for name, value in message.extra_headers.items()
-                          if not name.lower().startswith(HEADER_PREFIX)}
-    if message_id:
-        made.extra_headers["Message-ID"] = message_id
-    narrow(made, prepared.address)
-    made.body = with_link(made.body, prepared)
-    if getattr(made, "alternatives", None):
-        alternatives, made.alternatives = made.alternatives, []
-        for content, media_type in alternatives:
-            made.attach_alternative(with_link(content, prepared), media_type)
-    set_on_django_message(
-        made, headers_to_add(prepared), prepared.return_path if use_return_path else None)
-    for name, value in (("Subject", made.subject), *made.extra_headers.items()):
-        if PLACEHOLDER.search(str(value)):
-            raise ValueError(f"cannot replace QUELL_UNSUBSCRIBE_URL in the header {name}")
+    made.extra_headers = headers
+    return made
+
+
+def without_instructions(message: Any) -> Any:
+    """A copy without the `X-Quell-` headers, which a backend can change without affecting others.
+    """
+    made = with_headers(message, {name: value for name, value in message.extra_headers.items()
+                                  if not name.lower().startswith(HEADER_PREFIX)})
+    for name, value in vars(made).items():
+        if type(value) is list:
+            setattr(made, name, list(value))
+    return made
+
+
+def add_headers(made: Any, headers: Dict[str, str], return_path: Optional[str]) -> None:
+    """Puts the recipient's headers and return path on their copy."""
+    set_on_django_message(made, headers, return_path)
+    refuse_in_headers(made)
     if django.VERSION < (6,):
         made.message = functools.partial(with_whole_headers, made)
-    return made
 
 
 def with_whole_headers(message: Any) -> Any:
@@ -70,31 +71,24 @@ def with_whole_headers(message: Any) -> Any:
     return built
 
 
-def narrow(message: Any, address: str) -> None:
-    """Leaves one envelope recipient, and keeps the headers that name the others.
+def narrow(message: Any, addresses: List[str], shows_others: bool) -> None:
+    """Leaves only these envelope recipients. With `shows_others`, To and Cc still name all.
 
     Invalid entries are left out of the headers, because Django would refuse the copy for them.
     """
-    if len(message.recipients()) > 1:
+    if shows_others and len(message.recipients()) > 1:
         for header, entries in (("To", message.to), ("Cc", message.cc)):
             shown = [entry if EMPTY_GROUP.fullmatch(entry) else django_entry(entry)
                      for entry in map(str, entries)]
             if any(shown):
                 message.extra_headers.setdefault(header, ", ".join(filter(None, shown)))
-    is_placed = False
+    unplaced = set(addresses)
     for field in ("to", "cc", "bcc"):
-        own = [django_entry(entry) for entry in map(str, getattr(message, field))
-               if not is_placed and mailbox(entry).strip() == address][:1]
+        own = []
+        for entry in map(str, getattr(message, field)):
+            if (address := mailbox(entry).strip()) in unplaced:
+                unplaced.remove(address)
+                own.append(django_entry(entry))
         setattr(message, field, own)
-        is_placed |= bool(own)
     # Recipients that a subclass adds, such as an archive, get their own copies.
-    message.recipients = functools.partial(list, [django_address(address)])
-
-
-def with_link(content: Any, prepared: Prepared) -> Any:
-    """A body or an alternative with the recipient's link in place of the placeholder."""
-    url = str(prepared.url)
-    if isinstance(content, bytes):
-        return re.sub(PLACEHOLDER.pattern.encode(), lambda _: url.encode(), content, flags=re.I)
-    text, count = PLACEHOLDER.subn(lambda _: url, str(content))
-    return text if count else content
+    message.recipients = functools.partial(list, [django_address(one) for one in addresses])

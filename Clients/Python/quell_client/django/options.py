@@ -1,74 +1,99 @@
-"""The backend's settings, and the stream and topic that they and its headers give a message."""
+"""The backend's settings, and the client that they name."""
 
 # mypy: disable-error-code="import"
 
 import functools
-import inspect
-from typing import Any, Dict, NamedTuple, Optional, Tuple
+from typing import Any, Dict, Optional, Tuple
 
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
+from django.utils.module_loading import import_string
 
-from ..addresses import checked_refs
-from ..client import Question, nodes_and_key, tls_of_environment
+from ..client import nodes_and_key, tls_of_environment
 from ..threads import Client
+from .rules import parse_rules
 
-DEFAULTS: Dict[str, Any] = {
+Options = Dict[str, Any]
+DEFAULTS: Options = {
     "nodes": None,
     "key": None,
     "client": None,
+    "mode": "enforce",
     "delivery_backend": "django.core.mail.backends.smtp.EmailBackend",
-    "stream": "marketing",
+    "queue_backend": None,
+    "stream": None,
     "topic": "*",
     "tag": None,
+    "rules": (),
+    "classify": None,
     "transactional_stream": "transactional",
     "transactional_modules": (),
-    "return_path": True,
+    "fail_open_streams": (),
+    "fail_open_after": 1.0,
+    "native_errors": False,
+    "return_path": None,
     "wait": 5.0,
 }
-HEADER_PREFIX = "x-quell-"
-HEADERS = ("stream", "topic", "tag", "ref", "message")
-PASSWORD_RESET_MODULE = "django.contrib.auth.forms"
-# Frames of these modules lie between the code that sends a message and the backend.
-MAIL_MODULES = ("quell_client.django", "django.core.mail", "django.utils.deprecation")
+MODES = ("observe", "suppress", "enforce")
+DEFAULT_STREAM = "marketing"
 
 
-class Caller(NamedTuple):
-    """The module that sends, and whether it does so by `mail_admins` or `mail_managers`."""
+def take_options(arguments: Dict[str, Any]) -> Options:
+    """The setting `QUELL`, overridden by the backend's own arguments, which are removed.
 
-    module: str
-    is_for_staff: bool
-
-
-def find_caller() -> Caller:
-    """Reads the stack, because Django passes a backend nothing that marks a password reset.
-
-    Only the direct caller counts: `django.contrib.auth` is further up the stack of most views.
+    `is_chosen` is added: whether the sending code has chosen a stream by using this connection.
     """
-    frame, is_for_staff = inspect.currentframe(), False
-    while frame:
-        module, function = frame.f_globals.get("__name__", ""), frame.f_code.co_name
-        if not module.startswith(MAIL_MODULES) and function != "send_messages":
-            return Caller(module, is_for_staff)
-        is_for_staff |= function in ("mail_admins", "mail_managers")
-        frame = frame.f_back
-    return Caller("", is_for_staff)
-
-
-def take_options(arguments: Dict[str, Any]) -> Dict[str, Any]:
-    """The setting `QUELL`, overridden by the backend's own arguments, which are removed."""
     configured = {name.lower(): value for name, value in getattr(settings, "QUELL", {}).items()}
-    unknown = ", ".join(sorted(name.upper() for name in configured.keys() - DEFAULTS.keys()))
-    if unknown:
-        raise ImproperlyConfigured(f"The setting QUELL has unknown keys: {unknown}.")
     given = {name: arguments.pop(name) for name in DEFAULTS if name in arguments}
     options = {**DEFAULTS, **configured}
-    if given.get("stream", options["stream"]) != options["stream"]:
+    if given.get("stream") not in (None, options["stream"] or DEFAULT_STREAM):
         options["topic"] = "*"  # The configured topic belongs to another stream.
-    return {**options, **given}
+    chosen = set(given)
+    if arguments.get("alias") == "default":
+        own = getattr(settings, "MAILERS", {}).get("default", {}).get("OPTIONS", {})
+        chosen = {name for name in given if given[name] != own.get(name)}
+    is_chosen = bool(chosen & {"stream", "topic"}) and not chosen & {"rules", "classify"}
+    return {**options, **given, "is_chosen": is_chosen}
 
 
-def client_for(options: Dict[str, Any]) -> Client:
+def validate(options: Options) -> None:
+    """Raises `ImproperlyConfigured` for the first mistake."""
+    unknown = ", ".join(sorted(options.keys() - DEFAULTS.keys() - {"is_chosen"})).upper()
+    if unknown:
+        raise ImproperlyConfigured(f"The setting QUELL has unknown keys: {unknown}.")
+    try:
+        if options["mode"] not in MODES:
+            raise ValueError(f"MODE must be one of {', '.join(MODES)}")
+        for name in ("rules", "transactional_modules", "fail_open_streams"):
+            if isinstance(options[name], str) or not all(
+                    isinstance(one, str) for one in options[name]):
+                raise ValueError(f"{name.upper()} must be a list of strings")
+        for stream in options["fail_open_streams"]:
+            if stream.lower() in (DEFAULT_STREAM, "*") or "/" in stream:
+                raise ValueError(f"FAIL_OPEN_STREAMS takes transactional streams, not `{stream}`")
+        seconds = options["fail_open_after"]
+        if not isinstance(seconds, (int, float)) or not seconds > 0:
+            raise ValueError("FAIL_OPEN_AFTER must be a number of seconds above 0")
+        if options["classify"] is not None and not callable(callback_of(options)):
+            raise ValueError("CLASSIFY must be a function or its dotted path")
+        parse_rules(tuple(options["rules"]))
+    except (ImportError, TypeError, ValueError) as error:
+        raise ImproperlyConfigured(f"The setting QUELL is invalid: {error}.") from None
+
+
+def has_default_stream(options: Options) -> bool:
+    """Whether the settings name the stream of mail that nothing else classifies."""
+    rules = parse_rules(tuple(options["rules"]))
+    return bool(options["stream"] or options["is_chosen"] or rules and rules[-1].kind == "default")
+
+
+def callback_of(options: Options) -> Any:
+    """The function in `CLASSIFY`, or None."""
+    callback = options["classify"]
+    return import_string(callback) if isinstance(callback, str) else callback
+
+
+def client_for(options: Options) -> Client:
     """A client that outlives the backend, of which Django makes a new one for each message."""
     given: Optional[Client] = options["client"]
     try:
@@ -81,27 +106,3 @@ def client_for(options: Dict[str, Any]) -> Client:
 def shared_client(nodes: Tuple[str, ...], key: str) -> Client:
     """One client for each cluster and key."""
     return Client(nodes, key, tls=tls_of_environment())
-
-
-def question_for(
-        message: Any, options: Dict[str, Any], caller: Caller) -> Tuple[Question, Optional[str]]:
-    """What to ask about a message's recipients, and their external ID."""
-    chosen = {}
-    for name, value in message.extra_headers.items():
-        if name.lower().startswith(HEADER_PREFIX):
-            word = name.lower()[len(HEADER_PREFIX):]
-            if word not in HEADERS:
-                raise ValueError(f"{name} is unknown; use X-Quell- with one of {HEADERS}")
-            if value is not None and str(value).strip():
-                chosen[word] = str(value).strip()
-    stream, topic, tag = options["stream"], options["topic"], options["tag"]
-    if caller.module in (PASSWORD_RESET_MODULE, *options["transactional_modules"]):
-        stream, topic, tag = options["transactional_stream"], "*", None
-    if "stream" in chosen:
-        named, _, its_topic = chosen["stream"].partition("/")
-        if its_topic and chosen.get("topic", its_topic) != its_topic:
-            raise ValueError("X-Quell-Stream and X-Quell-Topic name different topics")
-        stream, topic = named, its_topic or (topic if named == stream else "*")
-    question = Question(
-        stream, chosen.get("topic", topic), chosen.get("message"), chosen.get("tag", tag))
-    return question, checked_refs([chosen.get("ref")], 1)[0]

@@ -6,17 +6,30 @@ are kept on the message object.
 """
 
 import collections
+import contextlib
 import hashlib
+import logging
+import math
+import smtplib
 import uuid
-from typing import Any, Counter, Dict, List, NamedTuple, Optional, Tuple
+from typing import Any, Container, Counter, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
+from ..addresses import mailbox
 from ..client import Question
+from ..envelopes import django_address
 from ..prepared import Prepared
 from .copies import recipients, shared_message_id
-from .options import Caller, question_for
+from .options import Options
+from .origins import Caller, origin_of
+from .queues import Job
+from .streams import choose
 
+DELIVERED = ("sent", "unchecked")
 # The statuses of recipients whom a repeated call skips.
-FINAL = ("sent", "uncertain", "suppressed", "invalid", "refused")
+FINAL = (*DELIVERED, "uncertain", "suppressed", "invalid", "refused")
+# The statuses that a queue's next attempt starts with. It repeats a copy that failed, as it does
+# without Quell; otherwise it would record success for a message that may never have arrived.
+QUEUED = (*DELIVERED, "suppressed", "postponed")
 
 
 class Progress(NamedTuple):
@@ -27,34 +40,64 @@ class Progress(NamedTuple):
     # The message ID for frequency caps, by address.
     cap_ids: Dict[str, str]
     # The first `allow`, by address, question and external ID.
-    links: Dict[Tuple[str, Question, Optional[str]], Prepared]
+    links: Dict[Tuple[str, Optional[Question], Optional[str]], Prepared]
 
 
 def fingerprint(message: Any) -> bytes:
     """Differs if the caller has reused the message object for another text."""
     alternatives = (content for content, _ in getattr(message, "alternatives", ()))
     texts = [str(text) for text in (message.subject, message.body, *alternatives)]
+    texts += [str(getattr(message, name, "")) for name in ("template_id", "merge_global_data")]
     return hashlib.sha256(ascii(texts).encode()).digest()
 
 
 class MessageState:
     """One of the caller's messages, for the length of a call."""
 
-    def __init__(self, message: Any, options: Dict[str, Any], caller: Caller) -> None:
+    def __init__(self, message: Any, options: Options, caller: Caller) -> None:
         self.message, self.has_sent = message, False
-        self.question, self.ref = question_for(message, options, caller)
+        origin = origin_of(message, options, caller)
+        self.choice = choose(message, options, origin)
+        self.has_native_errors = options["native_errors"] or self.choice.question is None
+        # Logging an error about an error report could send another report, without end.
+        self.error_level = logging.WARNING if origin.is_for_staff else logging.ERROR
+        self._to = {mailbox(str(entry)).strip().lower() for entry in message.to if entry}
         self.message_id = shared_message_id(message)
         new = Progress(fingerprint(message), {}, {}, {})
         earlier: Progress = getattr(message, "_quell_progress", None) or new
         if earlier.fingerprint != new.fingerprint:
             earlier = new
         self.status: Dict[str, str] = {
-            address: earlier.status[address] if earlier.status.get(address) in FINAL else "unsent"
-            for address in recipients(message)}
+            address: earlier.status.get(address, "unsent") for address in recipients(message)}
+        if self.has_native_errors and not self.is_delivered:
+            # Without Quell, a refused message is offered again and raises again.
+            self.status = {address: "unsent" if status == "refused" else status
+                           for address, status in self.status.items()}
         self.progress = earlier._replace(status=self.status)
-        self.left = [address for address, status in self.status.items() if status == "unsent"]
+        self.left = [address for address, status in self.status.items() if status not in FINAL]
         self.refusals: Dict[str, Any] = {}
-        self.content_refusal: Optional[OSError] = None
+        self.content_refusal: Optional[Exception] = None
+        # The recipients whom the mail server has refused with 4xx.
+        self.deferred: List[str] = []
+
+    def is_in_to(self, address: str) -> bool:
+        """False for a recipient who is only in Cc or Bcc."""
+        return address.lower() in self._to
+
+    def ref_of(self, address: str) -> Optional[str]:
+        """The external ID belongs to the only recipient, or to the only one in To."""
+        is_owner = len(self.status) == 1 or self._to == {address.lower()}
+        return self.choice.ref if is_owner else None
+
+    @property
+    def is_delivered(self) -> bool:
+        """Whether this call or an earlier one has sent a copy."""
+        return any(status in DELIVERED for status in self.status.values())
+
+    @property
+    def refusal(self) -> Exception:
+        """What the delivery backend would have raised for the whole message."""
+        return self.content_refusal or smtplib.SMTPRecipientsRefused(self.refusals)
 
     @property
     def is_open(self) -> bool:
@@ -64,16 +107,22 @@ class MessageState:
     @property
     def is_refused(self) -> bool:
         """Whether the mail server has refused a copy and has accepted none."""
-        return bool(self.refusals or self.content_refusal) and "sent" not in self.status.values()
+        return bool(self.refusals or self.content_refusal) and not self.is_delivered
 
 
 class Delivery:
     """One recipient of a message, with the newest answer about them."""
 
-    def __init__(self, state: MessageState, address: str) -> None:
-        self.state, self.address = state, address
-        self.prepared = Prepared.unknown(address, "not asked yet")
-        self._key = (address, state.question, state.ref)
+    def __init__(self, state: MessageState, address: str, open_streams: Container[str]) -> None:
+        self.state, self.address, self.ref = state, address, state.ref_of(address)
+        question = state.choice.question
+        self.is_allowed = question is None
+        self.prepared = (Prepared.unknown(address, "not asked yet") if question
+                         else Prepared.allow(address, math.inf))
+        self.may_fail_open = question is None or (
+            question.stream in open_streams and not state.choice.needs_link
+            and state.status[address] != "postponed")
+        self._key = (address, question, self.ref)
 
     @property
     def is_undecided(self) -> bool:
@@ -83,7 +132,8 @@ class Delivery:
     @property
     def question(self) -> Question:
         """Has the tag only until the first `allow`, so that a campaign counts that one alone."""
-        question, progress = self.state.question, self.state.progress
+        question, progress = self.state.choice.question, self.state.progress
+        assert question, "a skipped message is never undecided"
         return question._replace(
             message=question.message or progress.cap_ids[self.address],
             tag=None if self._key in progress.links else question.tag)
@@ -91,13 +141,46 @@ class Delivery:
     @property
     def link(self) -> Prepared:
         """The first `allow`, whose link has the tag."""
-        return self.state.progress.links[self._key]
+        return self.state.progress.links.get(self._key, self.prepared)
 
     def record(self, prepared: Prepared) -> None:
         """Takes a new answer."""
-        self.prepared = prepared
-        if prepared.url:
+        self.prepared, self.is_allowed = prepared, bool(prepared.url or prepared.may_send)
+        if self.is_allowed and not django_address(self.address):
+            self.record(Prepared.deny(self.address, "invalid"))
+        elif prepared.url:
             self.state.progress.links.setdefault(self._key, prepared)
+
+    def waive_check(self) -> None:
+        """Allows the recipient without a link, for as long as a node's `allow` would be valid."""
+        waiver = Prepared.allow(self.address)
+        waiver.is_transactional = True
+        self.record(waiver)
+
+
+@contextlib.contextmanager
+def kept_with(job: Optional[Job], states: List[MessageState]) -> Iterator[None]:
+    """Continues a queued job's failed attempt, and saves this one if it fails too."""
+    if job is None:
+        yield
+        return
+    key = hashlib.sha256(ascii([
+        (sorted(state.status), job.is_one_message or state.progress.fingerprint)
+        for state in states]).encode()).hexdigest()[:32]
+    # By position, so that the header contains no address.
+    every = [(state, address) for state in states for address in sorted(state.status)]
+    for (state, address), (status, cap_id) in zip(every, job.load(key) or ()):
+        state.status[address] = status if status in QUEUED else "unsent"
+        if cap_id:
+            state.progress.cap_ids[address] = cap_id
+    for state in states:
+        state.left = [address for address, status in state.status.items() if status not in FINAL]
+    try:
+        yield
+    finally:
+        has_failed = any(state.message._quell_progress for state in states)
+        job.save(key, [[state.status[address], state.progress.cap_ids.get(address)]
+                       for state, address in every] if has_failed else None)
 
 
 def assign_cap_ids(batch: List[Delivery]) -> None:

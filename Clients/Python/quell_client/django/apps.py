@@ -1,0 +1,82 @@
+"""The Django application, which only adds system checks for the mail settings."""
+
+# mypy: disable-error-code="import"
+
+from typing import Any, Dict, Iterator, List, Tuple
+
+from django.apps import AppConfig
+from django.conf import settings
+from django.core import checks
+from django.core.exceptions import ImproperlyConfigured
+from django.utils.module_loading import import_string
+
+from .backend import EmailBackend, QueueBackend
+from .options import has_default_stream, take_options, validate
+
+
+class QuellConfig(AppConfig):  # type: ignore[misc]
+    """Has no models."""
+
+    name, label = "quell_client.django", "quell"
+
+    def ready(self) -> None:
+        """Called by Django at start."""
+        checks.register(check_settings)
+
+
+def check_settings(**_: Any) -> List[Any]:
+    """Checks `EMAIL_BACKEND`, or each entry of `MAILERS`."""
+    mailers = getattr(settings, "MAILERS", None) or {"default": {"BACKEND": settings.EMAIL_BACKEND}}
+    found = {
+        problem for alias, mailer in mailers.items() for problem in problems(
+            mailer.get("BACKEND", ""), {**mailer.get("OPTIONS", {}), "alias": alias})}
+    return [(checks.Error if code[0] == "E" else checks.Warning)(text, id=f"quell.{code}")
+            for code, text in sorted(found)]
+
+
+def problems(backend: str, arguments: Dict[str, Any]) -> Iterator[Tuple[str, str]]:
+    """The code and text of each problem with one mailer."""
+    options = take_options(arguments)
+    if any(is_a(one, EmailBackend) for one in backends_behind(backend)):
+        yield "W002", (
+            "Password resets lose their stream in the mail queue. Use the backend "
+            f"quell_client.django.QueueBackend, and set QUELL['QUEUE_BACKEND'] to {backend!r}.")
+    elif is_a(backend, QueueBackend):
+        if not options["queue_backend"]:
+            yield "E001", "QueueBackend needs QUELL['QUEUE_BACKEND']."
+        elif not all(is_a(one, EmailBackend) for one in backends_behind(options["queue_backend"])):
+            yield "W003", ("Queued mail is not checked. Make the queue deliver through "
+                           "quell_client.django.EmailBackend.")
+    elif not is_a(backend, EmailBackend):
+        return
+    if backends_behind(options["delivery_backend"]):
+        yield "W004", ("QUELL['DELIVERY_BACKEND'] is a queue, so an opt-out does not stop mail "
+                       "that waits there. Use quell_client.django.QueueBackend.")
+    try:
+        validate(options)
+    except ImproperlyConfigured as error:
+        yield "E001", str(error)
+        return
+    if not has_default_stream(options):
+        yield "W001", ("QUELL['STREAM'] is not set, so mail that no rule classifies is marketing "
+                       "mail, and recipients who unsubscribed do not get it.")
+
+
+def backends_behind(queue: str) -> List[str]:
+    """The backends through which a known queue delivers. An empty name is Django's default."""
+    if queue.startswith("mailer."):
+        return [getattr(settings, "MAILER_EMAIL_BACKEND", "")]
+    if not queue.startswith("post_office."):
+        return []
+    own = getattr(settings, "POST_OFFICE", {})
+    if hasattr(settings, "MAILERS"):
+        return [settings.MAILERS.get(own.get("DEFAULT_MAILER"), {}).get("BACKEND", "")]
+    return list(own.get("BACKENDS", {}).values()) or [own.get("EMAIL_BACKEND", "")]
+
+
+def is_a(path: str, kind: type) -> bool:
+    """Whether a dotted path names this backend or a subclass."""
+    try:
+        return issubclass(import_string(path), kind)
+    except (ImportError, TypeError):
+        return False
