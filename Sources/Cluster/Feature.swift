@@ -34,6 +34,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case localAcknowledgments = "local_acknowledgments"
     case scans
     case failureOptions = "failure_options"
+    case membershipOverTCP = "membership_over_tcp"
 
     /// The first format, and version of the peer protocol, that has the feature.
     public var firstFormat: UInt16 { row.format }
@@ -75,6 +76,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .localAcknowledgments: (4, "stored counts of `local` acknowledgments")
         case .scans: (4, "scans through cache nodes")
         case .failureOptions: (5, "`classes` and `use_previous` in function.yaml")
+        case .membershipOverTCP: (5, "membership over TCP")
         }
     }
 }

@@ -102,6 +102,8 @@ final class PeerDoor: PeerService {
     private(set) var malformed = 0
     /// Bytes of the pages that came.
     private(set) var pageBytes: UInt64 = 0
+    /// A node that belongs to a cluster has connected since the start.
+    private(set) var hasMetCluster: Bool = false
     private var strangers = Strangers()
     private var failures = DialFailures()
     /// Ids under which two nodes answer.
@@ -180,6 +182,7 @@ final class PeerDoor: PeerService {
     func belongs(to clusterID: UInt64, format: UInt16?) {
         guard let server else { return }
         if server.identity.clusterID != clusterID { server.identity.clusterID = clusterID }
+        server.backsUpDatagrams = Feature.membershipOverTCP.isAvailable(in: format)
         server.require(release.speaks(in: format).lowerBound)
         server.acceptsHandovers = Feature.departures.isAvailable(in: format)
     }
@@ -317,6 +320,7 @@ final class PeerDoor: PeerService {
     // MARK: in
 
     func linked(_ link: PeerLinkID, _ peer: PeerIdentity) {
+        if peer.clusterID != 0 { hasMetCluster = true }
         if peer.isHandingOver { return handovers[link] = peer.node }
         if links.isEmpty { failures = DialFailures() }
         if !peer.holdsAll, let guests { return guests.linked(link, peer) }

@@ -56,6 +56,17 @@ extension Limits {
     /// at most a probe old.
     static let peerPingMilliseconds: UInt64 = 1_000
 
+    /// Without a confirmation of UDP packets, until they also go over TCP: two pings.
+    static let datagramOverdueMilliseconds: UInt64 = 2_000
+
+    /// Without such a confirmation, until UDP counts as blocked.
+    ///
+    /// A peer that is silent altogether has lost its connection a second earlier.
+    static let datagramBlockedMilliseconds: UInt64 = peerSilenceMilliseconds + 1_000
+
+    /// Packets that must be unconfirmed for that: at 10% loss, one run in 100,000.
+    static let datagramBlockedCount: Int = 5
+
     /// Nothing heard: five pings unanswered. TCP repeats a lost segment after 0.2, 0.6, 1.4 and
     /// 3 s, so four losses in a row do not end a link.
     static let peerSilenceMilliseconds: UInt64 = 5_000

@@ -27,6 +27,10 @@ enum PeerFrameKind: UInt8 {
     case aside = 6
     /// The keys that the sender accepts, each with its proof (PeerProofs.swift).
     case keys = 7
+    /// The body of a packet, while UDP is not known to work (DatagramPath.swift).
+    case packet = 8
+    /// No body: a UDP packet has arrived since the last frame of this kind.
+    case packetsArrive = 9
 }
 
 /// The head of a frame.

@@ -148,6 +148,12 @@ extension PeerLink {
             else { throw .malformed }
             server.reportOurClone(by: peer.node, at: body.indices.map { body[$0] })
         case .keys where phase == .linked: try takeProofs(body)
+        case .packet where phase == .linked:
+            guard let peer, peer.holdsAll, !peer.isHandingOver,
+                body.count <= DatagramFrame.bodyBytes
+            else { throw .malformed }
+            server.service.datagram(from: peer.node, body)
+        case .packetsArrive where phase == .linked: path.confirmed()
         case nil where phase == .linked:
             server.counters.unknownFrames += 1
         default:

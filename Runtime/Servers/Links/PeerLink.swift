@@ -36,6 +36,7 @@ final class PeerLink {
     var phase = Phase.greeting
     var peer: PeerIdentity?
     var seals = PeerSeals()
+    var path: DatagramPath = DatagramPath()
     /// Which keys either end has shown; nil before the hellos.
     var proofs: PeerProofs?
     var output: [UInt8] = []
@@ -157,6 +158,20 @@ final class PeerLink {
         return say(.aside, frame)
     }
 
+    /// Sends a packet over TCP as well, unless UDP is known to work or the queue is full.
+    func backUpDatagram(_ body: Span<UInt8>) {
+        guard isLinked, body.count <= DatagramFrame.bodyBytes else { return }
+        guard peer?.holdsAll == true, peer?.isHandingOver == false else { return }
+        path.sent(now: server.now)
+        if path.needsStream, queuedBytes < server.options.queueBytes { say(.packet, body) }
+    }
+
+    private func confirmDatagrams() {
+        guard server.backsUpDatagrams, path.owesConfirmation else { return }
+        let nothing: [UInt8] = []
+        path.owesConfirmation = !say(.packetsArrive, nothing.span)
+    }
+
     /// One packet and where to send it; nil if the link or the peer's address is none.
     func sealDatagram(_ body: Span<UInt8>) -> (packet: [UInt8], to: DatagramAddress)? {
         guard isLinked, body.count <= DatagramFrame.bodyBytes, let to = seals.datagramAddress,
@@ -201,6 +216,7 @@ final class PeerLink {
             if now >= nextPing {
                 nextPing = now + server.options.pingMilliseconds
                 ping()
+                confirmDatagrams()
             }
         case .leaving:
             if now > deadline { stream.close() }

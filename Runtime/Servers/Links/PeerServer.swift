@@ -27,6 +27,8 @@ public final class PeerServer {
     public var keys: PeerKeys
     /// Whether evicted nodes may connect to hand over their suppressions.
     public var acceptsHandovers: Bool = false
+    /// Whether packets also go over TCP while UDP is not known to work.
+    public var backsUpDatagrams: Bool = false
 
     let loop: Loop
     let service: any PeerService
@@ -194,6 +196,7 @@ public final class PeerServer {
     /// - Returns: false if there is no link, or the kernel did not take it; nothing is queued.
     @discardableResult
     public func sendDatagram(to node: NodeID, _ bytes: Span<UInt8>) -> Bool {
+        if backsUpDatagrams, let id = pairs.link(with: node) { byID[id]?.backUpDatagram(bytes) }
         guard let datagrams, let id = pairs.link(with: node),
             let sealed = byID[id]?.sealDatagram(bytes),
             datagrams.send(sealed.packet.span, to: sealed.to)
@@ -245,7 +248,8 @@ public final class PeerServer {
                 roundTripNanos: link.roundTripNanos,
                 queuedBytes: link.queuedBytes,
                 ageMilliseconds: now - min(now, since),
-                isDialed: link.dialed != nil
+                isDialed: link.dialed != nil,
+                isUDPBlocked: link.path.isBlocked
             )
         }
     }

@@ -39,6 +39,7 @@ extension PeerServer: DatagramsOwner {
         switch link.openDatagram(packet, number: claim.number) {
         case .bytes(let bytes):
             counters.receivedDatagrams += 1
+            link.path.owesConfirmation = true
             service.datagram(from: claim.node, bytes.span)
         case .replayed: counters.replayedDatagrams += 1
         case .forged: counters.refusedDatagrams += 1

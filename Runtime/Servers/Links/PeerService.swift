@@ -26,7 +26,8 @@ public protocol PeerService: AnyObject {
     func unlinked(_ link: PeerLinkID, _ why: PeerEnd)
     /// All that waited for the peer has left; `hasRoom` is true again.
     func drained(_ link: PeerLinkID)
-    /// A packet of a linked peer: at most once, in any order. Comes from the poll, not the turn.
+    /// A packet of a linked peer: in any order, at most once over UDP and once over TCP. May come
+    /// from the poll, not the turn.
     func datagram(from node: NodeID, _ bytes: Span<UInt8>)
     /// Two lives or two places of one node answer at the same time: a directory was copied. Said
     /// again for as long as both do.
@@ -100,6 +101,8 @@ public struct PeerLinkState: Sendable {
     public let ageMilliseconds: UInt64
     /// We dialed.
     public let isDialed: Bool
+    /// This node's UDP packets do not reach the peer.
+    public let isUDPBlocked: Bool
 }
 
 /// What a server has counted since its start; a plain value to read at any time on its loop.
