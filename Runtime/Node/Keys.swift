@@ -40,13 +40,14 @@ enum Keys {
         }
         guard config.bootstrap || !config.join.isEmpty else {
             throw .configuration(
-                "\(config.dataDirectory): is empty; pass --bootstrap once to create a cluster, "
-                    + "or --join HOST:PORT to join one"
+                "\(config.dataDirectory): is empty; pass --join HOST:PORT to join a cluster, "
+                    + "or --bootstrap to create a new one"
             )
         }
-        // With several voters the first named one mints when all of them are there.
-        guard config.bootstrap, config.voters == [config.name] else {
-            if config.bootstrap, config.voters.first == config.name { _ = try adminKey(config) }
+        guard config.isFounder else { return [] }
+        // Otherwise ClusterBootstrap decides, once peers have had the time to connect.
+        guard Founding(config).step(Founding.Peers(), listenedNanos: 0) == .found else {
+            if FoundingFiles(config).evidence.hasUnusedKeys { _ = try adminKey(config) }
             return []
         }
         let slot = VoterSlot(

@@ -117,7 +117,9 @@ struct NodeParts {
             if case .voters(let set) = try Setting(register) { return set }
         }
         // The voters come with the registers, from whoever founds the cluster or has it.
-        if !config.join.isEmpty { return VoterSet(generation: 0, slots: []) }
+        if !config.join.isEmpty || config.isFounder && config.voters.count == 1 {
+            return VoterSet(generation: 0, slots: [])
+        }
         if config.bootstrap, !config.voters.contains(config.name) {
             throw NodeFailure.configuration(
                 "`name` (\(config.name)) is not among `voters` "
@@ -173,6 +175,7 @@ public enum Node {
             throw .configuration("\(error)")
         }
         if case .failed(let why) = ending { throw .broken(why) }
+        if case .refused(let why) = ending { throw .configuration(why) }
     }
 
     private static func start(

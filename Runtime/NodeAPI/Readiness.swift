@@ -9,6 +9,7 @@
 // look at how old the number is, and at their own lease: whoever answers must not vouch for more
 // than it would do itself.
 
+import Suppression
 package import Wire
 
 /// The first thing that is against sending requests here; the raw value travels between loops.
@@ -17,7 +18,7 @@ package enum Unready: Int {
         damaged, damagedAlone, damagedSettings, learner
     case joining, closed, held, accused
     case noLease, stale, functions, evicted
-    case noHolder, unlinked, notVoter
+    case noHolder, unlinked, notVoter, noCluster
 
     /// For the operator; after "not ready: ".
     package var words: String {
@@ -48,6 +49,7 @@ package enum Unready: Int {
         case .stale: "the lease is older than the staleness bound"
         case .noHolder: "no node in --join is reachable and has a lease; see the log"
         case .unlinked: "no tenant yet, and no connection to a node in --join; see the log"
+        case .noCluster: "the data directory is empty; waiting for former peers to connect"
         case .notVoter:
             "this node does not count as a voter; if it lost its disk, run `quell voters replace`"
         case .functions: "the active `check` function has not arrived yet; see `quell fn status`"
@@ -57,8 +59,9 @@ package enum Unready: Int {
 
 extension HTTPAnswer {
     /// 200, or 503 with the cause.
-    package mutating func readiness(_ cause: Unready?) {
+    package mutating func readiness(_ cause: Unready?, clusterID: UInt64) {
         start(cause == nil ? .ok : .unavailable)
+        if clusterID != 0 { field("Quell-Cluster", hexText(clusterID)) }
         let line = cause.map { "not ready: \($0.words)\n" } ?? "ready\n"
         send("text/plain; charset=utf-8", Array(line.utf8).span)
     }

@@ -55,6 +55,8 @@ public struct Config: Sendable {
     public var region: String
     /// Mint a new cluster if the data directory is empty.
     public var bootstrap: Bool
+    /// `bootstrap: once`: creating the cluster also needs the permit from `quell init`.
+    public var needsPermit: Bool
     /// The voters' names at bootstrap.
     public var voters: [String]
     /// Peers to dial.
@@ -153,6 +155,12 @@ public struct Config: Sendable {
     /// Whether a configuration file was read that sets no key.
     package var hasEmptyFile: Bool { source.file != nil && source.written.isEmpty }
 
+    /// The path of the configuration file, if there is one.
+    package var file: String? { source.file }
+
+    /// Whether this is the node that creates the cluster, if one is to be created.
+    package var isFounder: Bool { bootstrap && voters.first == name }
+
     /// Joins the layers and checks the result.
     ///
     /// - Parameters:
@@ -231,9 +239,18 @@ public struct Config: Sendable {
         advertiseHost = reader.text(.advertise, default: peerHost ?? "127.0.0.1")
         zone = try reader.word(.zone, default: "z1")
         region = try reader.word(.region, default: "local")
-        bootstrap = try reader.flag(.bootstrap)
+        let mode: String = reader.text(.bootstrap, default: "false")
+        guard ["true", "false", "once"].contains(mode.lowercased()) else {
+            throw ConfigError(
+                "\(reader.place(.bootstrap)): `\(mode)` is not one of: false, true, once"
+            )
+        }
+        needsPermit = mode.lowercased() == "once"
+        bootstrap = mode.lowercased() != "false"
         voters = reader.list(.voters, default: [name])
         join = try reader.addresses(.join)
+        // The first node of a cluster that has grown may list the others.
+        if needsPermit, voters.count == 1, !join.isEmpty { bootstrap = false }
         clusterKeyFile = absolute(
             KeyFile.path(reader.text(.clusterKey, default: "keys/cluster.key"))
         )

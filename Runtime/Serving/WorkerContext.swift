@@ -161,9 +161,9 @@ final class WorkerContext {
     /// Why this node may lack settings that the cluster has; nil if it has them.
     var missingSettings: Unready? {
         guard let cause = readiness.unready(now: Clock.bootNanoseconds()) else { return nil }
-        let isJoining: Bool =
-            !config.join.isEmpty && [.starting, .noCatalog, .unlinked, .joining].contains(cause)
-        return isJoining || cause == .damagedSettings ? cause : nil
+        let expectsPeers: Bool = !config.join.isEmpty || catalog.clusterID == 0
+        let isWaiting: Bool = expectsPeers && [.starting, .noCatalog, .unlinked].contains(cause)
+        return isWaiting || [.joining, .noCluster, .damagedSettings].contains(cause) ? cause : nil
     }
 
     /// Counts the HTTP request that is being served for this tenant.

@@ -86,6 +86,9 @@ def test_install(machines, figure):
     assert clicked(first, link)
     figure(f"installed and clicked in {time.monotonic() - begun:.1f} s")
     assert first.ok("stat -c %U /proc/$(systemctl show -P MainPID quell)") == "quell\n"
+    first.ok("systemctl stop quell; rm -r /var/lib/quell/*")
+    assert first.run("systemctl start quell").returncode != 0, "no second cluster on an empty disk"
+    assert first.ok("ls /etc/quell/founding").startswith("founded-")
     first.ok("apt-get purge -y quell; test -e /var/lib/quell/state.mdb; test -e /etc/quell/keys")
     first.ok("rm -r /etc/quell /var/lib/quell")
 

@@ -21,6 +21,8 @@ extension AdminService {
                 json.field("public_url", profile.publicURL)
                 json.field("admin_exposed", profile.isAdminExposed)
                 json.field("backups_on_data_disk", profile.hasBackupsOnDataDisk)
+                json.field("may_found_again", profile.mayFoundAgain)
+                json.field("udp_blocked", profile.isUDPBlocked)
                 json.endObject()
             }
             json.endArray()

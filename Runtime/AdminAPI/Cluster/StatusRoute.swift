@@ -15,7 +15,7 @@ extension AdminService {
         if cause == nil, call.parameter("for") == Array("voter".utf8), monitor.role != "voter" {
             cause = .notVoter
         }
-        answer.readiness(cause)
+        answer.readiness(cause, clusterID: catalog.clusterID)
     }
 
     func members(into answer: inout HTTPAnswer) {

@@ -1,6 +1,6 @@
 // How a cluster comes to be: explicitly, once, and only among nodes that are all there and empty.
 //
-//     --bootstrap --voters n1        n1 alone mints at its start
+//     --bootstrap --voters n1        n1 alone mints
 //     --bootstrap --voters n1,n2,n3  each dials the others; n1, the first named, mints when it is
 //                                    linked to an empty n2 and an empty n3
 //     --join HOST:PORT               never mints; gets the registers from whoever has them
@@ -8,6 +8,7 @@
 // "All there and empty" is what keeps two wiped voters from founding a second cluster beside a
 // third that is only away (DESIGN 6). The flags may stay in a node's command line: a directory that
 // belongs to a cluster ignores them, and an empty one finds that the others are not empty.
+// `Founding` in Cluster makes the decision, and this file carries it out.
 
 import AdminAPI
 import Cluster
@@ -24,40 +25,100 @@ final class ClusterBootstrap {
     private unowned let node: NodeLoop
     /// This process has created the cluster.
     private var hasFounded: Bool = false
+    /// Nil on a node that never creates a cluster.
+    private let founding: Founding?
+    /// Counted in ticks, so that time in which the process was stalled does not count.
+    private var listenedNanos: UInt64 = 0
+    private var hasRefused: Bool = false
+    /// What the next start would find; nil until this node knows that its cluster exists.
+    private var recorded: Founding.Evidence?
 
-    init(on node: NodeLoop) { self.node = node }
-
-    /// Whether this node waits to found a cluster with others.
-    private var isFounding: Bool {
-        node.config.bootstrap && node.config.voters.count > 1
-            && node.config.voters.first == node.config.name
-            && node.catalog.registers.isEmpty && node.identity.restored == nil
+    init(on node: NodeLoop) {
+        self.node = node
+        founding = node.config.isFounder ? Founding(node.config) : nil
     }
 
-    /// Founds the cluster as soon as every named voter is linked and empty.
-    func foundIfComplete() {
-        guard isFounding, !hasFounded else { return }
-        var slots: [VoterSlot] = []
-        var isFinalized = true
-        let linked = node.peers.peers
-        for name in node.config.voters {
-            if name == node.config.name {
-                slots.append(
-                    VoterSlot(
-                        name: name,
-                        node: node.identity.nodeID,
-                        lowestEpoch: node.identity.epoch,
-                        zone: node.config.zone
-                    )
-                )
-                continue
-            }
-            guard let peer = linked.first(where: { $0.name == name }), peer.isEmpty else { return }
-            isFinalized = isFinalized && peer.format >= node.config.release.format
-            slots.append(
-                VoterSlot(name: name, node: peer.node, lowestEpoch: peer.epoch, zone: peer.zone)
-            )
+    /// Whether the cluster has outgrown the configured voters, and no file prevents a second one.
+    var mayFoundAgain: Bool {
+        recorded?.permitsFounding == true && !Set(node.keepers).isSubset(of: node.config.voters)
+    }
+
+    /// Leaves the marker as soon as this node knows that its cluster exists.
+    func record() {
+        guard founding != nil, recorded == nil,
+            node.catalog.clusterID != 0 || node.peers.hasMetCluster
+        else { return }
+        let files: FoundingFiles = FoundingFiles(node.config)
+        files.noteFounded()
+        recorded = files.evidence
+        guard recorded?.permitsFounding == true else { return }
+        node.log.warning(
+            """
+            the founding marker cannot be stored outside the data directory; set \
+            `bootstrap: false`, or an empty disk may create a second cluster
+            """
+        )
+    }
+
+    /// Founds the cluster, waits or refuses.
+    func tick() {
+        record()
+        guard let founding, !hasFounded, node.firstRegisters.isEmpty, node.ending == nil,
+            node.catalog.registers.isEmpty, node.identity.restored == nil
+        else { return }
+        if listenedNanos == 0 {
+            node.log.notice("the data directory is empty; awaiting peers", [:])
         }
+        listenedNanos += Limits.tickMillis * 1_000_000
+        let linked: [LinkedPeer] = node.peers.peers
+        let others: [LinkedPeer] = node.config.voters.dropFirst().compactMap { name in
+            linked.first { $0.name == name && $0.isEmpty }
+        }
+        var peers: Founding.Peers = Founding.Peers()
+        peers.hasMetCluster = node.peers.hasMetCluster
+        peers.canJoin = linked.contains { !$0.isEmpty }
+        peers.emptyVotersCount = others.count
+        switch founding.step(peers, listenedNanos: listenedNanos) {
+        case .found: found(with: others)
+        case .refuse: refuse()
+        case .wait: break
+        }
+    }
+
+    /// A node with addresses in `join` keeps dialing them; any other exits.
+    private func refuse() {
+        guard !hasRefused else { return }
+        hasRefused = true
+        let marker: String? = FoundingFiles(node.config).markerPath
+        let cause: String =
+            marker != nil || node.peers.hasMetCluster
+            ? "this node has belonged to a cluster" : "the permit from `quell init` is gone"
+        let parts: [String] = [
+            "\(node.config.dataDirectory): is empty, but \(cause), and no peer with data has ",
+            "connected. Check that the disk is mounted. To join the cluster, start its other ",
+            "nodes and this one, then run `quell voters replace \(node.config.name)`. If no node ",
+            "has the data, use `quell restore`. To create a new cluster without any opt-outs, ",
+            marker.map { "delete \($0) and " } ?? "", "start with --bootstrap",
+        ]
+        guard node.config.join.isEmpty else {
+            return node.log.warning("no new cluster is created", ["cause": parts.joined()])
+        }
+        node.end(.refused(parts.joined()))
+    }
+
+    private func found(with others: [LinkedPeer]) {
+        var slots: [VoterSlot] = [
+            VoterSlot(
+                name: node.config.name,
+                node: node.identity.nodeID,
+                lowestEpoch: node.identity.epoch,
+                zone: node.config.zone
+            )
+        ]
+        slots += others.map {
+            VoterSlot(name: $0.name, node: $0.node, lowestEpoch: $0.epoch, zone: $0.zone)
+        }
+        let isFinalized: Bool = others.allSatisfy { $0.format >= node.config.release.format }
         do {
             let registers = try Keys.founding(
                 node.config,
@@ -67,7 +128,7 @@ final class ClusterBootstrap {
             )
             hasFounded = true
             node.request(registers.map { .register($0) }, policy: .strict, waiter: .bootstrap)
-        } catch { node.end(.failed("\(error)")) }
+        } catch { node.end(.refused("\(error)")) }
     }
 
     /// Mints the cluster's secret, its admin and voters generation 1, in one log transaction.

@@ -23,6 +23,8 @@ enum Ending: Equatable {
     case signal
     /// Something broke: exit 70.
     case failed(String)
+    /// The node cannot run with this configuration: exit 78.
+    case refused(String)
 }
 
 final class NodeLoop: Turn {
@@ -87,7 +89,7 @@ final class NodeLoop: Turn {
     var hasGuests = false
     /// What functions keep.
     let state: StateDesk
-    private lazy var founder: ClusterBootstrap = ClusterBootstrap(on: self)
+    private(set) lazy var founder: ClusterBootstrap = ClusterBootstrap(on: self)
     private var ticker: EventLoop.Timer?
     /// What ends it in good order; there before anybody can see that the node answers.
     var signals: Signals?
@@ -614,6 +616,7 @@ final class NodeLoop: Turn {
         let previous = (catalog: before, changed: signatories.takeChanged())
         catalog = Catalog(signatories, keyDesk.file, opened: before.secret, previous: previous)
         isCatalogBehind = false
+        founder.record()
         deploys.catalog = catalog
         view.adopt(catalog)
         // Before any loop or caller hears of the era.
@@ -718,7 +721,7 @@ final class NodeLoop: Turn {
         backups.tick(now: now)
         deploys.tick(now: now)
         state.tick(on: loop, peers, isSettled: !deploys.machine.isWaiting)
-        founder.foundIfComplete()
+        founder.tick()
         do { try view.renew() } catch { log.warning("the state cannot be read", error) }
         for index in catalogOwed { postCatalog(to: index) }
         if let larger = keeper.grow(shown: shownThrough, expecting: core.expectedMarksCount) {

@@ -63,6 +63,7 @@ extension NodeLoop {
         if listening.count < doors.count { return .starting }
         if catalog.isUsable { return nil }
         let isLinked = holders?.isLinked ?? !peers.peers.isEmpty
+        if config.join.isEmpty, core.isJoining { return isLinked ? .joining : .noCluster }
         return isLinked || config.join.isEmpty ? .noCatalog : .unlinked
     }
 

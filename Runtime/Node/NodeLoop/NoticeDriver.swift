@@ -75,13 +75,16 @@ final class NoticeDriver {
         readMeters()
         var profile: NodeProfile = node.config.profile
         profile.hasBackupsOnDataDisk = disks.hasBackupsOnDataDisk.load(ordering: .relaxed)
-        if profile != ownProfile { informed = [] }
-        ownProfile = profile
         let links: [PeerLinkState] = server?.links ?? []
+        profile.mayFoundAgain = node.founder.mayFoundAgain
+        profile.isUDPBlocked = links.contains { $0.isUDPBlocked }
         let ids: Set<PeerLinkID> = Set(links.map(\.id))
         informed.formIntersection(ids)
         profiles = profiles.filter { ids.contains($0.key) }
         node.adminService.profiles = [profile] + profiles.values.sorted { $0.name < $1.name }
+        if !node.catalog.has(.membershipOverTCP) { profile.mayFoundAgain = false }
+        if profile != ownProfile { informed = [] }
+        ownProfile = profile
         guard isFinalized, let server else { return }
         let changes: [[UInt8]] = frames(of: news)
         news = [:]

@@ -464,7 +464,7 @@ final class PublicService: HTTPService {
         if cause == nil, call.parameter("for") == Array("voter".utf8), !worker.readiness.isVoter {
             cause = .notVoter
         }
-        answer.readiness(cause)
+        answer.readiness(cause, clusterID: worker.catalog.clusterID)
     }
 }
 

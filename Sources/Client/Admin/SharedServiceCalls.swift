@@ -27,7 +27,8 @@ public struct ReceiptKeyRow: Sendable {
 /// What one node knows of its own and its peers' configuration, and of the tenants.
 package struct Checkup: Sendable {
     package typealias Node = (
-        name: String, publicURL: String, isAdminExposed: Bool, hasBackupsOnDataDisk: Bool
+        name: String, publicURL: String, isAdminExposed: Bool, hasBackupsOnDataDisk: Bool,
+        mayFoundAgain: Bool, isUDPBlocked: Bool
     )
 
     package let nodes: [Node]
@@ -99,9 +100,10 @@ extension QuellClient {
         guard let nodes = json["nodes"]?.array else { throw unexpected("nodes") }
         return Checkup(
             nodes: nodes.map { (row: JSONValue) -> Checkup.Node in
-                (
-                    text(row, "name"), text(row, "public_url"), row["admin_exposed"]?.bool == true,
-                    row["backups_on_data_disk"]?.bool == true
+                func flag(_ name: String) -> Bool { row[name]?.bool == true }
+                return (
+                    text(row, "name"), text(row, "public_url"), flag("admin_exposed"),
+                    flag("backups_on_data_disk"), flag("may_found_again"), flag("udp_blocked")
                 )
             },
             tenants: (json["tenants"]?.array ?? []).map {

@@ -1,6 +1,10 @@
 // Bounds of a node's way into its cluster.
 
 extension Limits {
+    /// Nanoseconds for which an empty first voter listens for former peers.
+    ///
+    /// A peer may spend 5 s on a dial without a response, and then waits up to 5 s.
+    public static let foundingListenNanos: UInt64 = 10_000_000_000
     /// Nodes with which a joiner is compared before it is ready, where there are so many: of two
     /// donors that lost something, not the same is lost (DESIGN 7).
     public static let joinDonorsCount = 2

@@ -15,6 +15,10 @@ public struct NodeProfile: Equatable, Sendable {
     public var isAdminExposed: Bool
     /// The node's only backups are on the disk of its data directory.
     public var hasBackupsOnDataDisk: Bool
+    /// With an empty disk and no contact from a peer, the node would create a second cluster.
+    public var mayFoundAgain: Bool = false
+    /// The node's UDP packets do not reach one of its connected peers.
+    public var isUDPBlocked: Bool = false
 
     /// Puts a profile together.
     public init(name: String, publicURL: String, isAdminExposed: Bool, hasBackupsOnDataDisk: Bool) {
@@ -51,7 +55,11 @@ public enum PeerNotice: Equatable, Sendable {
             out.append(89)
             out.append(field: Array(profile.name.utf8))
             out.append(field: Array(profile.publicURL.utf8))
-            out.append((profile.isAdminExposed ? 1 : 0) | (profile.hasBackupsOnDataDisk ? 2 : 0))
+            var flags: UInt8 = profile.isAdminExposed ? 1 : 0
+            if profile.hasBackupsOnDataDisk { flags |= 2 }
+            if profile.mayFoundAgain { flags |= 4 }
+            if profile.isUDPBlocked { flags |= 8 }
+            out.append(flags)
         }
         return out
     }
@@ -72,13 +80,14 @@ public enum PeerNotice: Equatable, Sendable {
         let name: String = try cursor.name(bytes)
         let url: String = try cursor.domain(bytes)
         let flags: UInt8 = try cursor.u8(bytes)
-        self = .profile(
-            NodeProfile(
-                name: name,
-                publicURL: url,
-                isAdminExposed: flags & 1 != 0,
-                hasBackupsOnDataDisk: flags & 2 != 0
-            )
+        var profile: NodeProfile = NodeProfile(
+            name: name,
+            publicURL: url,
+            isAdminExposed: flags & 1 != 0,
+            hasBackupsOnDataDisk: flags & 2 != 0
         )
+        profile.mayFoundAgain = flags & 4 != 0
+        profile.isUDPBlocked = flags & 8 != 0
+        self = .profile(profile)
     }
 }

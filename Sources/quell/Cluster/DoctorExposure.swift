@@ -12,7 +12,7 @@ enum ExposureCheck {
     /// The findings about a configuration file, whose node need not run.
     static func findings(of config: Config, at path: String) -> [Finding] {
         let node: Checkup.Node = (
-            path, config.publicURL, config.isAdminOpen, config.hasBackupsOnDataDisk()
+            path, config.publicURL, config.isAdminOpen, config.hasBackupsOnDataDisk(), false, false
         )
         return findings(about: [node])
     }
@@ -33,7 +33,7 @@ enum ExposureCheck {
         }
         var seen: Set<String> = []
         let nodes: [Checkup.Node] = all.filter { seen.insert("\($0)").inserted }
-        var found: [Finding] = findings(about: nodes)
+        var found: [Finding] = findings(about: nodes) + MemberCheck.findings(about: nodes)
         let unseen: [String] = members.filter { $0.state == "alive" }.map(\.name)
             .filter { name in !nodes.contains { $0.name == name } }
         if !unseen.isEmpty {

@@ -60,7 +60,7 @@ struct FirstConfiguration: ParsableArguments {
         if !hosts.isEmpty, !hosts.contains(where: { $0.name == own }) {
             throw Failure(.usage, "--name: \(own) is not one of the voters; add it to --voters")
         }
-        let place = absolute(config ?? defaultPath)
+        let place = absolute(self.config ?? defaultPath)
         let folder = (place as NSString).deletingLastPathComponent
         let isPackage = folder == InstalledNode.folder
         let keys = folder + "/keys"
@@ -70,8 +70,9 @@ struct FirstConfiguration: ParsableArguments {
             directory: isPackage ? InstalledNode.dataDirectory : folder + "/quell-data",
             clusterKey: keys + "/cluster.key"
         )
+        let config: Config
         do {
-            let config = try Config(
+            config = try Config(
                 file: nil,
                 environment: [:],
                 flags: Dictionary(uniqueKeysWithValues: settings)
@@ -86,6 +87,11 @@ struct FirstConfiguration: ParsableArguments {
         }
         let founder = join.flatMap { Target.addresses($0).first } ?? hosts.first?.name ?? own
         try makeKeys(in: keys, founder: founder, own)
+        if config.isFounder {
+            do throws(ConfigError) {
+                try FoundingFiles(config, file: place).authorize(for: isPackage ? "quell" : nil)
+            } catch { throw Failure(.configuration, error.description) }
+        }
         let lines = settings.map { "\($0.rawValue): \(FirstConfiguration.yaml($1))" }
         let text = (FirstConfiguration.head + lines).joined(separator: "\n") + "\n"
         try Files.create(place, Array(text.utf8), mode: 0o644)
@@ -158,7 +164,7 @@ struct FirstConfiguration: ParsableArguments {
             others = Target.addresses(join)
             if cache { settings.append((.holds, "cache")) }
         } else {
-            settings.append((.bootstrap, "true"))
+            settings.append((.bootstrap, "once"))
         }
         if !hosts.isEmpty {
             settings.append((.voters, hosts.map(\.name).joined(separator: ",")))

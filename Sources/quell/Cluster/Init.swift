@@ -4,6 +4,7 @@ import ArgumentParser
 import CommandSupport
 import Foundation
 import Glibc
+import Node
 import Suppression
 import Token
 
@@ -58,6 +59,7 @@ enum KeyFiles {
             ("deployer.key", deployer()),
         ]
         try create(files + recovery(), in: directory)
+        FoundingFiles.noteUnusedKeys(in: directory)
     }
 
     /// The text of a new deployer key: an Ed25519 seed is 32 random bytes (RFC 8032, 5.1.5).

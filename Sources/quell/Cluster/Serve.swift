@@ -157,7 +157,7 @@ struct Serve: ParsableCommand {
     var region: String?
     @Option(name: .long, help: "Peer addresses of other nodes, as host:port separated by commas.")
     var join: String?
-    @Flag(name: .long, help: "Create a new cluster if the data directory is empty.")
+    @Flag(name: .long, help: "Create a new cluster, unless this node has belonged to one.")
     var bootstrap = false
     @Option(name: .long, help: "With --bootstrap: names of the 1, 3 or 5 voters, such as n1,n2,n3.")
     var voters: String?

@@ -99,6 +99,7 @@ struct DevCluster {
             if !FileManager.default.fileExists(atPath: keys + "/cluster.key") {
                 try KeyFiles.create(in: keys)
             }
+            FoundingFiles.noteUnusedKeys(in: keys)
             let text = try Files.read(keys + "/admin.key", limitBytes: 1_024)
             file.adminKey = String(decoding: text.filter { $0 > 0x20 }, as: UTF8.self)
         }
