@@ -22,16 +22,21 @@ package struct Endpoints: Sendable {
 }
 
 extension Endpoints {
+    /// The limits for `/readyz`: a stalled node must not hold up a command.
+    static var probing: ClientLimits {
+        var limits: ClientLimits = ClientLimits()
+        limits.answerMillis = 2_000
+        return limits
+    }
+
     /// The nodes in the order in which to ask them; one alone is asked whatever it says of itself.
     package var ordered: [String] {
         guard addresses.count > 1 else { return addresses }
-        var limits = ClientLimits()
-        limits.answerMillis = 2_000  // one that stands still must not hold up a command
         var unready: [String] = []
         var evicted: [String] = []
         for (number, address) in addresses.enumerated() {
             do throws(ClientError) {
-                let client = try QuellClient(address: address, key: "", limits: limits)
+                let client = try QuellClient(address: address, key: "", limits: Endpoints.probing)
                 guard let complaint = try client.complaint("/readyz") else {
                     return Array(addresses[number...]) + unready + evicted
                 }

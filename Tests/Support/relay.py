@@ -11,11 +11,11 @@ from cluster import split
 class Wire:
     """A relay before a holder's peer port: cut in one direction, or slow towards the cache node."""
 
-    def __init__(self, node, listener="peer"):
+    def __init__(self, node, listener="peer", at=("127.0.0.1", 0)):
         self.target = split(node.entry[listener])
         self.held, self.delay = set(), 0
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        self.listener = socket.create_server(at)
+        self.address = f"{at[0]}:{self.listener.getsockname()[1]}"
         threading.Thread(target=self.accept, daemon=True).start()
 
     def accept(self):

@@ -25,6 +25,12 @@ extension QuellClient {
         return failures > 0 && pending > 0
     }
 
+    /// The ID of the node's cluster; nil while it has none, and before release 0.4.0.
+    package func clusterID() throws(ClientError) -> String? {
+        let id: [UInt8] = try exchange(Request(.get, "/readyz")).cluster
+        return id.isEmpty ? nil : String(decoding: id, as: UTF8.self)
+    }
+
     private func sample(of metric: String) throws(ClientError) -> Double? {
         let answer = try exchange(Request(.get, "/metrics"))
         let name: String = metric + " "

@@ -18,6 +18,8 @@ struct Answer: Equatable {
     var retryAfter: [UInt8] = []
     /// The value of `Quell-Freshness`; empty without that field.
     var freshness: [UInt8] = []
+    /// The value of `Quell-Cluster`; empty without that field.
+    var cluster: [UInt8] = []
 }
 
 /// The parser and the answer that it reads.
@@ -171,6 +173,10 @@ final class AnswerParser {
                 let value: [UInt8] = unsafe cell.pointee.value
                 unsafe cell.pointee.answer.freshness = value
             }
+            if unsafe isCluster(cell.pointee.name) {
+                let value: [UInt8] = unsafe cell.pointee.value
+                unsafe cell.pointee.answer.cluster = value
+            }
             unsafe cell.pointee.name.removeAll(keepingCapacity: true)
             unsafe cell.pointee.value.removeAll(keepingCapacity: true)
             return 0
@@ -211,6 +217,10 @@ private func isRetryAfter(_ name: [UInt8]) -> Bool {
 
 private func isFreshness(_ name: [UInt8]) -> Bool {
     name.elementsEqual("quell-freshness".utf8) { $0 | 0x20 == $1 }
+}
+
+private func isCluster(_ name: [UInt8]) -> Bool {
+    name.elementsEqual("quell-cluster".utf8) { $0 | 0x20 == $1 }
 }
 
 private func cellOf(

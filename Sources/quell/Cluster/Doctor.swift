@@ -59,7 +59,7 @@ struct Doctor: ParsableCommand {
     func run() throws {
         var found: [Finding] = []
         // First, because the certificate of `public_url` may come from the cluster's own authority.
-        let nodes = Result { () throws(Failure) in try target.adminDoors() }
+        let nodes = Result { () throws(Failure) in try target.listedAdminNodes() }
         let path = config ?? InstalledNode.configuration
         if config != nil || FileManager.default.fileExists(atPath: path) {
             found += MachineCheck.findings(configuration: path)
@@ -221,6 +221,9 @@ enum CertificateCheck {
 /// What the nodes say of themselves and each other.
 enum ClusterCheck {
     static func findings(_ all: Endpoints) throws -> [Finding] {
+        do throws(Failure) { try all.requireOneCluster() } catch {
+            return [.bad(error.description)]
+        }
         let seen = try Survey(all)
         // A refused certificate is reported once, and must not end the other checks.
         let trusted: [String] = all.addresses.filter { !seen.untrusted.contains($0) }
@@ -229,6 +232,7 @@ enum ClusterCheck {
         found += seen.lostVoters.map {
             .bad("voter \($0.name) is \($0.state): see `quell members`")
         }
+        found += seen.replacements.map(Finding.bad)
         for node in seen.nodes {
             if !node.isReady {
                 found.append(.bad("\(node.name) is not ready: \(node.why ?? "see its /readyz")"))

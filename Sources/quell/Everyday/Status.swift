@@ -87,6 +87,7 @@ struct Status: ParsableCommand {
                 ?? "asked \(seen.times) times in a second; run `quell repair --dry-run` for details"
             print(seen.isEqual ? "all equal" : "NOT EQUAL, \(why)")
         }
+        for advice in seen.replacements { note(advice) }
         if seen.isReached, !seen.unasked.isEmpty {
             let names: String = seen.unasked.joined(separator: ", ")
             note("not queried, because no admin address was given: \(names)")
@@ -116,6 +117,8 @@ struct Survey {
     private(set) var gone: [NodeStatus] = []
     /// Voters that did not answer their peers, whether they were asked here or not.
     private(set) var lostVoters: [MemberRow] = []
+    /// What to do about each voter that has returned with an empty disk.
+    private(set) var replacements: [String] = []
     /// The names of members that gave no status.
     private(set) var unasked: [String] = []
     private(set) var times: Int64 = 0
@@ -205,6 +208,10 @@ struct Survey {
             throw Failure(.unreachable, "\(silent.first?.why ?? "no node"); is the node running?")
         }
         lostVoters = members.filter { $0.role == "voter" && $0.state != "alive" }
+        let learners: [MemberRow] = members.filter { $0.role == "learner" && $0.state == "alive" }
+        replacements = lostVoters.map(\.name).filter { name in
+            learners.contains { $0.name == name }
+        }.map { "\($0) has a new disk and does not vote: run `quell voters replace \($0)`" }
         missed = silent.filter { !Survey.isGone($0.address, members) }.map(\.why)
         let answered: Set<String> = Set(nodes.map(\.nodeID))
         unasked = members.filter { !$0.isGone && !answered.contains($0.nodeID) }.map(\.name)

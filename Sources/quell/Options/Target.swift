@@ -37,13 +37,22 @@ struct Target: ParsableArguments {
 
     /// The public listeners.
     func publicDoors() throws(Failure) -> Endpoints {
-        try doors(url: "QUELL_URL", key: "QUELL_API_KEY") { file in
+        let nodes: Endpoints = try doors(url: "QUELL_URL", key: "QUELL_API_KEY") { file in
             Endpoints(addresses: file.urls(\.http), key: file.apiKey, tenant: file.tenant)
         }
+        try nodes.requireOneCluster()
+        return nodes
     }
 
     /// The admin listeners.
     func adminDoors() throws(Failure) -> Endpoints {
+        let nodes: Endpoints = try listedAdminNodes()
+        try nodes.requireOneCluster()
+        return nodes
+    }
+
+    /// The admin listeners, which may belong to different clusters.
+    func listedAdminNodes() throws(Failure) -> Endpoints {
         try doors(url: "QUELL_ADMIN_URL", key: "QUELL_ADMIN_KEY") { file in
             Endpoints(addresses: file.urls(\.admin), key: file.adminKey, tenant: file.tenant)
         }
