@@ -93,7 +93,9 @@ class AsyncClient:
             on_refusal: Optional[str] = None) -> None:
         tls = tls or (tls_of_environment() if nodes is None else None)
         nodes, key = nodes_and_key(nodes, key)
-        self._nodes = Nodes([Node(url, printable(key, "key"), tls) for url in nodes])
+        self._nodes = Nodes([
+            url if isinstance(url, Node) else Node(url, printable(key, "key"), tls)
+            for url in nodes])
         self._deadline, self._hedge_after, self._fresh_for = deadline, hedge_after, fresh_for
         self._on_refusal = on_refusal or os.environ.get("QUELL_ON_REFUSAL", "").strip() or "raise"
         if self._on_refusal not in ("raise", "unknown"):

@@ -16,8 +16,11 @@ const STOP_TRANSACTIONAL = ["legal", "erasure", "hard_bounce", "manual"];
 const DEFAULT_DAYS: Record<string, number | undefined> = { soft_bounce: 14, pause: 30 };
 const LONGEST_DAYS = 5 * 366;
 const DAY_MILLIS = 86_400_000;
-const ADDRESS =
-  /^(?:"([^"\p{Cc}]+)"|([^\p{Cc} "(),:;<>@[\]\\]+))@([\p{L}\w-]+(?:\.[\p{L}\w-]+)*)\.?$/u;
+const ATOM = /[^\p{C}\s."(),:;<>@[\]\\]+/u.source;
+const LABEL = /(?!-)[\p{L}\w-]{1,63}(?<!-)/u.source;
+const ADDRESS = new RegExp(
+  `^(?:"([^"\\p{C}]+)"|(${ATOM}(?:[.]${ATOM})*))@(${LABEL}(?:[.]${LABEL})*|\\[[0-9.]+\\])[.]?$`,
+  "u");
 
 /** `*` means all. */
 export interface Scope {
@@ -104,8 +107,8 @@ function expiry(reason: string, until?: string): Date | undefined {
 export function personOf(address: string): string | null {
   const found = ADDRESS.exec(address.toLowerCase().normalize("NFC"));
   if (!found) return null;
-  const [local, domain] = [found[1] ?? found[2], domainToASCII(found[3])];
+  const [local, domain] = [found[1] ?? found[2], domainToASCII(found[3]) || found[3]];
   const whole = `${local}@${domain}`;
-  if (!domain || Buffer.byteLength(local) > 64 || Buffer.byteLength(whole) > 254) return null;
+  if (Buffer.byteLength(local) > 64 || Buffer.byteLength(whole) > 254) return null;
   return createHash("sha256").update(whole).digest("hex").slice(0, 32);
 }
