@@ -47,7 +47,7 @@ export class Expiry {
 export type Verdict = { hash?: string } & (
   | { decision: "allow"; expiry: Expiry; link?: Link; isTransactional: boolean }
   | { decision: "deny"; reason: string; notBefore?: Date }
-  | { decision: "unknown"; reason: string }
+  | { decision: "unknown"; reason: string; status?: number }
 );
 
 /** Whether a message may be sent to one recipient. */
@@ -104,6 +104,13 @@ export class Answer<R = unknown> {
   /** @internal */
   get isTransactional(): boolean {
     return this.#verdict.decision === "allow" && this.#verdict.isTransactional;
+  }
+
+  /** @internal Unknown, and not because a proxy refuses the request, which would be permanent. */
+  get isOutage(): boolean {
+    if (this.#verdict.decision !== "unknown") return false;
+    const { status = 500 } = this.#verdict;
+    return status >= 500 || status === 408 || status === 429;
   }
 
   /** For logs, so without the address. */

@@ -35,10 +35,10 @@ function bytesOf({ address, ref }: Item): number {
 }
 
 /** Parts that each fit into one request. */
-export function* split(items: readonly Item[]): Generator<Item[]> {
+export function* split(items: readonly Item[], most = BATCH_ADDRESSES): Generator<Item[]> {
   let [start, bytes] = [0, 0];
   for (const [index, item] of items.entries()) {
-    if (index - start === BATCH_ADDRESSES || bytes + bytesOf(item) > BATCH_BYTES) {
+    if (index - start === most || bytes + bytesOf(item) > BATCH_BYTES) {
       yield items.slice(start, index);
       [start, bytes] = [index, 0];
     }

@@ -70,6 +70,16 @@ export interface Suppression {
   note?: string;
 }
 
+/** @internal What observe mode reports about a message. */
+export interface Observation {
+  rule?: string;
+  stream?: string;
+  topic?: string;
+  outcome?: "skip" | "error";
+}
+
+/** What a node accepts in one observation. */
+const OBSERVED_ADDRESSES = 500;
 const CHECK_OPTIONS = ["stream", "topic", "message", "tag"];
 /** Several times what a node needs for one address of a batch. */
 const PATIENCE_PER_ADDRESS_MILLIS = 0.05;
@@ -83,7 +93,10 @@ export class Quell {
   readonly #hedgeAfterMs: number;
   readonly #freshForMs: number;
   readonly #batches: Batches<Verdict>;
-  readonly #closed = new AbortController();
+  #closed = new AbortController();
+  #marketingStreams = new Set<string>();
+  /** Only in a hurried client: when a node last responded. */
+  #respondedAt?: number;
   #calls = 0;
 
   constructor(options: QuellOptions = {}) {
@@ -206,6 +219,39 @@ export class Quell {
     for (const node of this.#nodes) node.close();
   }
 
+  /** @internal A client with the same connections, a short deadline and its own queue. */
+  hurried(deadlineMs: number): Quell {
+    // Every node must get its turn before the deadline.
+    const hedgeAfterMs = Math.min(this.#hedgeAfterMs, deadlineMs / (this.#nodes.length + 1));
+    const made = new Quell({
+      nodes: this.#nodes as never, key: "unused", deadlineMs, hedgeAfterMs,
+      freshForMs: this.#freshForMs,
+    });
+    made.#closed = this.#closed;
+    made.#marketingStreams = this.#marketingStreams;
+    made.#respondedAt = 0;
+    return made;
+  }
+
+  /** @internal Whether a node has ever reported that class for the stream. */
+  isMarketing(stream: string): boolean {
+    return this.#marketingStreams.has(stream);
+  }
+
+  /** @internal Has Quell count a message. It never hedges, because both nodes would count. */
+  async observe(addresses: readonly string[], observation: Observation): Promise<void> {
+    const items = addresses.map((one) => ({ address: fitsInRequest(one) ? one : "", ref: null }));
+    await this.#batches.ask(JSON.stringify(observation), items, async (batch) => {
+      for (const part of split(batch, OBSERVED_ADDRESSES)) {
+        const body = JSON.stringify({ ...observation, addresses: part.map((one) => one.address) });
+        await this.#call({ method: "POST", path: "/v1/observe", body }, Infinity, (response) => {
+          if (!Array.isArray(response.outcomes)) throw new Failure("the response has no outcomes");
+        });
+      }
+      return [];
+    });
+  }
+
   #decide<R extends Recipient>(
     path: string, given: readonly R[], options: PrepareOptions,
   ): Promise<Answers<R>> {
@@ -234,8 +280,11 @@ export class Quell {
 
   /** Addresses that one node cannot decide, because it is cut off, go to the next node. */
   async #decideBatch(
-    path: string, question: object, items: Item[], deadline: number,
+    path: string, question: { stream: string }, items: Item[], deadline: number, isRepeat = false,
   ): Promise<Verdict[]> {
+    const busyBefore = busyMillis();
+    // Waiting in the queue behind requests that succeed must not look like an outage.
+    deadline = Math.max(deadline, (this.#respondedAt ?? 0) + this.#deadlineMs);
     const expiry = new Expiry(this.#freshForMs);
     const waiting = this.#order();
     let verdicts: Verdict[] | undefined;
@@ -247,7 +296,11 @@ export class Quell {
         { ...question, addresses, refs: refs.some(Boolean) ? refs : undefined });
       const found = await firstUsable(waiting, {
         request: { method: "POST", path, body },
-        read: (response) => readVerdicts(response, addresses, expiry, path === "/v1/prepare"),
+        read: (response) => {
+          if (response.class === "marketing") this.#marketingStreams.add(question.stream);
+          if (this.#respondedAt !== undefined) this.#respondedAt = performance.now();
+          return readVerdicts(response, addresses, expiry, path === "/v1/prepare");
+        },
         deadline,
         patienceMillis: this.#patience(items),
         closed: this.#closed.signal,
@@ -255,7 +308,14 @@ export class Quell {
       if (found instanceof Failure) {
         if (verdicts) break;
         if (found.isRefusal) throw found.toError();
-        return items.map(() => ({ decision: "unknown", reason: found.message }));
+        // A program that was too busy to send the request in time has not seen an outage.
+        const wasBusy = busyMillis() - busyBefore > this.#deadlineMs / 2;
+        if (this.#respondedAt !== undefined && wasBusy && !isRepeat) {
+          const later = performance.now() + this.#deadlineMs;
+          return this.#decideBatch(path, question, items, later, true);
+        }
+        const { message: reason, status } = found;
+        return items.map(() => ({ decision: "unknown", reason, status }));
       }
       verdicts ??= [];
       for (const [at, index] of undecided.entries()) verdicts[index] = found.value[at];
@@ -285,6 +345,12 @@ export class Quell {
     return [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)]
       .sort((one, other) => Number(one.isResting) - Number(other.isResting));
   }
+}
+
+/** The time for which the event loop has not been waiting. */
+function busyMillis(): number {
+  const { nodeTiming } = performance as { nodeTiming?: { idleTime: number } };
+  return nodeTiming ? performance.now() - nodeTiming.idleTime : 0;
 }
 
 /** A copy, so that the caller may change its array while the call runs. */

@@ -10,11 +10,12 @@ export type {
 export type { TlsOptions } from "./endpoint";
 export { QuellError } from "./errors";
 export type { Change, Disconnected, FeedEvent, FeedOptions, Fresh } from "./feed";
-export type { MailOptions } from "./nodemailer/options";
+export type { Logger, MailOptions } from "./nodemailer/options";
 export { useQuell } from "./nodemailer/plugin";
 export type { PluginOptions, QuellMailer } from "./nodemailer/plugin";
 export { SendError } from "./nodemailer/results";
 export type { RecipientResult, SendResult } from "./nodemailer/results";
+export type { Classify } from "./nodemailer/rules";
 export type { ManageLink, PreferenceChange, Preferences, TopicPreference } from "./preferences";
 export { FakeQuell } from "./testing/fake";
 export type { FakeOptions } from "./testing/fake";

@@ -33,7 +33,7 @@ declare module "node:timers" {
 
 declare module "node:timers/promises" {
   export function setTimeout(
-    millis: number, value: undefined, options: { signal: AbortSignal }): Promise<void>;
+    millis: number, value?: undefined, options?: { signal: AbortSignal }): Promise<void>;
 }
 
 declare module "node:stream" {

@@ -4,6 +4,8 @@ test_workers.py and test_client_campaigns.py also run it against broken, frozen 
 """
 
 import json
+import shutil
+import tarfile
 from pathlib import Path
 from typing import Callable
 
@@ -11,7 +13,7 @@ import pytest
 
 from api import Api
 from certificates import Authority
-from cluster import Cluster, Node, address
+from cluster import ROOT, Cluster, Node, address
 from configured import Configured
 from node_package import Project, documented, execute, installed, needs_node
 from pretender import SILENCE, Asked, Last, Pretender, reply, results
@@ -40,6 +42,43 @@ def test_import_and_require_give_the_same_classes(project: Project) -> None:
     assert names == {"quell-client", "nodemailer"}
 
 
+def test_install_from_a_git_url(tmp_path: Path) -> None:
+    """npm builds the package with TypeScript, which a registry on loopback serves."""
+    outer, inner = (json.loads((folder / "package.json").read_text())
+                    for folder in (ROOT, ROOT / "Clients" / "Node"))
+    assert {key for key in outer | inner if outer.get(key) != inner.get(key)} == {
+        "//", "scripts", "type"}
+    clone, project = tmp_path / "quell", tmp_path / "project"
+    shutil.copytree(ROOT / "Clients" / "Node", clone / "Clients" / "Node")
+    for name in ("package.json", ".gitignore"):
+        shutil.copy(ROOT / name, clone)
+    for words in (["init"], ["add", "."], ["commit", "-m", "Add the client"]):
+        execute(clone, "git", "-c", "user.name=test", "-c", "user.email=test@example.org", *words)
+    compiler = Path(shutil.which("tsc")).resolve().parents[1]
+    manifest = json.loads((compiler / "package.json").read_text())
+    with tarfile.open(tmp_path / "typescript.tar", "w", dereference=True) as archive:
+        for pattern in ("package.json", "bin", "lib/*tsc.js", "lib/lib*.d.ts"):
+            for file in compiler.glob(pattern):
+                archive.add(file, "package" / file.relative_to(compiler))
+
+    def serve(asked: Asked) -> bytes:
+        if asked.path != "/typescript":
+            return reply((tmp_path / "typescript.tar").read_bytes())
+        release = manifest | {"dist": {"tarball": f"{registry.url}/typescript.tgz"}}
+        return reply({"name": "typescript", "versions": {manifest["version"]: release}})
+    project.mkdir()
+    (project / "package.json").write_text("{}")
+    with Pretender(serve) as registry:
+        execute(project, "npm", "install", f"git+file://{clone}", HOME=str(tmp_path),
+                npm_config_registry=registry.url, npm_config_audit="false",
+                npm_config_update_notifier="false")
+    assert [one.name for one in (project / "node_modules").glob("[!.]*")] == ["quell-client"]
+    assert execute(project, "node", "--input-type=module", "-e", """
+        import { FakeQuell } from "quell-client";
+        const { toSend } = await new FakeQuell().check(["ann@example.com"], { stream: "*" });
+        console.log(toSend.length);""") == "1\n"
+
+
 def test_the_types_need_no_other_package(project: Project) -> None:
     """They compile in both kinds of module, and refuse the mistakes that they are meant to."""
     program = """
@@ -66,7 +105,7 @@ def test_the_documented_prepare(project: Project, api: Api) -> None:
     """One invalid address does not fail the others."""
     allowed, stopped = address(), address()
     api.suppress(stopped)
-    lines = project.run("prepare.mjs", documented(2), stopped, f"Ann <{allowed}>", "nobody")
+    lines = project.run("prepare.mjs", documented(3), stopped, f"Ann <{allowed}>", "nobody")
     sent, *dropped = [line.split() for line in lines.splitlines()]
     assert sent[:2] == ["send", allowed] and "/u/" in sent[2]
     assert dropped == [["drop", stopped, "unsubscribe"], ["drop", "nobody", "invalid"]]
@@ -189,7 +228,7 @@ def test_the_documented_feed(tmp_path: Path, fresh: Callable[[], Cluster]) -> No
     assert refusal["status"] == 401
     for who, person in zip(people, hashes):
         api.suppress(who)
-        assert project.run("feed.mjs", documented(3)) == f"{person} news true\n"
+        assert project.run("feed.mjs", documented(4)) == f"{person} news true\n"
 
 
 def events(*blocks: str) -> bytes:

@@ -248,7 +248,7 @@ def test_the_campaign_program_counts_a_retry_once(
     sink.moods[who] = b"450 later"
     (tmp_path / "list").write_text(who)
     with CountingProxy(sending.node) as proxy:
-        project.run("campaign.cjs", documented(1), "list",
+        project.run("campaign.cjs", documented(2), "list",
                     SMTP_URL=f"smtp://{sink.place}", QUELL_NODES=proxy.url)
     first, second = (json.loads(asked.body)["message"] for asked in proxy.asked)
     assert first == second and sink.recipients == [who]

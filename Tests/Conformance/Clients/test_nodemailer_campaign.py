@@ -23,7 +23,7 @@ def test_a_campaign_through_nodemailer(tmp_path: Path) -> None:
     with cluster, Sink(is_held=True) as sink:
         mailing = Mailing(cluster, count)
         project = Project(tmp_path, [node.http for node in cluster.nodes], cluster.api_key)
-        (tmp_path / "campaign.cjs").write_text(documented(1))
+        (tmp_path / "campaign.cjs").write_text(documented(2))
         (tmp_path / "list").write_text("".join(f"Reader <{who}>\n" for who in mailing.people))
         smtp = f"smtp://{sink.place}?pool=true&maxConnections=64&maxMessages={count}"
         start = time.monotonic()

@@ -1,16 +1,30 @@
 // One recipient's copy of a message: asks Quell about it, and passes it to the transport.
 
 import { PassThrough, type Readable } from "node:stream";
+import { setTimeout as pause } from "node:timers/promises";
 
-import type { Answer, Link } from "../answers";
+import { type Answer, Expiry, type Link } from "../answers";
 import type { Quell } from "../client";
-import type { ChosenOptions } from "./options";
+import type { ChosenOptions, Logger } from "./options";
+import type { FailOpen } from "./outage";
+import { isNetworkError, isThrottled, refusalStatus, refusesSender } from "./refusals";
 import type { RecipientResult } from "./results";
-import { type Mail, obeysEnvelope, POOL, type Transport } from "./shapes";
-import type { Template } from "./template";
+import { type Mail, obeysEnvelope, POOL, submit, type Transport } from "./shapes";
+import { NO_LINK, type Template } from "./template";
 
-/** Nodemailer's codes for a mail server that could not be reached. */
-const NETWORK_ERRORS = ["ECONNECTION", "ESOCKET", "ETIMEDOUT", "EDNS"];
+/** The pauses before a throttled copy is sent again. Providers limit messages per second. */
+const THROTTLE_PAUSES_MILLIS = [1000, 2000, 4000];
+/** An unchecked copy that waits longer than an `allow` lasts is checked again too. */
+const UNCHECKED_MILLIS = 60_000;
+
+/** What all copies of one transporter share. */
+export interface Context {
+  quell: Quell;
+  failOpen?: FailOpen;
+  logger: Logger;
+  /** True once the provider has refused Quell's return path. */
+  keepsSender: boolean;
+}
 
 export class Delivery {
   /** The ID under which a frequency cap counts all checks of this copy. */
@@ -18,13 +32,15 @@ export class Delivery {
   #link?: Link;
   #answer?: Answer;
   #checkError?: Error;
+  /** Set if the last check got no answer, and the copy may be sent without one. */
+  #unchecked?: Expiry;
   /** True once the transport has read the whole copy. */
   #wasRead = false;
   /** True if the last check, made while the transport waited, stopped the copy. */
   #wasStopped = false;
 
   constructor(
-    private readonly quell: Quell,
+    private readonly context: Context,
     readonly template: Template,
     readonly address: string,
     private readonly options: ChosenOptions,
@@ -35,11 +51,17 @@ export class Delivery {
   }
 
   get maySend(): boolean {
-    return this.#answer?.maySend ?? false;
+    return this.#unchecked ? !this.#unchecked.hasPassed : this.#answer?.maySend ?? false;
+  }
+
+  /** The outage policy, if it applies to this copy's stream. */
+  get failOpen(): FailOpen | undefined {
+    const { failOpen } = this.context;
+    return failOpen?.covers(this.options.stream) ? failOpen : undefined;
   }
 
   get isUnknown(): boolean {
-    return this.#answer?.isUnknown ?? false;
+    return !this.#unchecked && (this.#answer?.isUnknown ?? false);
   }
 
   /** True once Quell has allowed the copy, even if that answer has expired. */
@@ -51,17 +73,22 @@ export class Delivery {
   async check(): Promise<void> {
     const { stream, topic, tag } = this.options;
     const question = { stream, topic, message: this.capId };
-    this.#answer = undefined;
+    const { quell } = this.failOpen ?? this.context;
+    this.#answer = this.#unchecked = undefined;
     try {
       if (this.#link) {
         // Without the tag, so that the campaign counts the recipient once.
-        const { toSend, toDrop, toRetry } = await this.quell.check([this.address], question);
+        const { toSend, toDrop, toRetry } = await quell.check([this.address], question);
         this.#answer = toSend[0] ?? toDrop[0] ?? toRetry[0];
       } else {
         const { toSend, toDrop, toRetry } =
-          await this.quell.prepare([this.address], { ...question, tag, refs: [this.ref] });
+          await quell.prepare([this.address], { ...question, tag, refs: [this.ref] });
         this.#answer = toSend[0] ?? toDrop[0] ?? toRetry[0];
         if (toSend[0]) this.#link = this.#chooseLink(toSend[0]);
+      }
+      if (this.failOpen && this.#answer.isOutage &&
+          !this.template.errorWith(this.#link ?? NO_LINK)) {
+        this.#unchecked = new Expiry(UNCHECKED_MILLIS);
       }
     } catch (error) {
       this.#checkError = error as Error;
@@ -77,11 +104,35 @@ export class Delivery {
       { address, status: "suppressed", reason };
   }
 
-  /** Passes the copy to the transport, once. Never rejects. */
+  /** Sends the copy, and repeats only after a refusal that the plugin caused. Never rejects. */
   async send(transport: Transport): Promise<RecipientResult> {
+    const { context } = this;
+    // Splitting a message multiplies the requests, and its caller cannot repeat just one copy.
+    const pauses = this.template.recipients.length > 1 ? [...THROTTLE_PAUSES_MILLIS] : [];
+    for (;;) {
+      const returnPath = context.keepsSender ? undefined : this.#link?.returnPath;
+      const result = await this.#sendOnce(transport, { ...this.#link ?? NO_LINK, returnPath });
+      if (result.error && returnPath && refusesSender(result.error, returnPath)) {
+        if (!context.keepsSender) {
+          context.logger.warn("Quell: the provider refuses the return path, so bounces will not " +
+            "reach Quell by mail; verify Quell's mail domain there, or set returnPath: false");
+        }
+        context.keepsSender = true;
+      } else if (result.error && isThrottled(result.error) && pauses.length > 0) {
+        await pause(pauses.shift() as number);
+      } else {
+        return result;
+      }
+      if (!this.maySend) await this.check();
+      if (!this.maySend) return this.notAllowed();
+    }
+  }
+
+  async #sendOnce(transport: Transport, link: Link): Promise<RecipientResult> {
+    this.#wasRead = false;
     let copy: Mail;
     try {
-      copy = this.template.copyFor(this.address, this.#link as Link);
+      copy = this.template.copyFor(this.address, link);
       copy.data.signal?.throwIfAborted();
     } catch (error) {
       return this.#failure("failed", error as Error);
@@ -89,28 +140,21 @@ export class Delivery {
     const read = copy.message.createReadStream.bind(copy.message);
     copy.message.createReadStream = (options) => this.#open(() => read(options), transport);
     try {
-      const result = await new Promise<object | undefined>((resolve, reject) => {
-        const isQueued =
-          transport.send(copy, (error, sent) => error ? reject(error) : resolve(sent));
-        // A closed pool never calls back.
-        if (isQueued === false && transport.name === POOL) {
-          reject(new Error("the connection pool is closed"));
-        }
-      });
+      const result = await submit(transport, copy);
       const { rejected, rejectedErrors } =
         (result ?? {}) as { rejected?: unknown[]; rejectedErrors?: Error[] };
-      if (!rejected?.length) return { address: this.address, status: "sent", result };
+      const status = this.#unchecked ? "unchecked" : "sent";
+      if (!rejected?.length) return { address: this.address, status, result };
       // LMTP and some third-party transports report a refusal without an error.
       const error = rejectedErrors?.[0] ?? new Error("the transport rejected the recipient");
-      return this.#failure(smtpStatus(error) ?? "failed", error);
+      return this.#failure(refusalStatus(error, transport) ?? "failed", error);
     } catch (thrown) {
       if (this.#wasStopped) return this.notAllowed();
       const error = thrown instanceof Error ? thrown :
         Object.assign(new Error(String((thrown as Error).message ?? thrown)), thrown);
       const isUncertain = this.#wasRead || !obeysEnvelope(transport);
-      const isTemporary = NETWORK_ERRORS.includes((error as { code?: string }).code ?? "");
-      return this.#failure(
-        smtpStatus(error) ?? (isUncertain ? "uncertain" : isTemporary ? "retry" : "failed"), error);
+      const otherwise = isUncertain ? "uncertain" : isNetworkError(error) ? "retry" : "failed";
+      return this.#failure(refusalStatus(error, transport) ?? otherwise, error);
     }
   }
 
@@ -153,10 +197,4 @@ export class Delivery {
   #failure(status: RecipientResult["status"], error: Error): RecipientResult {
     return { address: this.address, status, reason: error.message, error };
   }
-}
-
-/** The status for an SMTP refusal, or undefined if the error is none. */
-function smtpStatus(error: Error): "retry" | "failed" | undefined {
-  const { responseCode = 0 } = error as { responseCode?: number };
-  return responseCode >= 500 ? "failed" : responseCode >= 400 ? "retry" : undefined;
 }

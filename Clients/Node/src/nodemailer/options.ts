@@ -1,6 +1,12 @@
-// Chooses a message's options from its `quell` property, its headers and the plugin's defaults.
+// Chooses a message's options from its `quell` property, its headers, a rule and the defaults.
 
 import { optionalText, requireKnown } from "../arguments";
+import type { Target } from "./rules";
+
+/** Receives the plugin's warnings. */
+export interface Logger {
+  warn(message: string): unknown;
+}
 
 /** The `quell` property of a message. */
 export interface MailOptions {
@@ -29,10 +35,11 @@ export type ChosenOptions = MailOptions & { stream: string };
 export const QUELL_HEADERS =
   ["stream", "topic", "tag", "ref", "message"].map((word) => `x-quell-${word}`);
 
-/** @internal `header` returns the value of a header of the message. */
+/** @internal `header` returns the value of a header. Undefined if the message is skipped. */
 export function chooseOptions(
-  defaults: MailOptions, header: (name: string) => string | undefined, own: unknown = {},
-): ChosenOptions {
+  defaults: MailOptions, target: Target | undefined, header: (name: string) => string | undefined,
+  own: unknown = {},
+): ChosenOptions | undefined {
   requireKnown(own, MAIL_OPTIONS);
   const [stream, topic] = header("x-quell-stream")?.split(/\/(.*)/) ?? [];
   if (topic && (header("x-quell-topic") ?? topic) !== topic) {
@@ -46,6 +53,7 @@ export function chooseOptions(
     message: header("x-quell-message"),
   };
   const chosen: MailOptions = { ...defaults };
+  if (target) [chosen.stream, chosen.topic] = [target.stream, target.topic];
   for (const layer of [fromHeaders, own as MailOptions]) {
     // A topic belongs to its stream.
     if (layer.stream && layer.stream !== chosen.stream) chosen.topic = undefined;
@@ -53,7 +61,9 @@ export function chooseOptions(
     Object.assign(chosen, Object.fromEntries(given));
   }
   if (optionalText(chosen.stream, "stream") === undefined) {
-    throw new TypeError("the message has no stream; pass `stream` to useQuell or in `quell`");
+    if (target && chosen.topic === undefined) return undefined;
+    throw new TypeError(
+      "the message has no stream; add a rule, or pass `stream` to useQuell or in `quell`");
   }
   return chosen as ChosenOptions;
 }

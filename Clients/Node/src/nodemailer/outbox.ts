@@ -16,6 +16,8 @@ export const BATCH_RECIPIENTS = 1000;
 
 export class Outbox {
   #unchecked: Delivery[] = [];
+  /** Copies that may fail open. In an outage, they must not wait for another batch's timeout. */
+  readonly #urgent: Delivery[] = [];
   #allowed: Delivery[] = [];
   #isChecking = false;
   #sending = 0;
@@ -24,8 +26,18 @@ export class Outbox {
 
   /** Queues the copies of one message. Calls `finish` of each exactly once. */
   add(deliveries: readonly Delivery[]): void {
-    for (const delivery of deliveries) this.#unchecked.push(delivery);
+    this.#awaitCheck(deliveries);
     this.#advance();
+  }
+
+  #awaitCheck(deliveries: readonly Delivery[]): void {
+    for (const delivery of deliveries) {
+      if (!delivery.failOpen) {
+        this.#unchecked.push(delivery);
+      } else if (this.#urgent.push(delivery) === 1) {
+        setImmediate(() => void this.#check(this.#urgent.splice(0)).then(() => this.#advance()));
+      }
+    }
   }
 
   #advance(): void {
@@ -33,15 +45,17 @@ export class Outbox {
       if (this.#allowed[0].maySend) {
         void this.#send(this.#allowed.shift() as Delivery);
       } else {
-        this.#unchecked = this.#allowed.concat(this.#unchecked);
-        this.#allowed = [];
+        this.#awaitCheck(this.#allowed.splice(0).concat(this.#unchecked.splice(0)));
       }
     }
     const needsMore = this.#allowed.length <= this.concurrency && this.#unchecked.length > 0;
     if (needsMore && !this.#isChecking) {
       this.#isChecking = true;
       // In the next turn, so that the batch has all messages of this one.
-      setImmediate(() => void this.#check(this.#takeBatch()));
+      setImmediate(() => void this.#check(this.#takeBatch()).then(() => {
+        this.#isChecking = false;
+        this.#advance();
+      }));
     }
   }
 
@@ -65,8 +79,6 @@ export class Outbox {
       else if (unknown) delivery.finish({ ...unknown.notAllowed(), address: delivery.address });
       else this.#allowed.push(delivery);
     }
-    this.#isChecking = false;
-    this.#advance();
   }
 
   async #send(delivery: Delivery): Promise<void> {

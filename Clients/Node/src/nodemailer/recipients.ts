@@ -13,8 +13,12 @@ const TOKEN = /"(?:[^"\\]|\\.)*"?|\([^)]*\)?|<[^>]*>?|[,;:]|[^"(<,;:]+/gs;
 const ENCODED_WORD = /=\?[^?]*\?[bq]\?/i;
 
 /** The envelope recipients that the application named, and its malformed entries. */
-export function readRecipients({ data, message }: Mail): { valid: string[]; invalid: string[] } {
-  const envelope = data.envelope as Record<string, unknown> | undefined;
+export function readRecipients(
+  { data, message }: Mail, isSes: boolean,
+): { valid: string[]; invalid: string[] } {
+  const destinations = isSes && (data.ses?.Destinations ?? data.ses?.Destination);
+  const to = Object.values(destinations || {}).flat();
+  const envelope = (to.length > 0 ? { to } : data.envelope) as Record<string, unknown> | undefined;
   const values = envelope ? FIELDS.map((field) => envelope[field]) :
     message._headers.filter(({ key }) => FIELDS.includes(key.toLowerCase()))
       .map(({ value }) => value);
@@ -31,12 +35,13 @@ export function readRecipients({ data, message }: Mail): { valid: string[]; inva
       for (const one of found) misread.add(one);
     }
   }
-  const valid = message.getEnvelope().to.filter((one) => named.has(one) || !misread.has(one));
+  const all = to.length > 0 ? [...named] : message.getEnvelope().to;
+  const valid = all.filter((one) => named.has(one) || !misread.has(one));
   return { valid, invalid: [...invalid] };
 }
 
 /** The addresses that Nodemailer makes of an entry. */
-function parse(message: MimeNode, entry: unknown): string[] {
+export function parse(message: MimeNode, entry: unknown): string[] {
   const scratch: MimeNode = Object.create(message);
   scratch.setEnvelope({ to: [entry] });
   return scratch.getEnvelope().to;

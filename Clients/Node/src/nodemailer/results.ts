@@ -7,12 +7,13 @@ export interface RecipientResult {
   address: string;
   /**
    * - `sent`: the mail server accepted the copy.
+   * - `unchecked`: the same, but without a check, because of a `skip` rule or an outage.
    * - `suppressed`: Quell denied it.
    * - `retry`: it was not sent, and a later attempt may succeed.
    * - `failed`: it was not sent, and a later attempt would fail too.
    * - `uncertain`: the mail server did not confirm it, but may have accepted it.
    */
-  status: "sent" | "suppressed" | "retry" | "failed" | "uncertain";
+  status: "sent" | "unchecked" | "suppressed" | "retry" | "failed" | "uncertain";
   /** Quell's reason, or the message of `error`. */
   reason?: string;
   /** When to retry, if a function postponed the message. */
@@ -27,7 +28,7 @@ export interface SendResult {
   messageId: string;
   response?: string;
   envelope: { from: string | false; to: string[] };
-  /** The recipients with the status `sent`. */
+  /** The recipients with the status `sent` or `unchecked`. */
   accepted: string[];
   /** All other recipients. */
   rejected: string[];
@@ -68,7 +69,8 @@ export function summarize(recipients: RecipientResult[], messageId: string): Sen
   const having = (status: RecipientResult["status"]): RecipientResult[] =>
     recipients.filter((one) => one.status === status);
   const addresses = (some: RecipientResult[]): string[] => some.map((one) => one.address);
-  const sent = having("sent");
+  const isSent = ({ status }: RecipientResult): boolean => ["sent", "unchecked"].includes(status);
+  const sent = recipients.filter(isSent);
   const [worst] = [...having("uncertain"), ...having("retry"), ...having("failed")];
   if (sent.length === 0 && worst) throw new SendError(worst, recipients);
   const first: Partial<SendResult> =
@@ -78,9 +80,31 @@ export function summarize(recipients: RecipientResult[], messageId: string): Sen
     ...first,
     envelope: { from: first.envelope?.from ?? false, to: addresses(sent) },
     accepted: addresses(sent),
-    rejected: addresses(recipients.filter((one) => one.status !== "sent")),
+    rejected: addresses(recipients.filter((one) => !isSent(one))),
     pending: addresses(having("retry")),
     rejectedErrors: recipients.flatMap((one) => one.error ?? []),
     recipients,
   };
+}
+
+/** @internal The transport's result for a skipped message, with the fields that it lacks. */
+export function summarizeSkipped(
+  addresses: string[], messageId: string, result: Partial<SendResult> = {},
+): SendResult {
+  const { accepted = addresses, rejected = [], pending = [], rejectedErrors = [] } = result;
+  const recipients = addresses.map((address): RecipientResult =>
+    ({ address, status: rejected.includes(address) ? "failed" : "unchecked" }));
+  const envelope = { from: false as const, to: addresses };
+  const lists = { accepted, rejected, pending, rejectedErrors, recipients };
+  return { messageId, envelope, ...result, ...lists };
+}
+
+/** @internal The error that caused a `SendError`, with the fields that say what to repeat. */
+export function unwrap(error: Error): Error {
+  if (!(error instanceof SendError) || !error.cause || error.code === "EQUELL") return error;
+  const { mayRetry, recipients } = error;
+  // `recipients` refers to this error, so JSON could not serialize an enumerable property.
+  return Object.defineProperty(
+    Object.assign(error.cause as Error, { mayRetry }), "recipients",
+    { value: recipients, configurable: true });
 }

@@ -43,6 +43,8 @@ export interface Mail {
     envelope?: Partial<Envelope>;
     dkim?: DkimOptions;
     signal?: AbortSignal;
+    /** Parameters for either version of the SES API. These two override the envelope. */
+    ses?: { Destinations?: string[]; Destination?: Record<string, string[]> };
   };
   message: MimeNode;
 }
@@ -64,9 +66,21 @@ export interface Mailer {
 }
 
 export const POOL = "SMTP (pool)";
+export const SES = "SESTransport";
 
 /** True for Nodemailer's own transports, which deliver to the envelope and not to `To` and `Cc`. */
-export function obeysEnvelope({ name = "" }: Transport): boolean {
-  return ["SMTP", POOL, "Sendmail", "SESTransport", "StreamTransport", "JSONTransport"]
-    .includes(name);
+export function obeysEnvelope({ name = "" }: { name?: string }): boolean {
+  return ["SMTP", POOL, "Sendmail", SES, "StreamTransport", "JSONTransport"].includes(name);
+}
+
+/** A transport's `send` as a promise. */
+export function submit(transport: Transport, mail: Mail): Promise<object | undefined> {
+  return new Promise((resolve, reject) => {
+    const isQueued =
+      transport.send(mail, (error, sent) => error ? reject(error) : resolve(sent ?? undefined));
+    // A closed pool never calls back.
+    if (isQueued === false && transport.name === POOL) {
+      reject(new Error("the connection pool is closed"));
+    }
+  });
 }

@@ -7,12 +7,15 @@ import { Buffer } from "node:buffer";
 
 import type { Link } from "../answers";
 import { isRecord } from "../arguments";
+import { decodeWords, flatten } from "./headers";
 import { QUELL_HEADERS } from "./options";
-import { readRecipients } from "./recipients";
-import type { DkimOptions, Mail, MimeNode } from "./shapes";
+import { cannotReplace, hasPlaceholder, replacePlaceholder } from "./placeholder";
+import { parse, readRecipients } from "./recipients";
+import { type DkimOptions, type Mail, type MimeNode, obeysEnvelope, SES } from "./shapes";
 import { bufferStreams, isBody, locationOf, partsOf } from "./streams";
 
-const PLACEHOLDER = /QUELL_UNSUBSCRIBE_URL/gi;
+/** For a message that is sent without a check. */
+export const NO_LINK: Link = { url: "", headers: {} };
 /** Headers that are for the plugin, or that name the recipients of other copies. */
 const PRIVATE_HEADERS = [...QUELL_HEADERS, "bcc"];
 /** The fields that Nodemailer signs by default, which follow RFC 4871, section 5.5. */
@@ -31,8 +34,6 @@ export function signQuellHeaders(mail: Mail, transportDkim?: DkimOptions): void 
   if (!dkim) return;
   const headerFieldNames = `${dkim.headerFieldNames || USUALLY_SIGNED}:${SIGNED_FOR_QUELL}`;
   mail.data.dkim = { ...dkim, headerFieldNames };
-  // The SES transport tells the signer through this object what to skip. The copies share it.
-  mail.data._dkim ??= {};
 }
 
 /** A message that was given as `raw`. One character of these strings is one byte. */
@@ -50,33 +51,49 @@ export class Template {
   readonly invalid: string[];
   readonly messageId: string;
   readonly #raw?: RawMessage;
+  private readonly obeysEnvelope: boolean;
 
-  static async read(mail: Mail, obeysEnvelope: boolean): Promise<Template> {
+  /** Reads the message's streams, so that it can be copied. */
+  static async read(mail: Mail, transport: { name?: string }): Promise<Template> {
     if (!Array.isArray(mail.message?._headers)) {
       throw new TypeError("the Quell plugin does not support this version of Nodemailer");
     }
-    if (mail.message._raw && !obeysEnvelope) {
-      throw new TypeError("the Quell plugin sends `raw` only through Nodemailer's own transports");
-    }
-    return new Template(mail, obeysEnvelope, await bufferStreams(mail.message));
+    return new Template(mail, transport, await bufferStreams(mail.message));
   }
 
-  private constructor(
-    private readonly mail: Mail,
-    private readonly obeysEnvelope: boolean,
-    private readonly streamContents: Map<unknown, Uint8Array>,
+  /** Changes nothing in the message, and reads no stream or file. */
+  constructor(
+    readonly mail: Mail,
+    transport: { name?: string },
+    private readonly streamContents = new Map<unknown, Uint8Array>(),
   ) {
     const { message } = mail;
+    this.obeysEnvelope = obeysEnvelope(transport);
     const distinct = new Map<string, string>();
-    const { valid, invalid } = readRecipients(mail);
+    const { valid, invalid } = readRecipients(mail, transport.name === SES);
     this.invalid = invalid;
     for (const address of valid) {
       if (!distinct.has(foldCase(address))) distinct.set(foldCase(address), address);
     }
     this.recipients = [...distinct.values()];
-    if (isBytes(message._raw)) this.#raw = parseRaw(message._raw);
+    const raw = typeof message._raw === "string" ? Buffer.from(message._raw, "utf8") : message._raw;
+    if (isBytes(raw)) this.#raw = parseRaw(raw);
     this.messageId = this.header("message-id") ?? message.messageId();
-    const names = message._headers.map(({ key }) => foldCase(key));
+  }
+
+  /** The envelope sender. */
+  get sender(): string | false {
+    return this.mail.message.getEnvelope().from;
+  }
+
+  requireCopyable(): void {
+    if (this.mail.message._raw && !this.obeysEnvelope) {
+      throw new TypeError("the Quell plugin sends `raw` only through Nodemailer's own transports");
+    }
+  }
+
+  requireKnownHeaders(): void {
+    const names = this.mail.message._headers.map(({ key }) => foldCase(key));
     for (const name of names.concat(this.#raw?.fields.map(nameOf) ?? [])) {
       if (name.startsWith("x-quell-") && !QUELL_HEADERS.includes(name)) {
         throw new TypeError(`the header ${name} is unknown; use ${QUELL_HEADERS.join(", ")}`);
@@ -86,10 +103,41 @@ export class Template {
 
   /** The value of the first header with this lower-case name. */
   header(name: string): string | undefined {
-    const field = this.#raw?.fields.find((line) => nameOf(line) === name);
-    const value = field === undefined ? this.mail.message.getHeader(name) :
-      Buffer.from(field.slice(field.indexOf(":") + 1), "latin1").toString().replace(/\s+/g, " ");
-    return String((isRecord(value) ? value.value : value) ?? "").trim() || undefined;
+    const value = this.#values(name)[0] ?? this.mail.message.getHeader(name);
+    return decodeWords(flatten(value)).trim() || undefined;
+  }
+
+  /** The decoded and unfolded text of each header with this name. */
+  texts(name: string): string[] {
+    return this.#values(name).map((value) => decodeWords(flatten(value)).replace(/\s+/g, " "));
+  }
+
+  /** The addresses in the headers with this name. */
+  addresses(name: string): string[] {
+    return this.#values(name).flat(Infinity).flatMap((entry) => parse(this.mail.message, entry));
+  }
+
+  #values(name: string): unknown[] {
+    return this.#raw?.fields.filter((field) => nameOf(field) === name).map((field) =>
+      Buffer.from(field.slice(field.indexOf(":") + 1), "latin1").toString().replace(/\s+/g, " ")) ??
+      this.mail.message._headers.flatMap(({ key, value }) => foldCase(key) === name ? [value] : []);
+  }
+
+  /** Why no copy can be made with such a link; undefined if one can. */
+  errorWith({ url, headers }: Link): Error | undefined {
+    try {
+      this.#copyMessage(url, Object.keys(headers).map(foldCase), {});
+      return undefined;
+    } catch (error) {
+      return error as Error;
+    }
+  }
+
+  /** The message for all recipients, without the headers that are for the plugin. */
+  skipped(): Mail {
+    const message = this.#copyMessage("", QUELL_HEADERS, {});
+    const data = this.#copyData("", QUELL_HEADERS, {});
+    return Object.assign(Object.create(this.mail), { data, message });
   }
 
   /** The message for one recipient. An envelope sender that the caller chose is kept. */
@@ -100,15 +148,7 @@ export class Template {
     const removed = [...PRIVATE_HEADERS, ...Object.keys(headers).map(foldCase)];
     if (!this.obeysEnvelope) removed.push("to", "cc");
 
-    const message = copyPart(this.mail.message, link.url);
-    message.rootNode = message;
-    message._headers = message._headers.filter(({ key }) => !removed.includes(foldCase(key)));
-    for (const [name, value] of Object.entries(headers)) {
-      message.setHeader(name, { prepared: true, value });
-    }
-    if (this.#raw) message.setRaw(rawCopy(this.#raw, removed, headers));
-    requireNoPlaceholder(message);
-
+    const message = this.#copyMessage(link.url, removed, headers);
     const envelope = this.mail.message.getEnvelope();
     const hasOwnSender = this.mail.data.envelope?.from !== undefined;
     const from = hasOwnSender ? envelope.from : link.returnPath ?? envelope.from;
@@ -118,12 +158,30 @@ export class Template {
 
     const data = this.#copyData(link.url, removed, headers);
     data.envelope = message.getEnvelope();
+    delete data.bcc;
+    if (data.ses) {
+      data.ses = { ...data.ses };
+      delete data.ses.Destinations;
+      delete data.ses.Destination;
+    }
     if (!this.obeysEnvelope) {
       data.to = this.#withName(address);
       delete data.cc;
       message.setHeader("To", data.to);
     }
     return Object.assign(Object.create(this.mail), { data, message });
+  }
+
+  #copyMessage(url: string, removed: string[], headers: Record<string, string>): MimeNode {
+    const message = copyPart(this.mail.message, url);
+    message.rootNode = message;
+    message._headers = message._headers.filter(({ key }) => !removed.includes(foldCase(key)));
+    for (const [name, value] of Object.entries(headers)) {
+      message.setHeader(name, { prepared: true, value });
+    }
+    if (this.#raw) message.setRaw(rawCopy(this.#raw, removed, headers));
+    requireNoPlaceholder(message);
+    return message;
   }
 
   #copyData(url: string, removed: string[], headers: Record<string, string>): Mail["data"] {
@@ -153,8 +211,8 @@ export class Template {
     const entries: [string, unknown][] =
       Array.isArray(given) ? given.map(({ key, value }) => [key, value]) : Object.entries(given);
     data.headers = { ...without(entries), ...headers };
+    if (data.raw) data.raw = copy(data.raw);
     if (isRecord(data.list)) data.list = without(Object.entries(data.list), "list-");
-    delete data.bcc;
     delete data.quell;
     return data;
   }
@@ -187,10 +245,10 @@ function isBytes(value: unknown): value is Uint8Array {
 }
 
 function withLink(content: unknown, url: string): unknown {
-  if (typeof content === "string") return content.replace(PLACEHOLDER, () => url);
+  if (typeof content === "string") return replacePlaceholder(content, url);
   if (isBytes(content)) {
     const text = Buffer.from(content).toString("latin1");
-    return Buffer.from(text.replace(PLACEHOLDER, () => url), "latin1");
+    return Buffer.from(replacePlaceholder(text, url), "latin1");
   }
   if (!isRecord(content) || !content.content) return content;
   const { content: inner, encoding } = content;
@@ -207,9 +265,7 @@ function requireNoPlaceholder(message: MimeNode): void {
     // Without the soft line breaks of quoted-printable.
     const text = isBytes(raw) ? Buffer.from(raw).toString("latin1").replace(/=\r?\n/g, "") :
       JSON.stringify(headers);
-    if (text.search(PLACEHOLDER) >= 0) {
-      throw new TypeError("cannot replace QUELL_UNSUBSCRIBE_URL in a header or in `raw` content");
-    }
+    if (hasPlaceholder(text)) throw cannotReplace("in a header or in `raw` content");
   }
 }
 

@@ -51,6 +51,8 @@ export class FakeNode extends Endpoint {
     switch (`${method} ${route}`) {
       case "POST /v1/check": return this.#check(fields, false);
       case "POST /v1/prepare": return this.#check(fields, true);
+      // Observing changes nothing, and the fake keeps no counts.
+      case "POST /v1/observe": return { outcomes: [] };
       case "POST /v1/people": return { people: fields.addresses.map(personOf) };
       case "POST /v1/suppressions": return this.#suppress(fields);
       case "GET /v1/preferences": return this.#preferences(fields);

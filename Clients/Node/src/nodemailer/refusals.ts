@@ -1,0 +1,51 @@
+// Reads from a transport's error whether the copy was certainly not accepted.
+
+import { SES, type Transport } from "./shapes";
+
+/** The fields of errors from Nodemailer, both AWS SDKs and common HTTP clients. */
+interface TransportError extends Error {
+  code?: string;
+  responseCode?: number;
+  statusCode?: number;
+  status?: number;
+  response?: { status?: number };
+  $metadata?: { httpStatusCode?: number };
+}
+
+/** Nodemailer's codes for a failed connection, which may have carried the message. */
+const NETWORK_ERRORS = ["ECONNECTION", "ESOCKET", "ETIMEDOUT", "EDNS"];
+/** Node's codes for a connection that was never made. */
+const CONNECT_ERRORS = ["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN"];
+
+function httpStatus(error: TransportError): number {
+  return Number(
+    error.$metadata?.httpStatusCode ?? error.statusCode ?? error.status ?? error.response?.status);
+}
+
+/** The first version of the SES API reports its rate limit with status 400. */
+export function isThrottled(error: TransportError): boolean {
+  return httpStatus(error) === 429 ||
+    [error.code, error.name].some((word) => /^Throttling(Exception)?$/.test(word ?? ""));
+}
+
+export function isNetworkError(error: TransportError): boolean {
+  return NETWORK_ERRORS.includes(error.code ?? "");
+}
+
+/** Undefined if the error is no refusal. A gateway can return 5xx for a message that was sent. */
+export function refusalStatus(
+  error: TransportError, transport: Transport,
+): "retry" | "failed" | undefined {
+  const { responseCode = 0, code = "" } = error;
+  if (responseCode >= 400) return responseCode >= 500 ? "failed" : "retry";
+  const status = httpStatus(error);
+  if (isThrottled(error) || CONNECT_ERRORS.includes(code)) return "retry";
+  if (status === 503 && transport.name === SES) return "retry";
+  return status >= 400 && status < 500 && status !== 408 ? "failed" : undefined;
+}
+
+/** SES accepts only verified senders, and its error names those that are not. */
+export function refusesSender(error: TransportError, sender: string): boolean {
+  return [400, 403].includes(httpStatus(error)) &&
+    error.message.toLowerCase().includes(sender.toLowerCase());
+}
