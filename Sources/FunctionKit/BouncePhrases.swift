@@ -69,7 +69,8 @@ struct BouncePhrases: Sendable {
             lookup did not complete, temporary lookup, temporary failure, non recoverable, \
             unable to contact, cant contact, internal error, system error, \
             configuration error, configuration problem, couldnt create, cannot create, \
-            permission denied, system resources, system storage, queue too long
+            permission denied, system resources, system storage, queue too long, \
+            mx records point to, mx record points to
             """
         )
         add(

@@ -40,7 +40,16 @@ enum Bounce {
             recipients.isEmpty ? [text.classified] : recipients.map { $0.classify(text) }
         guard !classes.contains(nil) else { return nil }
         let found = BounceClass.combined(classes.compactMap { $0 })
-        return found == .hard || found == .unknown ? text.otherCause ?? found : found
+        if found == .hard {
+            let parts: [ArraySlice<UInt8>] = reports.map { $0.prefix(Limits.bounceBytes) }
+            let words = (parts + [text.bytes[...]]).flatMap { $0.split { $0 <= 0x20 } }
+            let all: [UInt8] = Array(words.joined(separator: [0x20]).prefix(Limits.bounceBytes))
+            if BounceClassifier.blamesOtherHost(all.span, recipient: all.span) {
+                return .notAboutRecipient
+            }
+        }
+        guard found == .hard || found == .unknown else { return found }
+        return text.otherCause(hasHardStatus: recipients.contains(where: \.hasHardStatus)) ?? found
     }
 
     private static let notFinalTitles: [Phrase] = [

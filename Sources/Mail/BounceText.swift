@@ -37,18 +37,22 @@ struct BounceText {
     /// The class by the remote server's lines in the dialogue.
     var classifiedTranscript: BounceClass { BounceText.classify(transcript) }
 
+    /// The class by the dialogue, or else by the replies that the text quotes.
+    var classifiedReplies: BounceClass { BounceText.classify(hasTranscript ? transcript : replies) }
+
     /// The class by the best evidence: the dialogue, quoted replies, or the paragraphs.
     var classified: BounceClass {
-        if hasTranscript { return classifiedTranscript }
-        let replied = BounceText.classify(replies)
-        guard replied == .unknown else { return replied }
+        let replied = classifiedReplies
+        guard replied == .unknown, !hasTranscript else { return replied }
         let paragraphs = lines.split { $0.trimmed.isEmpty }
         return BounceText.classify(paragraphs.map { Array($0.joined(separator: [0x0a])) })
     }
 
     /// A cause that the text gives outside the reply, and that rules out a hard bounce.
-    var otherCause: BounceClass? {
-        if words.say(BounceText.mailboxStates) { return .soft }
+    ///
+    /// The status of a report outranks what the text says about the mailbox.
+    func otherCause(hasHardStatus: Bool) -> BounceClass? {
+        if !hasHardStatus, words.say(BounceText.mailboxStates) { return .soft }
         return words.say(BounceText.otherStages) || isRefusedAfterBody ? .notAboutRecipient : nil
     }
 

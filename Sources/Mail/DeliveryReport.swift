@@ -49,10 +49,15 @@ struct DeliveryReport {
         let quotesReply = BounceText.code(in: diagnostic[...]) != nil
         let explained = quotesReply ? text.classifiedTranscript : text.classified
         if reported == .unknown { return explained == .hard && !isFinal ? .unknown : explained }
-        // A status alone, or the first line of a reply, can hide the real cause.
-        let isIncomplete = diagnostic.isEmpty || text.hasTranscript
-        return reported == .hard && isIncomplete && explained != .unknown ? explained : reported
+        // A status alone, or the first line of a reply, can hide the real cause. Only a server's
+        // reply shows it; other text may be a gateway's footer.
+        guard reported == .hard, diagnostic.isEmpty || text.hasTranscript else { return reported }
+        let replied: BounceClass = text.classifiedReplies
+        return replied == .unknown ? reported : replied
     }
+
+    /// Whether its status is one such as 5.1.1.
+    var hasHardStatus: Bool { BounceClass(status: fields["status"] ?? [], diagnostic: []) == .hard }
 
     private var isFinal: Bool { fields["status"]?.first != 0x34 }
 }
