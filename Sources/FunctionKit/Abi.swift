@@ -321,13 +321,11 @@ extension Abi {
             let stream = try cursor.bytes(bytes, Int(head >> 8 & 0xff))
             let topic = try cursor.bytes(bytes, Int(head >> 16 & 0xff))
             let address = try cursor.bytes(bytes, Int(head >> 32))
-            guard head >> 24 & 0xff <= 1, address.count <= Limits.effectAddressBytes else {
-                throw .malformed
-            }
+            guard head >> 24 & 0xff <= 1 else { throw .malformed }
             let reason = Reason(raw: UInt8(truncatingIfNeeded: head))
             effects.append(
                 AddressEffect(
-                    address: address,
+                    address: address.count <= Limits.effectAddressBytes ? address : [],
                     stream: stream,
                     topic: topic,
                     reason: reason,

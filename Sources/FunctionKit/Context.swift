@@ -24,7 +24,7 @@ public struct AddressEffect: Equatable, Sendable {
     public let reason: Reason
     /// When it happened, in milliseconds since 1970; 0 for now.
     public let atMillis: UInt64
-    /// The node skips it if the recipient has, or once had, a suppression that does not expire.
+    /// The node skips it if the recipient has, or once had, a suppression that may be forwarded.
     public let unlessKnown: Bool
     /// The campaign under which the node counts it; empty for none.
     public internal(set) var tag: [UInt8] = []
@@ -106,8 +106,8 @@ public struct Context: Sendable {
     ///   - reason: why.
     ///   - atMillis: when it happened, in milliseconds since 1970; 0 for now. What was reported
     ///     before, or is from before a consent, then changes nothing.
-    ///   - unlessKnown: skip it if the recipient has, or once had, a suppression that does not
-    ///     expire. Use it for an event that may only reflect what Quell forwarded to the provider.
+    ///   - unlessKnown: skip it if the recipient has, or once had, a suppression that a forwarder
+    ///     may have copied. Use it for an event that may only reflect that entry at the provider.
     ///   - tag: the campaign under which it is counted. An invalid tag is ignored.
     public mutating func suppress(
         address: [UInt8],
@@ -118,13 +118,14 @@ public struct Context: Sendable {
         unlessKnown: Bool = false,
         tag: [UInt8] = []
     ) {
-        guard addressedCount < Limits.addressEffectsCount,
-            address.count <= Limits.effectAddressBytes, stream.count <= Limits.effectNameBytes,
-            topic.count <= Limits.effectNameBytes
-        else {
+        guard addressedCount < Limits.addressEffectsCount else {
             overflowed = true
             return
         }
+        // One item must not fail the call: the host reports an empty address or an unknown name.
+        let address: [UInt8] = address.count <= Limits.effectAddressBytes ? address : []
+        let stream: [UInt8] = stream.count <= Limits.effectNameBytes ? stream : [0x3f]
+        let topic: [UInt8] = topic.count <= Limits.effectNameBytes ? topic : [0x3f]
         if atMillis > 0 {
             while moments.count < 8 * addressedCount { moments.append(0) }
             moments.append(littleEndian: atMillis)

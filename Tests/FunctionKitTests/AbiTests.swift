@@ -180,7 +180,7 @@ let sampleClaims = TokenClaims(
         #expect(many.overflowed && Abi.encode(sent, many) == nil)
         var wide = Context()
         wide.suppress(address: long + [0x61], .manual)
-        #expect(wide.overflowed)
+        #expect(!wide.overflowed && Abi.encode(sent, wide) != nil)
     }
 
     @Test("a response that is cut, extended or made up is a bad response")

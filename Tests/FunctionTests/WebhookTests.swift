@@ -50,15 +50,25 @@ import WebhookFunction
 
     @Test(
         "what is no JSON list of events is refused",
-        arguments: [
-            "[1]", "{}{}", "[{},]", "[{\"a\":}]", "[{\"a\" 1}]", "[{\"a\":\"\u{1}\"}]",
-            "null", #"[{"a":"\x"}]"#, #"[{"a":"\ud800"}]"#, #"[{"a":"\udc00"}]"#,
-            #"[{"a":"\u12g4"}]"#, #"[{"a":"\ud800\u0041"}]"#, #"[{"a":[[[[[[[[[1]]]]]]]]]}]"#,
-        ]
+        arguments: ["{}{}", "[{},]", "[{\"a\":}]", "[{\"a\" 1}]", "null"]
     )
     func refused(body: String) throws {
         let (response, staged, _, unread) = try answer(Array(body.utf8))
         #expect(response.status == 400 && staged.isEmpty && unread == 1)
+    }
+
+    @Test(
+        "an odd value costs no event, as a field or as an item of the list",
+        arguments: [
+            "1", "NaN", "\"\u{1}\"", #""\x""#, #""\ud800""#, #""\udc00""#, #""\u12g4""#,
+            #""\ud800\u0041""#,
+            String(repeating: "[", count: 99) + String(repeating: "]", count: 99),
+        ]
+    )
+    func odd(value: String) throws {
+        let event: String = #"{"bounce":\#(value),"event":"spam","email":"a@b.c"}"#
+        #expect(try told(event) == "200 complaint a@b.c")
+        #expect(try told("[\(value),\(event)]") == "422 complaint a@b.c")
     }
 
     @Test("the path names stream and topic; bounces and complaints are of all mail")

@@ -37,7 +37,7 @@ enum Field: UInt8 {
     case reason, error, bounceSubType, complaintSubType, bounceClassification
     // The reply of the recipient's mail server.
     case status, enhancedCode, code, errorCode
-    case diagnosticCode, rawReason, details, comment, description
+    case diagnosticCode, rawReason, details, comment, description, response, smtpResponse
     // What a recipient unsubscribed from.
     case groupID, mailjetListID, listID, messageStream, tags, mailingList
     case newTopicPreferences, oldTopicPreferences
@@ -66,7 +66,7 @@ enum Field: UInt8 {
         hardbounce blocked suppresssending origin action \
         reason error bouncesubtype complaintsubtype bounceclassification \
         status enhancedcode code errorcode \
-        diagnosticcode rawreason details comment description \
+        diagnosticcode rawreason details comment description response smtpresponse \
         asmgroupid mjlistid listid messagestream tags mailinglist \
         newtopicpreferences oldtopicpreferences \
         timestamp time tsevent bouncedat changedat createdat ts \
@@ -130,6 +130,8 @@ struct Parts {
     /// Mailjet's `hard_bounce`.
     var isHard: Bool?
     var isMailgun: Bool = false
+    /// A member that was not read may hold the mail server's reply.
+    var hasUnreadMember: Bool = false
     /// The recipient unsubscribed from everything.
     var leavesAll: Bool = false
     /// The event needs no action, whatever its name says.
@@ -148,6 +150,9 @@ struct Event {
     var addressees: [Addressee] = []
     /// Positions of the names of the groups, lists or topics that the recipient left.
     var groups: [Int] = []
+    private var depth: Int = 0
+    /// Levels of an event that are searched for fields; providers nest four.
+    private static var depthMost: Int { 8 }
 
     init(_ words: Words) { self.words = words }
 
@@ -156,14 +161,16 @@ struct Event {
         parts = Parts()
         addressees.removeAll(keepingCapacity: true)
         groups.removeAll(keepingCapacity: true)
-        _ = gather(&walk)
+        if walk.sees(0x7b) { _ = gather(&walk) } else { _ = walk.value() }
         readNested(walk)
     }
 
     /// Notes the members of an object, or of each object in a list; false if it is empty.
     private mutating func gather(_ walk: inout JSONWalk) -> Bool {
-        let isList = walk.takes(0x5b)
-        guard isList || walk.takes(0x7b) else {
+        depth += 1
+        defer { depth -= 1 }
+        let isList = depth <= Event.depthMost && walk.takes(0x5b)
+        guard isList || depth <= Event.depthMost && walk.takes(0x7b) else {
             _ = walk.value()
             return true
         }
@@ -177,6 +184,14 @@ struct Event {
     private mutating func take(_ walk: inout JSONWalk) {
         let name = walk.name()
         guard let field = words.field(name, in: walk.bytes) else {
+            if !parts.hasUnreadMember {
+                // An ID is no reply: `id`, `sg_event_id` or `MessageID`, but not `said`.
+                let at: Int = walk.content(at: name).upperBound - 2
+                let isID: Bool =
+                    walk.bytes.holds(ignoringCase: "id", at: at)
+                    && (walk.bytes[at] == 0x49 || walk.bytes[at - 1] < 0x61)
+                parts.hasUnreadMember = !isID
+            }
             _ = walk.value()
             return
         }
@@ -221,6 +236,7 @@ struct Event {
         case .action: parts.reply.action = value
         case .reason, .error, .bounceSubType, .complaintSubType:
             if bytes.hasText(at: value) { parts.reason = value }
+            if bytes[value] == 0x7b { parts.hasUnreadMember = true }
         case .bounceClassification: parts.cause = value
         case .timestamp: (parts.moment, parts.isTimed) = (value, true)
         case .time, .tsEvent, .bouncedAt, .changedAt: if !parts.isTimed { parts.moment = value }
@@ -239,6 +255,8 @@ struct Event {
         case .code, .errorCode: if parts.reply.status < 0 { parts.reply.status = value }
         case .diagnosticCode, .rawReason, .details, .comment: parts.reply.diagnostic = value
         case .message: (parts.message, parts.reply.diagnostic) = (value, value)
+        case .response, .smtpResponse:
+            if parts.reply.diagnostic < 0 { parts.reply.diagnostic = value }
         case .description:
             if parts.isMailgun, parts.reply.diagnostic < 0 { parts.reply.diagnostic = value }
         default: break
@@ -262,6 +280,9 @@ struct Event {
         case .payload where isObject: parts.postal = value
         case .msg where isObject: parts.mandrill = value
         case .reject where isObject: parts.rejection = value
+        case .description, .detail, .diag, .output, .bounceDescription, .response, .smtpResponse,
+            .details, .diagnosticCode, .message, .status, .msg:
+            parts.hasUnreadMember = true
         default: break
         }
     }

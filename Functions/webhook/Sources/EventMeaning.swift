@@ -28,9 +28,9 @@ extension Event {
                 && bytes.holds("\"Customer\"", at: parts.origin)
     }
 
-    /// What to store for a recipient; `reply` is the recipient's own, if the event has one.
+    /// What to store for a recipient; nil stands for an event that names none.
     func action(
-        _ reply: Reply?,
+        _ addressee: Addressee?,
         _ walk: JSONWalk,
         _ classifier: inout BounceClassifier?
     ) -> Action {
@@ -67,7 +67,7 @@ extension Event {
             if why.isListEntry, let action = notSent(why) { return action }
         default: return .unknown
         }
-        return bounce(said, why, reply ?? parts.reply, walk, &classifier)
+        return bounce(said, why, addressee, walk, &classifier)
     }
 
     private func unsubscribe(otherwise: Action) -> Action {
@@ -102,11 +102,12 @@ extension Event {
     private func bounce(
         _ said: Meaning,
         _ why: Meaning,
-        _ reply: Reply,
+        _ addressee: Addressee?,
         _ walk: JSONWalk,
         _ classifier: inout BounceClassifier?
     ) -> Action {
         let bytes = walk.bytes
+        let reply: Reply = addressee?.reply ?? parts.reply
         let label = label(said, why, bytes)
         switch label {
         case .nothing: return .ignore
@@ -142,14 +143,30 @@ extension Event {
         if found == .unknown {
             let hasCode = reply.status >= 0 || bytes.hasReplyCode(at: text)
             if label == .sender { return .ignore }
-            if label == .gone || label == .hard && !hasCode || label == .bounce && !hasReply {
+            // Without a type of bounce, the cause may be in a member that Quell does not know.
+            let isNested: Bool = parts.resend >= 0 || parts.postal >= 0 || parts.mandrill >= 0
+            let isTyped: Bool = parts.kind >= 0 || parts.name >= 0 && parts.type >= 0
+            let isBare: Bool = !hasReply && (isTyped || !parts.hasUnreadMember && !isNested)
+            if label == .gone || label == .hard && !hasCode || label == .bounce && isBare {
                 found = .hard
             }
         }
-        // Resend has one reply for all recipients of a message, so it proves nothing about any.
-        let isShared = parts.resend >= 0 && addressees.count > 1
-        if found == .hard, label == .sender || isShared { found = .soft }
+        if found == .hard, let addressee { found = confirmed(addressee, by: text, walk) }
+        if found == .hard, label == .sender { found = .soft }
         return found.reason.map { .suppress($0) } ?? .ignore
+    }
+
+    /// What a hard bounce, with its reply at a position, proves about one recipient.
+    private func confirmed(_ addressee: Addressee, by text: Int, _ walk: JSONWalk) -> BounceClass {
+        let bytes: [UInt8] = walk.bytes
+        let span: Span<UInt8> = bytes.span
+        let read: Range<Int> = walk.content(at: text).prefix(FunctionKit.Limits.diagnosticBytes)
+        let reply = span.extracting(read)
+        let address = span.extracting(walk.content(at: addressee.address))
+        if BounceClassifier.blamesOtherHost(reply, recipient: address) { return .notAboutRecipient }
+        // One reply for several recipients is evidence only about those that it names.
+        guard addressee.reply == nil, addressees.count > 1 else { return .hard }
+        return BounceClassifier.names(address, in: reply) ? .hard : .soft
     }
 
     /// The most specific thing that the provider itself says about a bounce.

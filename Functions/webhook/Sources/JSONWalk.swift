@@ -1,16 +1,16 @@
 // A JSON text that is walked through, not taken apart: nothing is copied until somebody is named.
 //
-// Two passes. `isWhole` is strict about structure and strings, so that a cut body is refused before
-// anything is staged; numbers and words are read by their letters. The steps of the second pass may
-// then trust the text. The arena gives nothing back before the call's end, so no step allocates but
-// `text`.
+// Two passes. `isWhole` is strict about structure, so that a cut body is refused before anything is
+// staged. It accepts any content of a string and any depth, because one event's subject or metadata
+// must not fail its batch. The steps of the second pass may then trust the text. The arena gives
+// nothing back before the call's end, so no step allocates but `text`.
 
 import FunctionKit
 
 /// A position in a JSON text.
 struct JSONWalk {
-    /// Objects and lists inside of each other; services nest four.
-    private static var depthMost: Int { 8 }
+    /// Levels of objects and lists whose syntax is checked; the second pass must stay within them.
+    private static var depthMost: Int { 16 }
 
     let bytes: [UInt8]
     private(set) var at = 0
@@ -19,19 +19,10 @@ struct JSONWalk {
 
     // MARK: the first pass
 
-    /// Whether the text is an object, or a list of objects, and nothing else; ends at its begin.
+    /// Whether the text is an object or a list, and nothing else; ends at its begin.
     mutating func isWhole() -> Bool {
         defer { at = 0 }
-        if takes(0x5b) {
-            if !takes(0x5d) {
-                repeat {
-                    guard sees(0x7b), passesValue(JSONWalk.depthMost + 1) else { return false }
-                } while takes(0x2c)
-                guard takes(0x5d) else { return false }
-            }
-        } else {
-            guard sees(0x7b), passesValue(JSONWalk.depthMost + 1) else { return false }
-        }
+        guard sees(0x5b) || sees(0x7b), passesValue(JSONWalk.depthMost) else { return false }
         skipBlank()
         return at == bytes.count
     }
@@ -39,10 +30,11 @@ struct JSONWalk {
     /// Steps over a value of any kind; false for what is none.
     private mutating func passesValue(_ depth: Int) -> Bool {
         skipBlank()
-        guard depth > 0, at < bytes.count else { return false }
+        guard at < bytes.count else { return false }
         let isObject = bytes[at] == 0x7b
         if bytes[at] == 0x22 { return passesString() }
         if isObject || bytes[at] == 0x5b {
+            guard depth > 0 else { return passesBrackets() }
             at += 1
             let end: UInt8 = isObject ? 0x7d : 0x5d
             if takes(end) { return true }
@@ -60,6 +52,24 @@ struct JSONWalk {
         return at > start
     }
 
+    /// Steps over an object or a list by its brackets alone, which needs no stack.
+    private mutating func passesBrackets() -> Bool {
+        var open: Int = 0
+        while at < bytes.count {
+            switch bytes[at] {
+            case 0x22:
+                guard passesString() else { return false }
+                continue
+            case 0x5b, 0x7b: open += 1
+            case 0x5d, 0x7d: open -= 1
+            default: break
+            }
+            at += 1
+            if open == 0 { return true }
+        }
+        return false
+    }
+
     /// What names of events are made of.
     static func isNaming(_ byte: UInt8) -> Bool {
         switch byte {
@@ -68,10 +78,10 @@ struct JSONWalk {
         }
     }
 
-    /// Letters and signs of numbers, true, false and null.
+    /// Letters and signs of numbers, true, false, null and NaN.
     static func isWordly(_ byte: UInt8) -> Bool {
         switch byte {
-        case 0x30...0x39, 0x61...0x7a, 0x45, 0x2b, 0x2d, 0x2e: true
+        case 0x30...0x39, 0x61...0x7a, 0x41...0x5a, 0x2b, 0x2d, 0x2e: true
         default: false
         }
     }
@@ -86,10 +96,7 @@ struct JSONWalk {
             let byte = bytes[at]
             at += 1
             if byte == 0x22 { return true }
-            guard byte >= 0x20 else { return false }
-            if byte == 0x5c {
-                guard escape() != nil else { return false }
-            }
+            if byte == 0x5c { at += 1 }
         }
     }
 
@@ -153,7 +160,7 @@ struct JSONWalk {
     mutating func value() -> Int {
         skipBlank()
         let start = at
-        _ = passesValue(.max)
+        _ = passesValue(0)
         return start
     }
 
@@ -193,7 +200,7 @@ struct JSONWalk {
             let byte = bytes[reader.at]
             reader.at += 1
             if byte == 0x5c {
-                text.append(scalar: reader.escape() ?? 0x20)
+                text.append(scalar: reader.escape() ?? 0xfffd)
             } else {
                 text.append(byte)
             }

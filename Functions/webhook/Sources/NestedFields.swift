@@ -122,7 +122,11 @@ extension Event {
         var members = Members(at: parts.resend, in: walk)
         while let (field, value) = members.next(words) {
             switch field {
-            case .to, .email: addAddresses(at: value, walk)
+            case .to: if addressees.isEmpty { addAddresses(at: value, walk) }
+            case .email where walk.bytes[value] != 0x7b && walk.bytes[value] != 0x6e,
+                .recipient where walk.bytes.hasText(at: value):
+                addressees.removeAll(keepingCapacity: true)
+                addAddresses(at: value, walk)
             case .unsubscribed: parts.leavesAll = walk.bytes[value] == 0x74
             case .origin: parts.reason = value
             case .suppressed: parts.reason = member(.reason, of: value, walk)

@@ -147,7 +147,7 @@ private struct Reports {
         // An event without a recipient is judged too: it is a fault only if it needs an action.
         for index in 0..<max(event.addressees.count, 1) {
             let addressee = index < event.addressees.count ? event.addressees[index] : nil
-            let action = event.action(addressee?.reply, walk, &classifier)
+            let action = event.action(addressee, walk, &classifier)
             if action == .unknown {
                 if isWhole { report(walk.shownName(at: event.name)) }
                 isWhole = false
@@ -156,7 +156,10 @@ private struct Reports {
             }
             if action == .ignore { continue }
             isNeeded = true
-            let address = walk.text(at: addressee?.address ?? -1)
+            // An escape takes six bytes. Copying a longer text could use up the memory.
+            let start: Int = addressee?.address ?? -1
+            let most: Int = 6 * FunctionKit.Limits.effectAddressBytes
+            let address = walk.text(at: walk.content(at: start).count <= most ? start : -1)
             guard address.looksLikeAddress else { continue }
             stage(action, address, event, walk, &context)
             isStaged = true
