@@ -240,7 +240,7 @@ let package = Package(
         ),
         .target(
             name: "Lists",
-            dependencies: ["Suppression", "Wire", "CZlib"],
+            dependencies: ["Suppression", "Wire", "CZlib", "FunctionKit"],
             swiftSettings: strict
         ),
         .testTarget(

@@ -178,6 +178,12 @@ extension PeopleReader {
                 ![.stopReason, .hint].contains(states.columns[$0].role.kind)
             }
         report.warnings = (states.uninterpreted.map { [$0] } ?? []) + states.conditionWarnings
+        if isOnePage {
+            report.warnings.append(
+                "the list is one page of several: it names a next page or a larger total. Make "
+                    + "sure that you also pass the other pages"
+            )
+        }
         func warn(_ tally: ListTally, _ text: String) {
             guard tally.count > 0 else { return }
             report.warnings.append(

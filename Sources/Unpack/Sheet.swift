@@ -7,6 +7,8 @@ struct CellContext {
     /// The format of each cell style.
     var formats: [NumberFormat] = []
     var countsFrom1904: Bool = false
+    /// The program that wrote the workbook cannot calculate, and stored 0 or nothing for a formula.
+    var awaitsCalculation: Bool = false
 }
 
 /// Builds the CSV of a sheet from the events of its XML.
@@ -79,12 +81,11 @@ struct Sheet {
         guard column <= Limits.columnsCount else { throw .damaged("a row has too many columns") }
         let stored: String = value.finish()
         let type: String = attributes["t"] ?? "n"
-        guard !stored.isEmpty else {
-            if hasFormula, type != "str", uncalculated == nil {
-                uncalculated = (rows.count + 1, column)
-            }
-            return
+        let isPlaceholder: Bool = context.awaitsCalculation && (stored.isEmpty || stored == "0")
+        if hasFormula, isPlaceholder || stored.isEmpty && type != "str", uncalculated == nil {
+            uncalculated = (rows.count + 1, column)
         }
+        guard !stored.isEmpty else { return }
         let shown: String = try display(stored, type: type, style: attributes["s"])
         guard !shown.isEmpty else { return }
         try spend(shown.utf8.count)

@@ -87,14 +87,19 @@ struct Workbook {
     ) throws(UnpackError) {
         var sheets: [XMLAttributes] = []
         var countsFrom1904: Bool = false
+        var awaitsCalculation: Bool = false
         try archive.readXML(entry(path)) { event throws(UnpackError) in
             if case .open("sheet", let attributes) = event { sheets.append(attributes) }
             if case .open("workbookPr", let attributes) = event, attributes.isSet("date1904") {
                 countsFrom1904 = true
             }
+            if case .open("calcPr", let attributes) = event, attributes.isSet("fullCalcOnLoad") {
+                awaitsCalculation = true
+            }
             guard sheets.count <= Limits.partsCount else { throw .damaged("it has too many parts") }
         }
         context.countsFrom1904 = countsFrom1904
+        context.awaitsCalculation = awaitsCalculation
         for sheet in sheets {
             guard let part = parts.first(where: { $0.id == sheet["id"] }) else {
                 throw .damaged("a sheet is missing")

@@ -31,7 +31,7 @@ import Testing
         "words of services",
         arguments: [
             ("BOUNCE", Reason.hardBounce), ("COMPLAINT", .complaint), ("SpamComplaint", .complaint),
-            ("ManualSuppression", .manual), ("unsub", .unsubscribe), ("NORMAL", .unsubscribe),
+            ("ManualSuppression", .unsubscribe), ("unsub", .unsubscribe), ("NORMAL", .unsubscribe),
             ("Unsubscribed", .unsubscribe), ("opt-out", .unsubscribe), ("spam", .complaint),
             ("abuse", .complaint), ("invalid", .hardBounce), ("Soft Bounce", .softBounce),
             ("GDPR", .erasure), ("blocked", .imported), ("Désabonné", .unsubscribe),
@@ -46,11 +46,11 @@ import Testing
     @Test(
         "answers of mail servers: a dead mailbox",
         arguments: [
-            "550 5.1.1 no such user", "5.1.1 no such user", "5.1.1", "550", "550 mailbox gone",
+            "550 5.1.1 no such user", "5.1.1 no such user", "5.1.1",
             "550-5.1.1 The email account that you tried to reach does not exist.",
             "smtp; 550 5.1.1 <a@example.org>: Recipient address rejected: User unknown",
             "host mx.example.org[192.0.2.1] said: 550 5.1.10 RESOLVER.ADR.RecipientNotFound",
-            "550 5.2.1 account disabled", "553 sorry, no mailbox here by that name",
+            "553 sorry, no mailbox here by that name",
         ]
     )
     func dead(answer: String) { #expect(reason(answer) == .hardBounce) }
@@ -58,9 +58,9 @@ import Testing
     @Test(
         "answers of mail servers: refused for now",
         arguments: [
-            "552 5.2.2 mailbox full", "5.2.2", "421 try later", "450 4.2.1 busy", "4.4.1",
-            "452 4.2.2 over quota", "550 mailbox is full", "552 Requested action aborted",
-            "451 5.1.1 greylisted", "550 4.4.7 expired", "550 5.0.0 quota exceeded",
+            "552 5.2.2 mailbox full", "5.2.2", "421 4.3.2 try later", "450 4.2.1 busy", "4.4.1",
+            "452 4.2.2 over quota", "550 mailbox is full", "550 5.2.1 account disabled",
+            "451 5.1.1 greylisted", "550 5.0.0 quota exceeded",
         ]
     )
     func refusedForNow(answer: String) { #expect(reason(answer) == .softBounce) }
@@ -71,6 +71,8 @@ import Testing
             "550 5.7.1 blocked by policy", "554 5.7.1 Service unavailable; client blocked",
             "550 message rejected as spam", "5.7.26", "554 transaction failed",
             "550 5.7.515 Access denied", "550 5.7.1 unable to relay: sender unknown",
+            "550", "550 mailbox gone", "421 try later", "552 Requested action aborted",
+            "550 4.4.7 expired",
         ]
     )
     func policy(answer: String) { #expect(reason(answer) == .imported) }

@@ -12,7 +12,7 @@ enum ImportTable {
     static let allowed: [String: Set<String>] = [
         "Sources/Suppression": [],
         "Sources/Wire": ["Suppression"],
-        "Sources/Lists": ["Suppression", "Wire", "CZlib"],
+        "Sources/Lists": ["Suppression", "Wire", "CZlib", "FunctionKit"],
         "Sources/Unpack": platform.union(["CUnpack", "Crypto", "Foundation"]),
         "Sources/Mail": ["Suppression", "CGMime", "FunctionKit"],
         "Sources/Disk": ["Glibc"],

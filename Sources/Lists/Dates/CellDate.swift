@@ -8,8 +8,7 @@
 //     21/03/2024   day first                  -> 05/06/2024 is the fifth of June
 //
 // An order is ruled out by the calendar alone. A column that rules out all of them mixes them: then
-// only values that have one reading by themselves are read. Excel's serial numbers are not read:
-// the same number is a day four years later in files that began on a Mac.
+// only values that have one reading by themselves are read.
 
 internal import Wire
 
@@ -63,6 +62,9 @@ struct DateColumn: Sendable {
         if let millis = Timestamp.parse(cell) {
             return millis <= latestMillis ? .millis(millis) : .unreadable
         }
+        if let millis = dayNumber(cell) {
+            return millis <= latestMillis ? .millis(millis) : .unreadable
+        }
         guard let date = DateText(cell) else {
             return CellWord.isNothing(cell) ? .none : .unreadable
         }
@@ -77,6 +79,16 @@ struct DateColumn: Sendable {
         }
         guard let found else { return .unreadable }
         return .millis(isEnd && date.isDay ? found + Self.dayMillis : found)
+    }
+
+    /// A spreadsheet's count of days since 30 December 1899, for the years 1990 to 2099.
+    private func dayNumber(_ cell: Span<UInt8>) -> UInt64? {
+        guard cell.count == 5 || cell.count > 6 && (cell[5] == 0x2E || cell[5] == 0x2C),
+            let days = Double(String(cell.string.map { $0 == "," ? "." : $0 })),
+            days >= 32_874, days < 73_051
+        else { return nil }
+        let seconds = UInt64((days - 25_569) * 86_400 + 0.5)
+        return seconds * 1_000 + (isEnd && seconds % 86_400 == 0 ? Self.dayMillis : 0)
     }
 
     private func possible(_ date: DateText) -> DateOrders {

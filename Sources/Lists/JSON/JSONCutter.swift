@@ -22,6 +22,7 @@ struct JSONCutter: Sendable {
     private var isInString = false
     private var isEscaped = false
     private var name: [UInt8] = []
+    private(set) var paging: JSONPaging = JSONPaging()
 
     // Inside a row.
     private var isInRow = false
@@ -76,6 +77,7 @@ struct JSONCutter: Sendable {
     private mutating func pass(_ byte: UInt8, at start: inout Int) {
         if hasRows, !isInString, byte == 0x7B || byte == 0x22 || byte == 0x5B && shape.depth > 0 {
             isInRow = true
+            paging.rowsCount += 1
             rowDepth = 0
             rowLine = line
             length = 0
@@ -83,8 +85,10 @@ struct JSONCutter: Sendable {
         }
         start += 1
         count(byte)
+        paging.take(byte)
         if isInString { return passString(byte) }
         switch byte {
+        case UInt8(ascii: ":"): paging.begin(name)
         case UInt8(ascii: "\""):
             isInString = true
             name.removeAll(keepingCapacity: true)
@@ -109,7 +113,7 @@ struct JSONCutter: Sendable {
         } else if byte == UInt8(ascii: "\\") {
             isEscaped = true
         }
-        if name.count <= shape.name.count { name.append(byte) }
+        if name.count <= max(shape.name.count, CellLimits.wordBytes) { name.append(byte) }
     }
 
     /// One byte of a row; true for its last.

@@ -53,6 +53,7 @@ enum ReasonCell {
         "unsubscribed by contact": .unsubscribe,
         "unsubscribed via email": .unsubscribe,
         "normal": .unsubscribe,  // Mailchimp's UNSUB_REASON: by the link, no other reason given
+        "manual suppression": .unsubscribe,  // Postmark's word for any unsubscribe
         "abgemeldet": .unsubscribe,
         "Abmeldung": .unsubscribe,
         "abbestellt": .unsubscribe,
@@ -97,7 +98,6 @@ enum ReasonCell {
         "spam complaint": .complaint,
         "spam report": .complaint,
         "spam reports": .complaint,
-        "spam notification": .complaint,
         "reported spam": .complaint,
         "reported as spam": .complaint,
         "marked as spam": .complaint,
@@ -149,6 +149,8 @@ enum ReasonCell {
         "invalid recipient": .hardBounce,
         "bad mailbox": .hardBounce,
         "bad address": .hardBounce,
+        "bad email address": .hardBounce,
+        "invalid domain": .hardBounce,
         "undeliverable": .hardBounce,
         "unreachable": .hardBounce,
         "no such user": .hardBounce,
@@ -223,7 +225,6 @@ enum ReasonCell {
         // Somebody at the sender said so.
         "manual": .manual,
         "manually": .manual,
-        "manual suppression": .manual,
         "manually suppressed": .manual,
         "manually added": .manual,
         "added manually": .manual,
@@ -254,6 +255,7 @@ enum ReasonCell {
         "user suppressed": .imported,
         "suppression list": .imported,
         "policy": .imported,
+        "spam notification": .imported,  // Postmark: a filter refused the message
         "importiert": .imported,
         "gesperrt": .imported,
         "blockiert": .imported,

@@ -114,6 +114,8 @@ struct PeopleReader: Sendable {
     /// Looks at dates and states, and reads nobody.
     var isObserving = false
     var states: ListStates
+    /// The list says that it has further pages.
+    var isOnePage: Bool = false
     /// The line of the row that made the list ambiguous; that row is not read.
     private(set) var ambiguousLine: Int?
     /// Rows for the warnings of `report`.
@@ -265,8 +267,17 @@ struct PeopleReader: Sendable {
                 lastReason.append(cells.text.span.extracting(place))
                 lastReading = ReasonCell.read(lastReason.span)
             }
-            switch lastReading {
-            case .reason(let reason): return reason
+            let text: Span<UInt8> = cells.text.span
+            let cell: Span<UInt8> = text.extracting(place)
+            var reading: ReasonReading = lastReading
+            if states.hasHardStatus, ReasonCell.word(cell) == nil {
+                reading = .reason(MailAnswer.reason(besideHardStatus: cell))
+            }
+            switch reading {
+            case .reason(let reason):
+                guard reason == .hardBounce else { return reason }
+                let address: Span<UInt8> = text.extracting(cells[.address])
+                return MailAnswer.blamesOtherHost(cell, address: address) ? .imported : reason
             case .unreadable: if otherwise == nil { batch.reasonsLeftOut.add(line: line) }
             case .none: break
             }

@@ -27,6 +27,8 @@ struct CellState: Equatable, Sendable {
     private(set) var reason: Reason?
     /// The cell shows a subscription itself; `valid` or `active` may describe something else.
     private(set) var isFirm: Bool = false
+    /// The cell is empty, 0 or `false`; set only in a `related` column.
+    private(set) var isBlank: Bool = false
 
     init(_ cell: Span<UInt8>, _ kind: StateRole.Kind, reasonIfYes: Reason? = nil) {
         if kind == .stopDate || kind == .unclearDate {
@@ -117,6 +119,7 @@ struct CellState: Equatable, Sendable {
             let isDenial: Bool = form == .empty || StatusCell.answer(cell) == false
             verdict = isDenial || verdict == .allow ? .nothing : .stop
         case .related, .unfamiliar, .ignored:
+            isBlank = form == .empty || StatusCell.answer(cell) == false
             if StatusCell.isUnsubscribed(cell) || StatusCell.isComplaint(cell) { return }
             verdict = form == .answer || form == .code ? .unknown : .nothing
             if form == .stopWord { form = .text }

@@ -184,6 +184,14 @@ struct ListStates: Sendable {
         return options.isAudience || cell.state.form != .text
     }
 
+    /// Whether the row that was judged last has a status such as 5.1.1 in a column of its own.
+    var hasHardStatus: Bool {
+        cells.contains {
+            $0.state.form == .reply && $0.state.reason == .hardBounce
+                && columns[$0.column].role.kind == .status
+        }
+    }
+
     /// The reason of the row that was judged last, given the one that its cells suggest.
     ///
     /// A reason that expires gives way to another cell that stops mail for good.
@@ -260,6 +268,9 @@ struct ListStates: Sendable {
     /// - Returns: the cell that makes the row count as an opt-out all the same.
     private mutating func noteUnknown(beside allow: Cell?) -> Cell? {
         var found: Cell?
+        for cell in cells where columns[cell.column].role.mention != nil && !cell.state.isBlank {
+            columns[cell.column].findings.hasUnreadValue = true
+        }
         for cell in cells where cell.state.verdict == .unknown {
             let role: StateRole = columns[cell.column].role
             columns[cell.column].findings.hasUnknown = true
@@ -296,6 +307,14 @@ struct ListStates: Sendable {
             guard seen.hasUnknown else { return false }
             return seen.cellsCount < rowsCount || seen.isContested
                 || columns[column].values.contains { $0.state.verdict == .nothing }
+        }
+        if role.kind == .related, seen.hasUnreadValue, differs(column) {
+            if role.mention == .state { return true }
+            // In a plain list, the rows without such an event may be subscribers.
+            let hasBlank: Bool =
+                seen.cellsCount < rowsCount
+                || columns[column].values.contains(where: \.state.isBlank)
+            if hasBlank, silentCount > 0, !options.isAudience { return true }
         }
         if seen.hasUnknown, differs(column) {
             if role.isClear || seen.hasStopWord || seen.hasAllowWord { return true }

@@ -36,6 +36,8 @@ struct StateColumn: Sendable {
         var hasUndecided: Bool = false
         /// The same, and yet another column allowed mail.
         var isContested: Bool = false
+        /// The name mentions stopped mail, and a row that no column stops has a value here.
+        var hasUnreadValue: Bool = false
     }
 
     /// The name as reports show it.

@@ -40,7 +40,16 @@ struct StateRole: Equatable, Sendable {
         case ignored
     }
 
+    /// A word for stopped mail in a name whose whole meaning is not known.
+    enum Mention: Sendable {
+        /// Describes the recipient, as in `bounced_campaigns`.
+        case state
+        /// Names an event, as in `unsubscribe_source`.
+        case event
+    }
+
     var kind: Kind
+    var mention: Mention?
     /// The name leaves no doubt that the column is about a subscription or a consent.
     var isClear: Bool = false
     /// What an unfamiliar column is if it holds `true` and `false`: `marketing_on` may be a date.
@@ -66,7 +75,22 @@ struct StateRole: Equatable, Sendable {
     }
 
     /// The role of any name.
-    static func named(_ name: String) -> StateRole { listed(name) ?? NameWords(name).role }
+    static func named(_ name: String) -> StateRole {
+        if let role = listed(name) { return role }
+        let words: NameWords = NameWords(name)
+        var role: StateRole = words.role
+        guard [.related, .unfamiliar, .ignored].contains(role.kind), !words.isAside else {
+            return role
+        }
+        let letters: String = name.lowercased().filter(\.isLetter)
+        func has(_ parts: String...) -> Bool { parts.contains { letters.contains($0) } }
+        if has("unsubscribed", "unsubbed", "optedout", "bounced", "complained", "suppressed") {
+            (role.kind, role.mention) = (.related, .state)
+        } else if has("unsub", "optout", "bounce", "complain"), !has("url", "link", "token") {
+            (role.kind, role.mention) = (.related, .event)
+        }
+        return role
+    }
 
     /// The role of a member of a nested JSON object, such as `"consent":{"email":true}`.
     static func named(_ name: String, in parent: String) -> StateRole {

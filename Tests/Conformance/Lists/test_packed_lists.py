@@ -216,3 +216,13 @@ def test_hashes_that_cannot_be_matched(tmp_path: Path) -> None:
             (f"md5\n{md5('x')}\n", (), "--match")):
         done = quell("import", saved(tmp_path, text, "hashes"), "--dry-run", *flags)
         assert done.returncode == 65 and cause in done.stderr, done
+
+
+def test_formulas_that_were_never_calculated(api: Api, tmp_path: Path) -> None:
+    """A library stores 0 for each, and asks the spreadsheet program to calculate them."""
+    rows = row("email", "unsubscribed") + row(address(), "<c><f>IF(2>1,1,0)</f><v>0</v></c>")
+    rows += row(address(), "1")
+    assert run(api, "import", saved(tmp_path, workbook({"List": rows}))).returncode == 0
+    waiting = workbook({"List": rows}, properties='/><x:calcPr fullCalcOnLoad="1"')
+    done = run(api, "import", saved(tmp_path, waiting))
+    assert done.returncode != 0 and "formula" in done.stderr, done

@@ -1,0 +1,99 @@
+"""Only evidence about the mailbox stops transactional mail: by mail, by webhook and by import."""
+
+import json
+import re
+from collections.abc import Iterator
+
+import pytest
+
+from api import Api
+from cluster import Cluster, address, quell
+from mails import bounce, hand
+
+POSTFIX = "Host or domain name not found. Name service error for name={} type=A: Host not found"
+SENDMAIL = "550 5.1.2 Host unknown (Name server: {}.: host not found)"
+
+
+@pytest.fixture(scope="module", name="api")
+def _api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Api]:
+    folder = tmp_path_factory.mktemp("evidence") / "dev"
+    with Cluster(folder, "--loops", "1", "--mail-domain", "m.example.com") as made:
+        assert quell("fn", "deploy", "--shipped", "webhook", "--cluster", made.file).returncode == 0
+        yield Api(made.node)
+
+
+def reasons(api: Api, reader: str) -> list[str]:
+    return [mark["reason"] for mark in api.marks(reader)]
+
+
+def mailed(api: Api, mail: str) -> list[str]:
+    reader = address()
+    path = api.links([reader])[0]["return_path"]
+    assert hand(api.node, mail.replace("reader@example.net", reader), path) == [250]
+    return reasons(api, reader)
+
+
+def reported(api: Api, **fields: object) -> list[str]:
+    reader = address()
+    event = {"event": "bounce", "email": reader, **fields}
+    assert api.send("POST", "/f/webhook", event).status == 200
+    return reasons(api, reader)
+
+
+def imported(api: Api, **fields: str) -> list[str]:
+    reader = address()
+    api.ok("POST", "/v1/import?stream=*&all=true", json.dumps([{"email": reader, **fields}]))
+    return reasons(api, reader)
+
+
+@pytest.mark.parametrize("status, reply, is_dead", [
+    ("5.4.4", "5.4.4 " + POSTFIX.format("example.org"), True),
+    ("5.4.4", "5.4.4 " + POSTFIX.format("mx.example.org"), False),
+    ("5.1.2", SENDMAIL.format("EXAMPLE.org"), True),
+    ("5.1.2", SENDMAIL.format("example.org.mailhost.example"), False),
+    ("5.0.0", "all relevant MX records point to non-existent hosts", False),
+    ("5.0.0", "550 192.0.2.8 is in the DNSBL bl.example.net", False),
+    ("5.0.0", "550 Relaying denied", False), ("5.1.1", "552 5.1.1 Mailbox is over quota", False),
+    ("5.1.1", "Your IP is on a blocklist", False), ("5.1.1", "550 5.1.1 No such user", True)])
+def test_every_path_agrees(api: Api, status: str, reply: str, is_dead: bool) -> None:
+    found = [mailed(api, bounce(reply, status)), reported(api, status=status, reason=reply),
+             imported(api, reason=reply), imported(api, status=status, reason=reply)]
+    assert ["hard_bounce" in stored for stored in found] == [is_dead] * 4, found
+    assert found[2] and found[3], "an import suppresses the recipient in any case"
+
+
+@pytest.mark.parametrize("footer", [
+    "All mail is checked for virus infections.", "Delete old mail to save disk space."])
+def test_a_status_outranks_a_footer(api: Api, footer: str) -> None:
+    mail = re.sub(r"Diagnostic-Code.*\n", "", bounce("", "5.1.1"))
+    assert mailed(api, re.sub(r": host.*", f"\n\n{footer}", mail)) == ["hard_bounce"]
+
+
+@pytest.mark.parametrize("fields, stored", [
+    ({"response": "5.7.1 Your IP is on a blocklist"}, []),
+    ({"response": "5.1.1 No such user"}, ["hard_bounce"]),
+    ({"server_said": "550 blocked"}, ["soft_bounce"]),
+    ({"error": {"text": "550 blocked"}}, ["soft_bounce"]),
+    ({"data": {"smtp": "550 blocked"}}, ["soft_bounce"]),
+    ({"event": "hard_bounce", "subject": "Hello"}, ["hard_bounce"])])
+def test_a_reply_that_was_not_read(api: Api, fields: dict[str, object], stored: list[str]) -> None:
+    assert reported(api, **fields) == stored
+
+
+def test_one_reply_for_several_recipients(api: Api) -> None:
+    living = address()
+    dead = "jo." + living
+    event = {"event": "bounce", "destination": [living, dead], "reason": f"550 5.1.1 <{dead}>"}
+    assert api.send("POST", "/f/webhook", event).status == 200
+    assert (reasons(api, living), reasons(api, dead)) == (["soft_bounce"], ["hard_bounce"])
+
+
+@pytest.mark.parametrize("note", [
+    "Asked by phone on 4.3.25", "Letter of 5.1.26", "4.3.25", "5.1.1 of the contract",
+    "In app 4.2.2", "450 mails are too many"])
+def test_a_note_is_no_bounce(api: Api, note: str) -> None:
+    assert imported(api, reason=note) == ["import"]
+
+
+def test_an_unsubscribe_in_an_export_of_postmark(api: Api) -> None:
+    assert imported(api, SuppressionReason="ManualSuppression") == ["unsubscribe"]
