@@ -680,6 +680,26 @@ groups:
             providers retry it for some hours. First: `quell fn status`; then find the events in the
             provider's webhook log, add support for them to the function, and deploy it.
 
+      - alert: QuellEventsNotStored
+        expr: increase(quell_function_events_total{outcome=~"refused|skipped|widened"}[10m]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.function }} has {{ $labels.outcome }} events of a provider'
+          description: >-
+            Events were refused, skipped as possible echoes, or stored for a wider scope than their
+            URL names. Providers retry a refused request only for some hours. First: `quell fn logs
+            NAME` gives the cause.
+
+      - alert: QuellKeyExpires
+        expr: min by (tenant, key) (quell_key_expiry_seconds) - time() < 14 * 86400 > -86400
+        labels: {severity: ticket}
+        annotations:
+          summary: 'API key {{ $labels.key }} of {{ $labels.tenant }} expires within 14 days'
+          description: >-
+            Nodes refuse checks and webhooks with an expired key. The alert ends when you revoke
+            the key, or a day after it has expired. First: `quell key list`; then replace the key,
+            or extend it with `quell key set`.
+
       - alert: QuellWebhookCertificateUnknown
         expr: increase(quell_function_events_total{outcome="unverified"}[10m]) > 0
         labels: {severity: page}

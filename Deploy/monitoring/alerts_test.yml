@@ -298,6 +298,10 @@ tests:
       - {series: 'quell_function_events_total{instance="n3", outcome="unread"}', values: '0 0 1x30'}
       - {series: 'quell_function_events_total{instance="n1", outcome="unverified"}', values: '2x30'}
       - {series: 'quell_function_events_total{instance="n2", outcome="unverified"}', values: '0 0 1x30'}
+      - {series: 'quell_function_events_total{instance="n1", outcome="refused"}', values: '0 1x30'}
+      - {series: 'quell_function_events_total{instance="n2", outcome="echo"}', values: '0 1x30'}
+      - {series: 'quell_key_expiry_seconds{key="soon"}', values: '86400x30'}
+      - {series: 'quell_key_expiry_seconds{key="later"}', values: '8640000x30'}
       - {series: 'quell_function_missing_state{instance="n1", function="check"}', values: '0x30'}
       - {series: 'quell_function_missing_state{instance="n2", function="check"}', values: '1x30'}
       - {series: 'quell_function_generation_state{instance="n1", function="greet"}', values: '4x30'}
@@ -321,6 +325,8 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuellFunctionFails", instance="n1"}', value: 1}
           - {labels: '{alertname="QuellFunctionPostpones", instance="n2"}', value: 1}
+          - {labels: '{alertname="QuellEventsNotStored", instance="n1"}', value: 1}
+          - {labels: '{alertname="QuellKeyExpires"}', value: 1}
           - {labels: '{alertname="QuellEventsUnread", instance="n3"}', value: 1}
           - {labels: '{alertname="QuellWebhookCertificateUnknown", instance="n2"}', value: 1}
           - {labels: '{alertname="QuellFunctionMissing", instance="n2"}', value: 1}

@@ -14,6 +14,14 @@ public enum EventOutcome: Int, CaseIterable, Sendable {
     case unread
     /// Amazon SNS signed it with a certificate that is not stored, so the function did not run.
     case unverified
+    /// Its stream or topic is unknown, so it was stored for a wider scope.
+    case widened
+    /// It reports an active suppression that a forwarder copies to the provider.
+    case echo
+    /// It was taken for an echo, but may be a stop that Quell does not have.
+    case skipped
+    /// The node refused its request, which counts once however many events it has.
+    case refused
 
     /// The label of the metric.
     public var word: String {
@@ -22,6 +30,10 @@ public enum EventOutcome: Int, CaseIterable, Sendable {
         case .ignored: "ignored"
         case .unread: "unread"
         case .unverified: "unverified"
+        case .widened: "widened"
+        case .echo: "echo"
+        case .skipped: "skipped"
+        case .refused: "refused"
         }
     }
 }
@@ -37,7 +49,7 @@ public final class Tally: Sendable {
     private let differingCount = Atomic<UInt64>(0)
     private let loosenedCount = Atomic<UInt64>(0)
     private let nanos = Atomic<UInt64>(0)
-    private let events = InlineArray<4, Atomic<UInt64>> { _ in Atomic<UInt64>(0) }
+    private let events = InlineArray<8, Atomic<UInt64>> { _ in Atomic<UInt64>(0) }
     private let last = Atomic<UInt8>(.max)
     /// Who was answered first; 0 for nobody.
     private let firstSender = Atomic<UInt64>(0)

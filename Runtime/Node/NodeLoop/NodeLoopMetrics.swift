@@ -8,6 +8,7 @@ import NodeCatalog
 import NodeConfig
 import NodeShared
 import Suppression
+import Synchronization
 
 extension NodeLoop {
     /// When the last backup of the cluster was made; nil for never.
@@ -44,6 +45,13 @@ extension NodeLoop {
         metrics.receiptsSent.set(progress.receiptsSent)
         metrics.receiptsReceived.set(progress.receiptsReceived)
         metrics.listeners.droppedLines.set(live.requests.droppedCount)
+        var expiries: [(tenant: String, key: String, seconds: UInt64)] = []
+        for key in catalog.keys(where: { !$0.isRevoked && $0.limits.expiresMillis != nil }) {
+            guard let tenant = catalog.tenant(key.tenant), !tenant.isDeleted else { continue }
+            let seconds: UInt64 = (key.limits.expiresMillis ?? 0) / 1_000
+            expiries.append((String(decoding: tenant.name, as: UTF8.self), key.name, seconds))
+        }
+        metrics.listeners.keyExpiries.withLock { [expiries] in $0 = expiries }
         // In pages: the size, the resident part, and how much of that is backed by files (proc(5)).
         let pages = KernelFile.text("/proc/self/statm").split(separator: " ").compactMap { Int($0) }
         if pages.count > 2 {

@@ -9,6 +9,8 @@ package final class ListenerMetrics: Sendable {
     package let listeners = Mutex<[ListenerState]>([])
     /// When each certificate expires, in seconds since 1970, by the path of its file.
     package let expiries = Mutex<[String: Int64]>([:])
+    /// When each API key expires, in seconds since 1970.
+    package let keyExpiries = Mutex<[(tenant: String, key: String, seconds: UInt64)]>([])
     package let certificatesFailed = Gauge()
     package let reloadFailed = Gauge()
     package let restartKeys = Gauge()
@@ -44,6 +46,11 @@ extension MetricsPage {
                 let labels: String = "listener=\"\(listener.name)\",cause=\"\(cause)\""
                 sample(.refusedKeys, labels: labels, "\(listener.total(cause))")
             }
+        }
+        head(.keyExpiry, "gauge")
+        for (tenant, key, seconds) in metrics.keyExpiries.withLock({ $0 }) {
+            let labels = MetricsPage.label("tenant", tenant) + "," + MetricsPage.label("key", key)
+            sample(.keyExpiry, labels: labels, "\(seconds)")
         }
         tls(all, metrics)
         gauge(.reloadFailed, metrics.reloadFailed)

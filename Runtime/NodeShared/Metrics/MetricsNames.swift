@@ -42,6 +42,7 @@ enum MetricName: String, CaseIterable {
     case cacheWaiting = "quell_cache_waiting_checks"
     case cachePeople = "quell_cache_people_count"
     case cacheGuests = "quell_cache_linked_nodes"
+    case keyExpiry = "quell_key_expiry_seconds"
     case badTokens = "quell_token_invalid_total"
     case mails = "quell_mail_recipients_total"
     case milter = "quell_milter_messages_total"
@@ -182,6 +183,7 @@ enum MetricName: String, CaseIterable {
         case .cacheWaiting: "Recipients whose records or verdicts this cache node is waiting for."
         case .cachePeople: "Recipients that this cache node holds in memory."
         case .cacheGuests: "Cache nodes that use this node as their upstream node."
+        case .keyExpiry: "When each API key with an expiry expires, in seconds since 1970."
         case .badTokens: "Link tokens that could not be decrypted or verified."
         case .mails:
             "Recipients of mail received over LMTP, by outcome: opt_out, complaint, bounce, "
@@ -246,7 +248,9 @@ enum MetricName: String, CaseIterable {
         case .functionEvents:
             "Events reported to functions at /f/NAME/, by outcome: staged (suppresses a "
                 + "recipient), ignored (needs no action), unread (not understood, or names no "
-                + "recipient) or unverified (signed with an unknown Amazon SNS certificate)."
+                + "recipient), unverified (signed with an unknown Amazon SNS certificate), "
+                + "widened (unknown stream or topic), echo (forwarded by Quell), skipped (perhaps "
+                + "forwarded by Quell) or refused (whole requests)."
         case .functionTime: "Time spent in function calls that returned a response."
         case .functionOverruled:
             "Times that a check function returned allow and the node returned deny or "
