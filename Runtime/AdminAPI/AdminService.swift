@@ -201,6 +201,8 @@ package final class AdminService: HTTPService {
             .topics, .traffic, .chart, .counts, .suppress, .consent, .preferences, .setPreferences:
             throw Refused.noAdminPath
         case .facts: try facts(call, into: &answer)
+        case .forwarders, .endForwarders:
+            return try relay(route, call, for: .admin(admin), exchange)
         case .tellHead: return try tellHead(call, by: admin, exchange)
         case .trail: try trail(call, into: &answer)
         case .leave: leave(into: &answer)

@@ -82,7 +82,7 @@ package enum PublicRoute: RouteTable {
     case optOut, check, prepare
     case suppressions, suppress, consent, links, imports, export, changes, people
     case history, undo, importOrder, report, proof
-    case forwardFunction
+    case forwardFunction, announceForwarder
     case preferences, setPreferences, manageLink
     case counts, events
     case functionMethods, function, live, ready, openAPI
@@ -111,6 +111,7 @@ package enum PublicRoute: RouteTable {
         case .export: Route("/v1/export", .get, .key(.export))
         case .changes: Route("/v1/changes", .get, .key(.changes))
         case .forwardFunction: Route("/v1/changes/function", .get, .key(.changes))
+        case .announceForwarder: Route("/v1/changes/forwarder", .post, .key(.changes))
         case .people: Route("/v1/people", .post, .key(.link))
         case .counts: Route("/v1/counts", .get, .key(.export))
         case .events: Route("/v1/events", .get, .key(.export))
@@ -166,6 +167,7 @@ package enum AdminRoute: RouteTable {
     case recoveryKeys, addRecoveryKey, endRecoveryKey
     case recovery, changeRecovery
     case backupPiece, backup
+    case forwarders, endForwarders
 
     package static let all = allCases
 
@@ -260,6 +262,8 @@ package enum AdminRoute: RouteTable {
         case .endAdminKey: Route("/v1/admin-keys", .delete, .admin)
         case .recovery: Route("/v1/recovery", .get, .admin)
         case .changeRecovery: Route("/v1/recovery", .post, .admin)
+        case .forwarders: Route("/v1/forwarders", .get, .admin)
+        case .endForwarders: Route("/v1/forwarders", .delete, .admin)
         case .backupPiece: Route("/v1/backup/pieces", .get, .admin)
         case .backup: Route("/v1/backup", .post, .admin)
         }

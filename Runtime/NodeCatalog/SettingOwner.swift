@@ -14,9 +14,15 @@ package enum SettingOwner: ShardKey {
     case tenant(TenantID)
     /// An API key with its limits.
     case key(TenantID, name: [UInt8])
+    /// The announcements of a tenant's forwarders, which are read when they are needed.
+    case forwarders(TenantID)
 
     /// Nil for a register that sets nothing, such as an entry of the audit log.
     package init?(_ register: Register) {
+        if let tenant = ProviderForwarder.tenant(of: register) {
+            self = .forwarders(tenant)
+            return
+        }
         let setting: Setting?
         do { setting = try Setting(register) } catch {
             self = .cluster  // whose builder reports it as unusable

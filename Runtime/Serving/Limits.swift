@@ -111,6 +111,9 @@ enum Limits {
     /// Bytes at the start of a webhook body in which the provider is recognized: Brevo's first
     /// event, with a long subject and tags.
     static let providerSearchBytes: Int = 4_096
+    /// How many times a function's `request_bytes` a batch of Mandrill may have: for `webhook` that
+    /// is 16 MiB: 1,000 events of 16 KiB, each with about 30 opens and clicks of its message.
+    static let mandrillPartsCount: Int = 4
     /// Tenants whose secrets are held against one signature: a P-256 key takes 0.1 ms each.
     static let vouchingTenantsCount = 8
     /// Seconds for which a signature over a time counts: Mailgun repeats a report for 8 hours.

@@ -105,24 +105,14 @@ final class WorkerContext {
     }
 
     /// Finds stream and topic by name; `*` and a missing topic mean all.
-    func resolve(
-        _ tenant: KnownTenant,
-        stream: [UInt8],
-        topic: [UInt8]
-    ) throws(Refused) -> KnownTenant.Place {
-        do {
-            return try tenant.place(stream: stream.span, topic: topic.span)
-        } catch { throw error.refused }
-    }
-
-    /// Like `resolve`, where `*` as the stream means the whole tenant.
     func resolveWide(
         _ tenant: KnownTenant,
         stream: [UInt8],
         topic: [UInt8]
     ) throws -> Scope {
-        if stream == [UInt8(ascii: "*")] { return .tenant }
-        return try resolve(tenant, stream: stream, topic: topic).scope
+        do throws(UnknownPlace) {
+            return try tenant.asked(stream: stream.span, topic: topic.span).scope
+        } catch { throw error.refused }
     }
 
     /// The digest of an address; nil when the address is malformed.

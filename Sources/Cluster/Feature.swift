@@ -35,6 +35,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case scans
     case failureOptions = "failure_options"
     case membershipOverTCP = "membership_over_tcp"
+    case forwarders
 
     /// The first format, and version of the peer protocol, that has the feature.
     public var firstFormat: UInt16 { row.format }
@@ -77,6 +78,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .scans: (4, "scans through cache nodes")
         case .failureOptions: (5, "`classes` and `use_previous` in function.yaml")
         case .membershipOverTCP: (5, "membership over TCP")
+        case .forwarders: (5, "forwarder announcements")
         }
     }
 }

@@ -6,7 +6,7 @@
 // Nobody is taken off a list: it also has people who told the service itself, of which a consent
 // here knows nothing. So what ends by itself is not put there either.
 
-import Client
+package import Client
 package import CommandSupport
 import Foundation
 
@@ -18,6 +18,11 @@ package final class ServiceList: Destination {
     private static let refusedSeconds: TimeInterval = 600
     /// Seconds between two such tries, so that they leave room for new opt-outs.
     private static let retrySeconds: TimeInterval = 2
+    /// Seconds between attempts to announce the forwarder, such as before an upgrade is finalized.
+    private static let announceSeconds: TimeInterval = 10
+
+    /// Returns whether the cluster has stored the announcement.
+    package typealias Announcement = (QuellClient) throws(ClientError) -> Bool
 
     private let service: MailService
     private let topic: String?
@@ -33,6 +38,9 @@ package final class ServiceList: Destination {
     private var current: Date = .distantPast
     private var lastRetry: Date = .distantPast
     private var saidCount: Int = 0
+    /// Tells the cluster about this forwarder; nil once the cluster has stored that.
+    private var announcement: Announcement?
+    private var nextAnnouncement: Date = .distantPast
 
     package let marksCount: Int = 1_000
     package var owedCount: Int { owed.marks.count }
@@ -44,7 +52,8 @@ package final class ServiceList: Destination {
         topic: String?,
         isTransactional: Bool,
         state: String,
-        name: String
+        name: String,
+        announcement: @escaping Announcement
     ) throws(Failure) {
         self.service = service
         self.book = book
@@ -53,11 +62,26 @@ package final class ServiceList: Destination {
         lifted = try LiftedAddresses(state: state, doors: book.doors)
         owed = try OwedMarks(path: state + ".owed", list: name)
         due = owed.marks
+        self.announcement = announcement
         try self.book.read()
+        announce()
+    }
+
+    /// A failure does not hold up opt-outs; until it succeeds, webhooks may store their echoes.
+    private func announce() {
+        guard let call = announcement, Date() >= nextAnnouncement else { return }
+        do {
+            if try book.doors.call(call) { announcement = nil }
+        } catch { note("quell: cannot announce this forwarder yet: \(error)") }
+        nextAnnouncement = Date() + ServiceList.announceSeconds
     }
 
     package func forget(_ people: Set<String>) throws(Failure) { try lifted.forget(people) }
-    package func caughtUp() { current = Date() }
+    package func caughtUp() {
+        current = Date()
+        announce()
+    }
+
     package func settled() { isNoted = false }
 
     package func deliver(_ marks: [[UInt8]], place: String) throws -> Delivery {

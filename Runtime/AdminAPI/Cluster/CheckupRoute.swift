@@ -36,6 +36,15 @@ extension AdminService {
                 json.endObject()
             }
             json.endArray()
+            json.key("assumed_forwarders")
+            json.beginArray()
+            // Before the upgrade is finalized, an operator cannot store the choice.
+            let assumed: Set<TenantID> = catalog.tenantsWithAssumedForwarder
+            for tenant in tenants where catalog.has(.forwarders) && assumed.contains(tenant.id) {
+                let name: [UInt8] = tenant.name
+                json.string(name.span)
+            }
+            json.endArray()
             json.key("expiring_keys")
             json.beginArray()
             for key in catalog.keys(where: { !$0.isRevoked && $0.limits.expiresMillis != nil }) {

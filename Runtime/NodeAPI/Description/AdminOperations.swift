@@ -19,6 +19,8 @@ extension AdminRoute: DescribedRoutes {
         case .chart: Operation("Get the console's chart library.", as: "text/javascript")
         case .counts, .preferences, .setPreferences: person(method)
         case .session, .logIn, .logOut: session
+        case .forwarders: .forwarders
+        case .endForwarders: .endForwarders
         case .check, .suppressions, .suppress, .consent, .history: person(method)
         case .facts: .facts
         case .tellHead: .tellHead

@@ -32,7 +32,11 @@ struct OperationTag: Equatable, Sendable {
             "suppressions consents undo history"
         ),
         OperationTag("Preferences", "A recipient's topics.", "preferences"),
-        OperationTag("Lists", "Import, export and the change feed.", "import export changes"),
+        OperationTag(
+            "Lists",
+            "Import, export and the change feed.",
+            "import export changes forwarders"
+        ),
         OperationTag("Counts", "Campaign and traffic statistics.", "counts events traffic"),
         OperationTag(
             "Compliance",

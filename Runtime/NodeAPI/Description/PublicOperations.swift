@@ -142,6 +142,7 @@ extension PublicRoute: DescribedRoutes {
                 .conflict
             )
         case .changes: .changes
+        case .announceForwarder: .announceForwarder
         case .forwardFunction:
             Operation(
                 "Get the active version of a function of kind `forward`, for `quell forward`.",
@@ -398,6 +399,7 @@ extension Shape {
             "skipped": tally, "dates_left_out": tally, "reasons_left_out": tally,
             "refs_left_out": tally,
             "domain_rules": count, "before_consent": tally, "resubscribed": tally,
+            "expiring": tally, "stops_transactional": tally,
             "warnings": list(text),
             "decisions": list(
                 object([

@@ -55,6 +55,7 @@ extension Operation {
                 ])
             ),
             "tenants": .list(.object(["name": .text, "public_url": .text])),
+            "assumed_forwarders": .list(.text),
             "expiring_keys": .list(.object(["tenant": .text, "name": .text, "expires": .time])),
         ])
     )

@@ -42,12 +42,19 @@ extension TagHash {
 
 extension WorkerContext {
     /// Accepts a request's tag and stores its name; call it after all other validation.
-    func accept(tag name: [UInt8], of tenant: KnownTenant) throws(Refused) -> TagHash {
+    ///
+    /// A tag beyond the day's limit becomes `beyondLimit`; without one, the request is refused.
+    func accept(
+        tag name: [UInt8],
+        of tenant: KnownTenant,
+        beyondLimit: TagHash? = nil
+    ) throws(Refused) -> TagHash {
         guard !name.isEmpty else { return .untagged }
         let tag = try TagHash(validating: name)
         try catalog.require(.counts)
         let day: UInt16 = CountKey.day(ofMillis: now().wallMillis)
         guard counts.admit(name, of: tenant.id, day: day) else {
+            if let beyondLimit { return beyondLimit }
             throw Refused(
                 .unprocessable,
                 "This tenant has used \(NodeShared.Limits.tagsPerDayCount) different tags on this "
@@ -71,8 +78,13 @@ extension WorkerContext {
     }
 
     /// The same as `accept(tag:of:)` for the member `tag` of a body.
-    func accept(tagOf body: JSONValue, of tenant: KnownTenant) throws -> TagHash {
-        try accept(tag: Array((try body.optional("tag") ?? "").utf8), of: tenant)
+    func accept(
+        tagOf body: JSONValue,
+        of tenant: KnownTenant,
+        beyondLimit: TagHash? = nil
+    ) throws -> TagHash {
+        let name: [UInt8] = Array((try body.optional("tag") ?? "").utf8)
+        return try accept(tag: name, of: tenant, beyondLimit: beyondLimit)
     }
 
     /// The label for the address that `recipient` has read last; empty until finalization.

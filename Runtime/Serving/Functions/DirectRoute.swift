@@ -81,10 +81,80 @@ final class FunctionService {
         let callerRule = RetryRule(call, head, bytes)
         let rule = mayStage ? callerRule : .anyFailure
         let most = functions.requestBytes(name)
-        guard call.path.count + call.query.count + call.body.count <= most else {
-            answer.fail(.contentTooLarge, tooLarge(most), rule)
-            return .answered
+        let room: Int = most - call.path.count - call.query.count
+        let isSplit: Bool = call.body.count > room ? isMandrillForm(name, head, bytes) : false
+        var batch = StagedBatch()
+        var failure: Refused?
+        for body in isSplit ? MandrillBatch.parts(of: call.body, atMost: room) : [call.body] {
+            guard body.count <= room else {
+                failure = Refused(.contentTooLarge, tooLarge(most))
+                continue
+            }
+            var request: Request = request(call, body: body, at: place)
+            tell(&request, of: name, asker?.tenant, head, bytes)
+            switch functions.direct(name, request, caller, from: sender) {
+            case .unknown:
+                answer.problem(.notFound, detail: "No such function; `quell fn list` shows them.")
+                return .answered
+            case .methods(let methods):
+                answer.methodNotAllowed(allowed(methods))
+                return .answered
+            case .failed:
+                failure = Refused(
+                    .unavailable,
+                    "No version of this function could handle the request; see `quell fn status`."
+                )
+            case .answer(let reply):
+                if let surplus = reply.surplus {
+                    failure = Refused(.contentTooLarge, surplus.words)
+                } else {
+                    batch.add(reply)
+                }
+            }
         }
+        batch.failure = failure
+        if mayStage, let tenant = asker?.tenant {
+            return stage(batch, of: name, tenant, call, rule, exchange, into: &answer)
+        }
+        batch.respond(nil, failure?.status == .unavailable ? callerRule : rule, into: &answer)
+        return .answered
+    }
+
+    /// The largest body that is read for a function; a longer one is logged here and gets 413.
+    func bodyLimit(
+        _ name: [UInt8],
+        atMost most: Int,
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>
+    ) -> Int {
+        let own: Int = functions.requestBytes(name)
+        guard !head.isBodySmall, functions.stages(name) else { return min(own, most) }
+        let parts: Int = isMandrillForm(name, head, bytes) ? Limits.mandrillPartsCount : 1
+        let limit: Int = min(own * parts, most)
+        let digits: [UInt8] = head.value(of: "content-length", in: bytes) ?? []
+        if let length = Int(String(decoding: digits, as: UTF8.self)), length > limit {
+            noteRefusal(name, tooLarge(limit))
+        }
+        return limit
+    }
+
+    /// Logs and counts a refused request to a function that suppresses.
+    func noteRefusal(_ name: [UInt8], _ detail: String) {
+        functions.note(name, "refused a request: \(detail)")
+        functions.count(name, 1, as: .refused)
+    }
+
+    private func isMandrillForm(
+        _ name: [UInt8],
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>
+    ) -> Bool {
+        let type: [UInt8] = head.value(of: "content-type", in: bytes) ?? []
+        return type.holds(ignoringCase: "application/x-www-form-urlencoded", at: 0)
+            && functions.proofs(name).contains(where: \.isMandrills)
+    }
+
+    private func request(_ call: Call, body: [UInt8], at place: FunctionPlace) -> Request {
         let method: Method =
             switch call.method {
             case .get: .get
@@ -96,7 +166,7 @@ final class FunctionService {
             method: method,
             path: Array(call.path[place.base...]),
             query: call.query,
-            body: call.body,
+            body: body,
             contentType: call.contentType,
             acceptLanguage: call.acceptLanguage,
             nowMillis: worker.now().wallMillis,
@@ -104,36 +174,7 @@ final class FunctionService {
             outcome: .direct
         )
         request.base = Array(call.path[..<place.base])
-        tell(&request, of: name, asker?.tenant, head, bytes)
-        switch functions.direct(name, request, caller, from: sender) {
-        case .unknown:
-            answer.problem(.notFound, detail: "No such function; `quell fn list` shows them.")
-        case .methods(let methods):
-            answer.methodNotAllowed(allowed(methods))
-        case .failed:
-            answer.fail(
-                .unavailable,
-                "No version of this function could handle the request; see `quell fn status`.",
-                callerRule
-            )
-        case .answer(let reply):
-            if let surplus = reply.surplus {
-                answer.fail(.contentTooLarge, surplus.words, rule)
-                return .answered
-            }
-            guard mayStage, let tenant = asker?.tenant, !reply.effects.isEmpty else {
-                reply.response.write(into: &answer, durability: nil, rule)
-                return .answered
-            }
-            do {
-                return try stage(reply, of: name, tenant, rule, exchange, into: &answer)
-            } catch let refused as Refused {
-                answer.fail(refused.status, refused.detail, rule)
-            } catch {
-                answer.fail(.unavailable, "This node cannot read its state. Try another.", rule)
-            }
-        }
-        return .answered
+        return request
     }
 }
 

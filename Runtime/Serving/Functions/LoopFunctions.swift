@@ -263,13 +263,6 @@ final class LoopFunctions {
     /// Writes into the log of the deployed preferences page.
     func notePreferences(_ text: String) { preferences?.state.version?.log.note(text) }
 
-    /// Counts what a function staged: marks, and addresses that are none.
-    func staged(_ name: [UInt8], marks: Int, strays: Int) {
-        let tally = direct[name]?.state.version?.tally
-        tally?.add(marks, to: .staged)
-        tally?.add(strays, to: .unread)
-    }
-
     /// Counts events that the node decided about itself.
     func count(_ name: [UInt8], _ times: Int, as outcome: EventOutcome) {
         direct[name]?.state.version?.tally.add(times, to: outcome)

@@ -30,7 +30,8 @@ import Wire
 
 /// What one request has staged.
 struct StagedWrites {
-    let response: Response
+    let name: [UInt8]
+    let batch: StagedBatch
     let rule: RetryRule
     fileprivate let drafts:
         [(draft: Draft, stamp: RequestStamp?, domain: NamedDomain?, label: CountLabel)]
@@ -43,25 +44,18 @@ struct StagedWrites {
 extension FunctionService {
     /// Writes what a function staged; its answer waits for that.
     func stage(
-        _ reply: DirectReply,
+        _ replies: StagedBatch,
         of name: [UInt8],
         _ tenant: KnownTenant,
+        _ call: Call,
         _ rule: RetryRule,
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
-    ) throws -> Disposition {
-        let found = try meant(reply.effects, tenant)
-        functions.staged(name, marks: found.keys.count, strays: found.strayCount)
-        functions.count(name, found.knownCount, as: .ignored)
-        guard !found.keys.isEmpty || found.knownCount > 0 else {
-            answer.fail(
-                .unprocessable,
-                "The request contains no valid e-mail address. Nothing was suppressed.",
-                rule
-            )
-            return .answered
-        }
-        let drafts = found.keys.compactMap { key, atMillis, effect in
+    ) -> Disposition {
+        var batch: StagedBatch = replies
+        let keys = meant(&batch, of: name, tenant, call)
+        if let failure = batch.failure { noteRefusal(name, failure.detail) }
+        let drafts = keys.compactMap { key, atMillis, effect in
             stamped(key, atMillis, tenant).map { draft, stamp in
                 let domain = worker.domain(
                     of: key,
@@ -71,11 +65,13 @@ extension FunctionService {
                 return (draft, stamp, domain, label(of: key, effect, tenant))
             }
         }
+        functions.count(name, drafts.count, as: .staged)
+        functions.count(name, keys.count - drafts.count, as: .ignored)
         guard !drafts.isEmpty else {
-            reply.response.write(into: &answer, durability: nil, rule)
+            batch.respond(nil, rule, into: &answer)
             return .answered
         }
-        staged[exchange] = StagedWrites(response: reply.response, rule: rule, drafts: drafts)
+        staged[exchange] = StagedWrites(name: name, batch: batch, rule: rule, drafts: drafts)
         goOnStaging(exchange)
         return .later
     }
@@ -124,6 +120,7 @@ extension FunctionService {
         switch outcome {
         case .refused(let refusal):
             staged[exchange] = nil
+            noteRefusal(writes.name, refusal.detail)
             worker.completeHTTP(exchange) {
                 if writes.rule == .anyFailure { return refusal.write(into: &$0) }
                 $0.fail(.unavailable, refusal.detail, writes.rule)
@@ -136,40 +133,44 @@ extension FunctionService {
             guard writes.waiting == 0 else { return }
             staged[exchange] = nil
             worker.completeHTTP(exchange) {
-                writes.response.write(into: &$0, durability: writes.durability, writes.rule)
+                writes.batch.respond(writes.durability, writes.rule, into: &$0)
             }
         }
     }
 
-    /// The marks that effects on addresses stand for, each once, and how many addresses are none.
+    /// The marks that effects on addresses stand for, each once; logs and counts the others.
     ///
     /// What is no address is nobody's, and no check allows it: where others are named as well, a
     /// service would send all of them again for ever.
     private func meant(
-        _ effects: [AddressEffect],
-        _ tenant: KnownTenant
-    ) throws -> (
-        keys: [(key: MarkKey, atMillis: UInt64, effect: AddressEffect)], strayCount: Int,
-        knownCount: Int
-    ) {
+        _ batch: inout StagedBatch,
+        of name: [UInt8],
+        _ tenant: KnownTenant,
+        _ call: Call
+    ) -> [(key: MarkKey, atMillis: UInt64, effect: AddressEffect)] {
         var keys: [(key: MarkKey, atMillis: UInt64, effect: AddressEffect)] = []
         var places: [MarkKey: Int] = [:]
         var strayCount = 0
-        var knownCount = 0
-        for effect in effects {
-            let scope =
-                effect.stream.isEmpty
-                ? .tenant
-                : try worker.resolve(tenant, stream: effect.stream, topic: effect.topic).scope
-            let people = people(effect.address, tenant)
-            if people.isEmpty { strayCount += 1 }
-            let reason = tenant.heard(effect.reason, in: scope)
-            for recipient in people {
-                let person = Person(tenant: tenant.id, recipient: recipient)
-                if effect.unlessKnown, try isKnown(person) {
-                    knownCount += 1
-                    continue
+        let mayEcho: Bool = batch.effects.contains(where: \.unlessKnown)
+        let echoes: EchoFilter? = mayEcho ? EchoFilter(call, tenant, worker) : nil
+        for effect in batch.effects {
+            var people = people(effect.address, tenant)
+            guard !people.isEmpty else {
+                strayCount += 1
+                continue
+            }
+            if effect.unlessKnown, let echoes {
+                people.removeAll { subject in
+                    guard let echo = echoes.echo(about: subject) else { return false }
+                    functions.note(name, echo.logLine)
+                    functions.count(name, 1, as: echo == .active ? .echo : .skipped)
+                    return true
                 }
+                if people.isEmpty { batch.echoCount += 1 }
+            }
+            guard !people.isEmpty, let (scope, reason) = record(for: effect, name, tenant, &batch)
+            else { continue }
+            for person in people.map(\.person) {
                 let key = MarkKey(person: person, scope: scope, reason: reason)
                 if let place = places[key] {
                     // Of two events the later counts; one without a time is from now.
@@ -182,31 +183,64 @@ extension FunctionService {
                 }
             }
         }
-        return (keys, strayCount, knownCount)
+        functions.count(name, strayCount, as: .unread)
+        if strayCount + batch.unreadCount > 0 {
+            functions.note(name, "skipped an event that is unrecognized or has no valid address")
+        }
+        if strayCount > 0, strayCount == batch.effects.count {
+            batch.failure = Refused(
+                .unprocessable,
+                "The request contains no valid e-mail address. Nothing was suppressed."
+            )
+        }
+        return keys
     }
 
-    /// Whether a recipient has, or once had, a suppression that `quell forward` may have copied.
+    /// The scope and reason to store; an unknown name widens the scope, so that the opt-out holds.
     ///
-    /// A removed one counts, because the forwarder leaves it on the provider's list. A cache node
-    /// has no records; it stores the event rather than risk losing an opt-out.
-    private func isKnown(_ person: Person) throws -> Bool {
-        guard worker.cache == nil else { return false }
-        var isKnown = false
-        try worker.view.forEachMark(of: person) { key, _ in
-            if !key.reason.mayExpire, !key.reason.holdsOnlyConsents { isKnown = true }
+    /// - Returns: nil if the name may be unknown only because this node lacks settings.
+    private func record(
+        for effect: AddressEffect,
+        _ name: [UInt8],
+        _ tenant: KnownTenant,
+        _ batch: inout StagedBatch
+    ) -> (Scope, Reason)? {
+        guard !effect.stream.isEmpty else { return (.tenant, effect.reason) }
+        if let scope = try? tenant.recordScope(stream: effect.stream, topic: effect.topic) {
+            return (scope, tenant.heard(effect.reason, in: scope))
         }
-        return isKnown
+        guard worker.missingSettings == nil else {
+            batch.failure = Refused(.unavailable, "This node lacks some settings. Try another.")
+            return nil
+        }
+        functions.count(name, 1, as: .widened)
+        if let scope = try? tenant.recordScope(stream: effect.stream, topic: []) {
+            functions.note(name, "unknown topic `\(shown(effect.topic))`: stopped the whole stream")
+            return (scope, tenant.heard(effect.reason, in: scope))
+        }
+        // The stream that was meant may be transactional, so the provider must keep the event.
+        batch.failure = Refused(
+            .notFound,
+            "Unknown stream `\(shown(effect.stream))`; `quell stream list` shows them. Its "
+                + "opt-outs were stored for all marketing mail, and the other events as usual."
+        )
+        return (.tenant, effect.reason == .manual ? .unsubscribe : effect.reason)
+    }
+
+    /// A name for the log, which must never contain an address.
+    private func shown(_ name: [UInt8]) -> String {
+        name.contains(UInt8(ascii: "@")) ? "?" : String(decoding: name, as: UTF8.self)
     }
 
     /// Whom an address means.
     ///
     /// Services write `Ada <ada@example.com>`, as lists do. Nobody where it is a whole list: a
     /// write has room for some spellings of each person and no more.
-    private func people(_ address: [UInt8], _ tenant: KnownTenant) -> [Recipient] {
-        if let recipient = worker.recipient(address.span, tenant) { return [recipient] }
+    private func people(_ address: [UInt8], _ tenant: KnownTenant) -> [RecordSubject] {
+        if let subject = try? worker.subject(address: address, tenant) { return [subject] }
         let readings = ListAddress.readings(address.span)
         guard readings.count <= Limits.spellingsCount else { return [] }
-        return readings.compactMap { worker.recipient($0.span, tenant) }
+        return readings.compactMap { try? worker.subject(address: $0, tenant) }
     }
 
     /// The write for an event, known by whom it is about, why and when; nil for old news.

@@ -68,10 +68,13 @@ extension FunctionService {
         _ bytes: Span<UInt8>
     ) throws(Refused) -> FunctionCaller {
         let proofs = functions.proofs(name)
+        var isSigned: Bool = false
         for proof in proofs {
             guard let secret = proof.secret, isClaimed(proof, head, bytes) else { continue }
             if holders(of: secret, call).isEmpty {
                 functions.note(name, "refused a request without a key; \(secret) is not set")
+                // Amazon SNS sends its Basic credentials only after a 401.
+                if !proof.signingHeaders.isEmpty, !proof.isAmazons { isSigned = true }
                 continue
             }
             guard let claim = claim(proof, call, head, bytes) else { continue }
@@ -93,12 +96,14 @@ extension FunctionService {
                     "The signing certificate is not stored yet; see `quell fn logs`. Send it again."
                 )
             }
+            isSigned = true
             functions.note(
                 name,
                 "refused a signature that does not match \(claim.secret)"
                     + (claim.advice.isEmpty ? "" : "; \(claim.advice)")
             )
         }
+        if isSigned { functions.count(name, 1, as: .refused) }
         throw .noProof(proofs)
     }
 

@@ -103,7 +103,7 @@ final class PublicService: HTTPService {
         // Anybody may ask most functions, so no more is kept than one takes.
         case .function:
             .whole(
-                limit: min(worker.functions.requestBytes(functionName(head, bytes)), most),
+                limit: functions.bodyLimit(functionName(head, bytes), atMost: most, head, bytes),
                 payer: payer
             )
         default: .whole(limit: NodeAPI.Limits.apiBodyBytes, payer: payer)
@@ -227,7 +227,9 @@ final class PublicService: HTTPService {
             if let asker { return try serve(route, call, by: asker, exchange, into: &answer) }
             return try serve(route, call, exchange, into: &answer)
         } catch let refused as Refused {
-            refuse(refused, into: &answer)
+            if !refusesWebhookKey(refused, head, bytes, into: &answer) {
+                refuse(refused, into: &answer)
+            }
         } catch {
             answer.unavailable("This node cannot read its state. Try another node.")
         }
@@ -245,6 +247,26 @@ final class PublicService: HTTPService {
         let isUnknown: Bool = refused.status == .unauthorized || refused.status == .notFound
         if isUnknown, worker.refusesForMissingSettings(into: &answer) { return }
         answer.refuse(refused)
+    }
+
+    /// Logs and counts a refused API key at a function that suppresses.
+    ///
+    /// - Returns: whether it has responded, as it does for an expired key. Some providers discard
+    ///   their events after a 401, although an admin can still extend or replace that key.
+    private func refusesWebhookKey(
+        _ refused: Refused,
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>,
+        into answer: inout HTTPAnswer
+    ) -> Bool {
+        let name: [UInt8] = functionName(head, bytes)
+        guard head.method == .post, worker.functions.stages(name),
+            let text = functions.keyText(worker.functions.proofs(name), head, bytes)
+        else { return false }
+        functions.noteRefusal(name, refused.detail)
+        guard (try? find(text))?.key.expiry(at: worker.now()) != nil else { return false }
+        answer.fail(.unavailable, refused.detail, RetryRule(Call(head, bytes), head, bytes))
+        return true
     }
 
     /// What anybody may ask, or whoever has the link.
@@ -319,6 +341,10 @@ final class PublicService: HTTPService {
             return try addresses.importOrder(call, of: asker.tenant, exchange, into: &answer)
         case .people: return try addresses.people(call, of: asker.tenant, exchange, into: &answer)
         case .forwardFunction: try worker.forwardFunction(call, into: &answer)
+        case .announceForwarder:
+            try ForwarderRoutes(worker: worker, writes: writes, tenant: asker.tenant)
+                .announce(call, exchange)
+            return .later
         case .export:
             try worker.needMarks()
             return try records.export(call, of: asker.tenant.id, exchange, into: &answer)
@@ -513,6 +539,24 @@ extension KnownTenant {
     func asked(stream: Span<UInt8>, topic: Span<UInt8>) throws(UnknownPlace) -> Place {
         if stream.equals("*") { return (.tenant, .marketing) }
         return try place(stream: stream, topic: topic)
+    }
+
+    /// Where a suppression is stored: as `asked`, and a deleted stream or topic counts.
+    ///
+    /// Mail that was sent before the deletion still brings opt-outs.
+    func recordPlace(stream: Span<UInt8>, topic: Span<UInt8>) throws(UnknownPlace) -> Place {
+        if stream.equals("*") { return (.tenant, .marketing) }
+        guard let entry = streams.find(stream) else { throw .stream }
+        let isWhole: Bool = topic.isEmpty || topic.equals("*")
+        guard let id = isWhole ? TopicID.any : entry.topics.find(topic)?.id else { throw .topic }
+        return (Scope(stream: entry.id, topic: id), entry.streamClass)
+    }
+
+    /// The scope of `recordPlace`, or 404.
+    func recordScope(stream: [UInt8], topic: [UInt8]) throws(Refused) -> Scope {
+        do {
+            return try recordPlace(stream: stream.span, topic: topic.span).scope
+        } catch { throw error.refused }
     }
 
     /// Finds stream and topic by name; `*` and an empty topic mean all.

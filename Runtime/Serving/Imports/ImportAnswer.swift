@@ -75,6 +75,11 @@ enum RowOutcome {
 }
 
 extension KnownTenant {
+    /// Whether a scope is all mail, or part of a transactional stream.
+    func hasTransactionalMail(in scope: Scope) -> Bool {
+        scope.stream == .any || !isStopped(by: .unsubscribe, in: scope)
+    }
+
     /// Where a row of an export wants its mark; nil where the row does not say.
     ///
     /// Throws also when the digest is none of this tenant's: no check would ever ask for it.
@@ -87,10 +92,9 @@ extension KnownTenant {
         guard let name = person.key else { throw .noPepper(pepper) }
         guard text.extracting(name).holds(pepper) else { throw .otherPepper }
         guard let stream = person.stream else { return nil }
-        if text.extracting(stream).equals("*") { return .tenant }
         let topic = text.extracting(person.topic ?? 0..<0)
         do throws(UnknownPlace) {
-            return try place(stream: text.extracting(stream), topic: topic).scope
+            return try recordPlace(stream: text.extracting(stream), topic: topic).scope
         } catch { throw .unknownScope }
     }
 }
@@ -126,6 +130,8 @@ extension ImportSession {
         json.field("reasons_left_out", reasonsLeftOut)
         json.field("refs_left_out", refsLeftOut)
         json.field("before_consent", beforeConsent)
+        json.field("expiring", expiring)
+        json.field("stops_transactional", transactional)
         // Also with a count of 0: it tells the caller that this node knows the parameter.
         json.field("resubscribed", resubscribed, evenIfNone: plan.skipsResubscribed)
         if plan.takesDomainRules { json.field("domain_rules", domainRulesCount) }

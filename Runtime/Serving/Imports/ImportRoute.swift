@@ -119,11 +119,7 @@ final class ImportService {
         let tenant = asker.tenant
         var scope: Scope?
         if let stream = call.parameter("stream") {
-            scope = try worker.resolveWide(
-                tenant,
-                stream: stream,
-                topic: call.parameter("topic") ?? []
-            )
+            scope = try tenant.recordScope(stream: stream, topic: call.parameter("topic") ?? [])
         }
         var reason = scope.map { tenant.heard(.imported, in: $0) } ?? .imported
         let isOfTransactional = reason != .imported
@@ -317,6 +313,14 @@ final class ImportService {
             if ref.isEmpty { session.refsLeftOut.add(line: row.line) }
         }
         session.name(key, ref)
+        if !row.isAlternative {
+            if end > 0 { session.expiring.add(line: row.line) }
+            if reason.blocks(.transactional) && tenant.hasTransactionalMail(in: key.scope)
+                || session.plan.isOfTransactional && reason == .complaint
+            {
+                session.transactional.add(line: row.line)
+            }
+        }
         let record = ImportRow(key: key, millis: millis, end: end, ref: ref)
         let standing = worker.view.standing(key, atSeconds: seconds)
         let isNew: Bool = standing == nil || endsException(key)

@@ -152,6 +152,9 @@ final class ImportSession {
     var refsLeftOut = ListTally()
     /// Rows that are older than a consent: those that were suppressed, and those that were skipped.
     var beforeConsent = ListTally()
+    /// Rows whose suppression expires, and rows that also stop transactional mail.
+    var expiring = ListTally()
+    var transactional = ListTally()
     var resubscribed = ListTally()
     private var unacknowledged: UnacknowledgedRecords = UnacknowledgedRecords()
     /// `fatal` asks the caller to say which rows are opt-outs.

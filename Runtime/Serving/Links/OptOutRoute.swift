@@ -337,11 +337,10 @@ final class Described {
     /// What the preferences page offers.
     var topics: [TopicChoice] { page.topics }
 
-    /// Every topic that a form can stop: it may have been hidden since the page was shown.
+    /// Every topic that a form can stop: it may be hidden or deleted since the page was shown.
     var known: [TopicChoice] {
         let all = tenant.streams.first { $0.id == claims.scope.stream }?.topics.all ?? []
-        return all.filter { !$0.isDeleted || $0.id == claims.scope.topic }
-            .map { TopicChoice(id: $0.id, name: $0.name) }
+        return all.map { TopicChoice(id: $0.id, name: $0.name) }
     }
 }
 

@@ -148,7 +148,11 @@ struct MailPlace {
     }
 
     /// Finds `stream`, `stream/topic` or either behind `tenant@`; a colon does for the slash.
-    static func find(_ name: [UInt8], in catalog: Catalog) -> Result<MailPlace, Mistake> {
+    static func find(
+        _ name: [UInt8],
+        in catalog: Catalog,
+        isForOptOut: Bool = false
+    ) -> Result<MailPlace, Mistake> {
         let said = String(
             decoding: name.prefix(80).map { 0x21...0x7e ~= $0 ? $0 : UInt8(ascii: "?") },
             as: UTF8.self
@@ -169,7 +173,11 @@ struct MailPlace {
         do {
             guard words.count <= 2 else { throw UnknownPlace.topic }
             let topic = words.count == 2 ? Array(words[1]) : []
-            let place = try meant.asked(stream: Array(words[0]).span, topic: topic.span)
+            let stream: [UInt8] = Array(words[0])
+            let place: KnownTenant.Place =
+                try isForOptOut
+                ? meant.recordPlace(stream: stream.span, topic: topic.span)
+                : meant.asked(stream: stream.span, topic: topic.span)
             return .success(
                 MailPlace(tenant: meant, scope: place.scope, streamClass: place.streamClass)
             )

@@ -133,7 +133,7 @@ extension InboundMailService {
             return reading.tie == .answered
                 ? suppress(link, .unsubscribe, also: person) : suppress(own, .unsubscribe)
         }
-        switch MailPlace.find(MailPlace.name(in: mailbox), in: worker.catalog) {
+        switch MailPlace.find(MailPlace.name(in: mailbox), in: worker.catalog, isForOptOut: true) {
         case .success(let place):
             guard let person = author(reading, place.tenant.id) else { return unproven }
             let label: CountLabel = worker.labelOfLastAddress()

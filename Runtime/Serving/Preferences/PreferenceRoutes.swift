@@ -43,10 +43,11 @@ struct PreferenceRoutes {
         try body.refuseOthers(than: [
             "address", "stream", "version", "topics", "evidence", "lift", "ref",
         ])
-        let stream = try stream(named: Array(try body.required("stream").utf8), tenant)
+        let name: [UInt8] = Array(try body.required("stream").utf8)
+        let stream = try stream(named: name, tenant, mayBeDeleted: true)
         let subject: RecordSubject = try worker.subject(in: body, tenant)
         let label: CountLabel = worker.labelOfLastAddress()
-        let change: PreferenceChange = try change(in: body, of: subject.person, stream, tenant)
+        let (change, unknown) = try self.change(in: body, of: subject.person, stream, tenant)
         // Opt-outs need no knowledge of the present state.
         var known = RecipientRecords([], of: subject.person, nowSeconds: 0)
         var evidence: [UInt8] = []
@@ -69,6 +70,10 @@ struct PreferenceRoutes {
         let caller = Caller(door: call.door, exchange: exchange)
         writes.send(steps: steps[...], caller: caller, by: asker.key, label: label) { outcome in
             worker.respond(to: caller) { answer in
+                if let unknown, case .durable = outcome {
+                    let rest: String = " Only the request's other opt-outs were stored."
+                    return answer.problem(.notFound, detail: unknown.refused.detail + rest)
+                }
                 finish(outcome, subject, stream, tenant, call, into: &answer)
             }
         }
@@ -101,22 +106,26 @@ struct PreferenceRoutes {
         }
     }
 
-    private func stream(named name: [UInt8], _ tenant: KnownTenant) throws -> KnownStream {
+    private func stream(
+        named name: [UInt8],
+        _ tenant: KnownTenant,
+        mayBeDeleted: Bool = false
+    ) throws -> KnownStream {
         try worker.catalog.require(.preferences)
         try worker.needMarks()
-        guard let found = tenant.streams.find(name.span), !found.isDeleted else {
+        guard let found = tenant.streams.find(name.span), mayBeDeleted || !found.isDeleted else {
             throw UnknownPlace.stream.refused
         }
         return found
     }
 
-    /// Reads `topics`, `lift` and `version`.
+    /// Reads `topics`, `lift` and `version`; if a name is unknown, only the opt-outs remain.
     private func change(
         in body: JSONValue,
         of person: Person,
         _ stream: KnownStream,
         _ tenant: KnownTenant
-    ) throws -> PreferenceChange {
+    ) throws -> (change: PreferenceChange, unknown: UnknownPlace?) {
         let caller = PreferenceCaller.key(lift: try listedReasons(body))
         var change = PreferenceChange(
             stream: stream.id,
@@ -126,10 +135,16 @@ struct PreferenceRoutes {
         guard let topics = body["topics"]?.members, !topics.isEmpty else {
             throw Refused(.badRequest, "`topics` must name topics, such as {\"news\":true}.")
         }
+        var unknown: UnknownPlace?
         for member in topics {
             let found: KnownTopic? = stream.topics.find(Array(member.name.utf8).span)
-            guard let id = member.name == "*" ? .any : found?.isDeleted == false ? found?.id : nil
-            else { throw UnknownPlace.topic.refused }
+            let isDeleted: Bool = stream.isDeleted || found?.isDeleted == true
+            guard let id = member.name == "*" ? TopicID.any : found?.id,
+                !isDeleted || member.value.bool == false
+            else {
+                unknown = stream.isDeleted ? .stream : .topic
+                continue
+            }
             guard let isWanted = member.value.bool, !(change.wanted + change.unwanted).contains(id)
             else { throw Refused(.badRequest, "Give each topic once, as true or false.") }
             if isWanted { change.wanted.append(id) } else { change.unwanted.append(id) }
@@ -137,11 +152,16 @@ struct PreferenceRoutes {
         guard change.wanted.isEmpty || !change.unwanted.contains(.any) else {
             throw Refused(.badRequest, "`\"*\":false` stops every topic, so none can be true.")
         }
+        if let unknown {
+            guard !change.unwanted.isEmpty else { throw unknown.refused }
+            change.wanted = []
+            return (change, unknown)
+        }
         guard let version = try body.optional("version").map({ Array($0.utf8) }) else {
             guard change.wanted.isEmpty else {
                 throw Refused(.badRequest, "`version` is missing; GET /v1/preferences returns it.")
             }
-            return change
+            return (change, nil)
         }
         do {
             change.seen = try tenant.ring.openVersion(version.span, of: person, in: stream.id)
@@ -153,7 +173,7 @@ struct PreferenceRoutes {
                     + "retired. Nothing was changed; get the preferences again."
             )
         }
-        return change
+        return (change, nil)
     }
 
     private func listedReasons(_ body: JSONValue) throws(Refused) -> [Reason] {

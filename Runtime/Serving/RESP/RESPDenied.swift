@@ -21,7 +21,7 @@ enum RESPDenied: Error, CaseIterable {
         case .keyName: "REFUSED keys are allow:stream:topic:address, or after:...; topic * is any"
         case .stream: "REFUSED unknown stream; `quell stream list` shows them"
         case .topic: "REFUSED unknown topic of this stream; `quell topic list` shows them"
-        case .member: "REFUSED a member is not an e-mail address; nothing was written"
+        case .member: "REFUSED a member is not an e-mail address; any other members were stored"
         case .members: "REFUSED at most 1,024 members at once; send fewer"
         case .state: "REFUSED this node cannot read its state; try another node"
         case .feed: "REFUSED use XREAD [COUNT n] [BLOCK ms] STREAMS changes ID"

@@ -27,6 +27,8 @@ import Wire
 enum RESPOwed {
     /// So many were not suppressed before.
     case added(Int)
+    /// Some members are not addresses; the others are written.
+    case addedInPart
     /// Nothing was written for this command.
     case denied(RESPDenied)
 }
@@ -178,7 +180,8 @@ extension RESPCommands {
                 guard staged + keys.count <= Cluster.Limits.changesPerWriteCount else {
                     throw .members
                 }
-                owed.append(.added(try added(keys, &fresh)))
+                let count: Int = try added(keys, &fresh)
+                owed.append(keys.count == words.count - 1 ? .added(count) : .addedInPart)
                 staged += keys.count
                 drafts.append(draft(keys))
             } catch { owed.append(.denied(error)) }
@@ -207,7 +210,7 @@ extension RESPCommands {
         )
     }
 
-    /// The keys that one SADD names; all of them or an error.
+    /// The keys that one SADD names, without the members that are not addresses.
     private func marks(
         _ words: [RESPWord],
         _ bytes: Span<UInt8>,
@@ -216,7 +219,7 @@ extension RESPCommands {
         guard let set = words.first, let name = RESPSetName(set, in: bytes) else { throw .setName }
         let place: KnownTenant.Place
         do {
-            place = try tenant.asked(
+            place = try tenant.recordPlace(
                 stream: bytes.extracting(name.stream.range),
                 topic: bytes.extracting(name.topic.range)
             )
@@ -224,11 +227,12 @@ extension RESPCommands {
         var keys: [MarkKey] = []
         for word in words.dropFirst() {
             guard let recipient = worker.recipient(bytes.extracting(word.range), tenant) else {
-                throw .member
+                continue
             }
             let person = Person(tenant: tenant.id, recipient: recipient)
             keys.append(MarkKey(person: person, scope: place.scope, reason: .manual))
         }
+        guard !keys.isEmpty else { throw .member }
         return keys
     }
 

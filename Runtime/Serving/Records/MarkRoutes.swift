@@ -64,7 +64,7 @@ struct RecordRoutes {
         let about: AskedReceipt.Subject =
             try subject.rule.map { .domain($0.text) } ?? .address(body.required("address"))
         let isWeak = tenant.isWeak(mark.reason, in: try scope(of: body, tenant))
-        let tag: TagHash = try worker.accept(tagOf: body, of: tenant)
+        let tag: TagHash = try worker.accept(tagOf: body, of: tenant, beyondLimit: .other)
         let label = subject.rule == nil ? worker.labelOfLastAddress(tag) : CountLabel(tag: tag)
         writes.send(
             named + [worker.draft(mark, .api, until: until)],
@@ -122,8 +122,7 @@ struct RecordRoutes {
     }
 
     private func scope(of body: JSONValue, _ tenant: KnownTenant) throws -> Scope {
-        try worker.resolveWide(
-            tenant,
+        try tenant.recordScope(
             stream: Array(try body.required("stream").utf8),
             topic: Array((try body.optional("topic") ?? "*").utf8)
         )

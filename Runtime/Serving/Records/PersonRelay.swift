@@ -48,7 +48,10 @@ struct RelayedRoutes {
             let asker = RecognisedKey(text: [], tenant: tenant, key: relayed.key)
             var call = relayed.call
             call.door = .admin
+            let forwarders = ForwarderRoutes(worker: worker, writes: records.writes, tenant: tenant)
             switch relayed.route {
+            case .forwarders: forwarders.list(into: &answer)
+            case .endForwarders: return try forwarders.remove(call, relayed.exchange)
             case .check: try checkOne(call, by: asker, relayed.exchange, into: &answer)
             case .suppressions: try records.suppressions(call, by: asker, into: &answer)
             case .history: try HistoryRoute(worker: worker).history(call, by: asker, into: &answer)

@@ -98,7 +98,8 @@ extension WriteOutcome {
             switch (self, reply) {
             case (_, .denied(let denied)): replies.error(denied.text)
             case (.durable, .added(let count)): replies.integer(count)
-            case (.refused(let refusal), .added): replies.error(refusal.respError)
+            case (.durable, .addedInPart): replies.error(RESPDenied.member.text)
+            case (.refused(let refusal), _): replies.error(refusal.respError)
             }
         }
     }

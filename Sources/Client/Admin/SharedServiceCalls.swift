@@ -34,6 +34,8 @@ package struct Checkup: Sendable {
     package let nodes: [Node]
     /// The tenants that have a link URL of their own.
     package let tenants: [(name: String, publicURL: String)]
+    /// The tenants that may have a forwarder which has not announced itself.
+    package let assumedForwarders: [String]
     package let expiringKeys: [(tenant: String, name: String, expires: String)]
 }
 
@@ -109,6 +111,7 @@ extension QuellClient {
             tenants: (json["tenants"]?.array ?? []).map {
                 (text($0, "name"), text($0, "public_url"))
             },
+            assumedForwarders: (json["assumed_forwarders"]?.array ?? []).compactMap(\.string),
             expiringKeys: (json["expiring_keys"]?.array ?? []).map {
                 (text($0, "tenant"), text($0, "name"), text($0, "expires"))
             }

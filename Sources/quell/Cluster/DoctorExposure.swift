@@ -43,6 +43,7 @@ enum ExposureCheck {
                 )
             )
         }
+        found += checkup.assumedForwarders.map { .warning(ForwardersVerb.advice(for: $0)) }
         for tenant in checkup.tenants where !tenant.publicURL.hasPrefix("https://") {
             found.append(notHTTPS(tenant.publicURL, of: "tenant " + tenant.name))
         }

@@ -87,7 +87,10 @@ struct Suppress: ParsableCommand {
                 guard all.count > 1, error.code == .usage else { throw error }
                 refused.append("\(address.name): \(error.description)")
                 // Where nobody gets through, the stream or the reason is wrong and not the line.
-                if refused.count == 10, !isOneStored { throw Failure(.usage, refused[0]) }
+                let isAboutLine: Bool = ["`address`", "`domain`"].contains {
+                    error.description.contains($0)
+                }
+                if refused.count >= 10, !isOneStored, !isAboutLine { throw error }
                 continue
             }
             isOneStored = true

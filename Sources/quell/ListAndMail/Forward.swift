@@ -200,7 +200,14 @@ struct Forward: ParsableCommand {
                 isTransactional: mailClass == "transactional",
                 state: state ?? "",
                 name: "\(to) \(stream) \(topic ?? "*") \(mailClass ?? "")"
-            )
+            ) { client throws(ClientError) in
+                try client.announceForwarder(
+                    service: service.rawValue,
+                    stream: stream,
+                    topic: topic ?? "*",
+                    mailClass: mailClass ?? ""
+                )
+            }
         }
         let text = try secret.map { secret throws(Failure) in
             // A service always has the file: an empty one says that nobody wants a password.

@@ -50,7 +50,7 @@ struct TenantVerb: ParsableCommand {
         abstract: "Add, list, configure or delete tenants.",
         subcommands: [
             Add.self, List.self, Domains.self, Remove.self, DomainRulesVerb.self,
-            SoftBouncesVerb.self,
+            SoftBouncesVerb.self, ForwardersVerb.self,
         ]
     )
 

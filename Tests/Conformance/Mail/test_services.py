@@ -570,6 +570,9 @@ def test_an_unmapped_group_is_logged(connected):
 def test_an_echo_of_a_forwarded_entry_changes_nothing(connected, event, learned):
     """Not even after a resubscription. An entry that cannot be Quell's own is still stored."""
     reader, stranger = address(), address()
+    for service in ("ses", "sendgrid", "mailgun", "postmark"):
+        connected.api.ok("POST", "/v1/changes/forwarder",
+                         {"service": service, "stream": "marketing", "class": "marketing"})
     connected.report(sendgrid(event="group_unsubscribe", asm_group_id=43), reader, MAPPED)
     [own] = connected.api.marks(reader)
     connected.report(event, reader)

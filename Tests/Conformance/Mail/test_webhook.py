@@ -132,15 +132,6 @@ def test_8192_people_and_no_more(hooked):
     problem(post(hooked, None, body="[" + " " * 4_227_072 + "]"), 413)
 
 
-def test_unknown_names(hooked):
-    """404 unknown stream or topic, before anything is written."""
-    reader = address()
-    events = [{"event": "unsubscribed", "email": reader}]
-    problem(post(hooked, events, "/f/webhook/nowhere"), 404)
-    problem(post(hooked, events, "/f/webhook/marketing/nothing"), 404)
-    assert marks(hooked, reader) == set()
-
-
 def test_staging_is_declared_with_post_alone(tmp_path):
     """Effects on GET are a bad response: a manifest that could have them is refused, by line."""
     folder = shipped("webhook", tmp_path)

@@ -170,6 +170,10 @@ def test_too_many_tags_are_refused(fresh):
     answers = [api.send("GET", f"/v1/check?address=a@b.example&stream=marketing&tag=t{n}").status
                for n in (*range(1_001), 0)]
     assert answers == [200] * 1_000 + [422, 200]
+    reader = address()
+    api.ok("POST", "/v1/suppressions", {"address": reader, **NEWS, "tag": "spring"})
+    assert api.decision(reader) == "deny", "but an opt-out is stored"
+    eventually(lambda: counted(api.node, "tag", tag="other") == {"other": 1}, "it counts as other")
 
 
 def test_refused_until_the_upgrade_is_finalized(fresh):

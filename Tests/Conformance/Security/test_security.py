@@ -226,6 +226,7 @@ def test_another_tenants_key(tenants):
         "imports-post": ("?stream=marketing", [reader], 404), "export-get": ("", None, 200),
         "counts-get": ("", None, 200), "events-get": ("", None, 200),
         "importOrder-post": ("", [reader], 415), "forwardFunction-get": ("?name=crm", None, 404),
+        "announceForwarder-post": ("", {**place, "service": "ses", "class": "marketing"}, 404),
         "changes-get": ("", None, 200), "people-post": ("", {"addresses": [reader]}, 200)}
     for method, path, operation in tenants.operations("public"):
         if operation["security"] and {} not in operation["security"]:

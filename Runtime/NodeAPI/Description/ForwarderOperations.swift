@@ -1,0 +1,49 @@
+// The OpenAPI descriptions of the routes about forwarders to email providers.
+
+import Cluster
+import Wire
+
+extension Operation {
+    static let announceForwarder: Operation = Operation(
+        "Announce that `quell forward` copies suppressions to a provider's list.",
+        json: .object(
+            ["service": .service, "stream": .nameOrAll, "class": .listClass],
+            optional: ["topic": Shape.text.orNull],
+            isClosed: true
+        ),
+        answer: .forwarders,
+        .notFound,
+        .conflict
+    )
+
+    static let forwarders: Operation = Operation(
+        "List the forwarders that a tenant has announced.",
+        query: [Parameter("tenant", .name, "The tenant.", isRequired: true)],
+        answer: .forwarders,
+        .notFound
+    )
+
+    static let endForwarders: Operation = Operation(
+        "Remove a tenant's forwarders, so that webhooks store every stop at their providers.",
+        query: [
+            Parameter("tenant", .name, "The tenant.", isRequired: true),
+            Parameter("service", .service, "Only the forwarders to this provider."),
+        ],
+        answer: .forwarders,
+        .notFound,
+        .conflict
+    )
+}
+
+extension Shape {
+    fileprivate static let service: Shape = words(
+        ProviderForwarder.Service.allCases.map(\.rawValue)
+    )
+    fileprivate static let listClass: Shape = words(["marketing", "transactional"])
+    fileprivate static let forwarders: Shape = object([
+        "forwarders": list(
+            object(["service": service, "stream": text, "topic": text, "class": listClass])
+        ),
+        "assumed": flag,
+    ])
+}

@@ -1,0 +1,24 @@
+// The forwarders of a tenant, and the tenants that may have one that never announced itself.
+
+package import Cluster
+package import Suppression
+
+extension Catalog {
+    /// The announced forwarders of a tenant.
+    package func forwarders(of tenant: TenantID) -> [ProviderForwarder] {
+        registers(of: .forwarders(tenant)).compactMap { ProviderForwarder($0) }
+    }
+
+    /// The tenants that count as forwarding everything to every provider.
+    ///
+    /// Forwarders of earlier releases do not announce themselves, and a restore can lose an
+    /// announcement. Upgrades and restores both write the format's register again.
+    package var tenantsWithAssumedForwarder: Set<TenantID> {
+        let generation: UInt64? = registers[Setting.format(0).registerName]?.generation
+        guard !has(.forwarders) || generation != 1 else { return [] }
+        let readers: [KnownKey] = keys {
+            !$0.isRevoked && $0.scopes.union($0.asleep).contains(.changes)
+        }
+        return Set(readers.map(\.tenant)).filter { registers(of: .forwarders($0)).isEmpty }
+    }
+}

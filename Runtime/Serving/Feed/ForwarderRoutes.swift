@@ -1,0 +1,106 @@
+// Announces, lists and removes a tenant's forwarders to email providers.
+//
+//     POST /v1/changes/forwarder           `quell forward --service`, with its API key
+//     GET, DELETE /v1/forwarders?tenant=   an admin; relayed from the admin listener
+
+import Cluster
+import NodeAPI
+import NodeCatalog
+import NodeShared
+import Servers
+import Suppression
+import Wire
+
+/// The routes about one tenant's forwarders; each responds with the resulting list.
+struct ForwarderRoutes {
+    let worker: WorkerContext
+    let writes: WriteQueue
+    let tenant: KnownTenant
+
+    func announce(_ call: Call, _ exchange: Exchange) throws {
+        try worker.needMarks()
+        let body: JSONValue = try call.json()
+        try body.refuseOthers(than: ["service", "stream", "topic", "class"])
+        let word: String = try body.required("class")
+        let classes: [StreamClass] = [.marketing, .transactional]
+        guard let streamClass = classes.first(where: { $0.name == word }) else {
+            throw Refused(.badRequest, "`class` must be marketing or transactional.")
+        }
+        let service: ProviderForwarder.Service = try service(named: body.required("service"))
+        let scope: Scope = try tenant.recordScope(
+            stream: Array(try body.required("stream").utf8),
+            topic: Array((try body.optional("topic") ?? "*").utf8)
+        )
+        let forwarder = ProviderForwarder(service, scope: scope, streamClass)
+        try write([forwarder], value: [1], call, exchange)
+    }
+
+    func remove(_ call: Call, _ exchange: Exchange) throws {
+        let only: ProviderForwarder.Service? = try call.parameter("service").map {
+            try service(named: String(decoding: $0, as: UTF8.self))
+        }
+        var removed: [ProviderForwarder?] = [nil]
+        for one in worker.catalog.forwarders(of: tenant.id) where only ?? one.service == one.service
+        {
+            removed.append(one)
+        }
+        try write(removed, value: [], call, exchange)
+    }
+
+    func list(into answer: inout HTTPAnswer) {
+        answer.json { json in
+            json.beginObject()
+            json.key("forwarders")
+            json.beginArray()
+            for forwarder in worker.catalog.forwarders(of: tenant.id) {
+                guard let words = tenant.words(of: forwarder.scope) else { continue }
+                json.beginObject()
+                json.field("service", forwarder.service.rawValue)
+                json.field("stream", String(decoding: words.stream, as: UTF8.self))
+                json.field("topic", String(decoding: words.topic, as: UTF8.self))
+                json.field("class", forwarder.streamClass.name)
+                json.endObject()
+            }
+            json.endArray()
+            json.field("assumed", worker.catalog.tenantsWithAssumedForwarder.contains(tenant.id))
+            json.endObject()
+        }
+    }
+
+    private func service(named word: String) throws -> ProviderForwarder.Service {
+        guard let service = ProviderForwarder.Service(rawValue: word) else {
+            throw Refused(.badRequest, "`service` must be ses, sendgrid, mailgun or postmark.")
+        }
+        return service
+    }
+
+    private func write(
+        _ forwarders: [ProviderForwarder?],
+        value: [UInt8],
+        _ call: Call,
+        _ exchange: Exchange
+    ) throws {
+        try worker.catalog.require(.forwarders)
+        let steps: [[Draft]] = forwarders.map { forwarder in
+            let name: [UInt8] = ProviderForwarder.registerName(forwarder, of: tenant.id)
+            let known: UInt64 = worker.catalog.registers[name]?.generation ?? 0
+            // With the time, the later write also wins on a node that has missed the earlier one.
+            let register = Register(
+                name: name,
+                generation: max(known + 1, worker.now().wallMillis),
+                final: false,
+                value: value,
+                author: [],
+                signature: []
+            )
+            return [.register(register)]
+        }
+        let caller = Caller(door: call.door, exchange: exchange)
+        writes.send(steps: steps[...], caller: caller, by: nil) { outcome in
+            worker.respond(to: caller) { answer in
+                if case .refused(let refusal) = outcome { return refusal.write(into: &answer) }
+                list(into: &answer)
+            }
+        }
+    }
+}

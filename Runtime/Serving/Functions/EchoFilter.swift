@@ -1,0 +1,93 @@
+// Recognizes echoes: a provider's reports of entries that `quell forward` put on its list.
+//
+// Storing an echo would widen a suppression or undo a resubscription. The function marks the events
+// that can be echoes. The node leaves one out only if a forwarder to that provider copies a record
+// that the recipient has or had; a forwarder never removes an entry from the provider's list.
+
+import Cluster
+import FunctionKit
+import NodeAPI
+import NodeCatalog
+import NodeShared
+import Suppression
+
+/// Why an event counts as an echo.
+enum Echo {
+    /// A forwarder copies an active suppression of the recipient.
+    case active
+    /// That suppression has been removed.
+    case removed
+    /// The forwarder itself is only assumed.
+    case assumed
+
+    var logLine: String {
+        switch self {
+        case .active: "ignored the provider's report of a suppression that Quell forwards"
+        case .removed:
+            "skipped a stop for a recipient whose forwarded suppression was removed; delete the "
+                + "provider's entry, or suppress the recipient in Quell"
+        case .assumed:
+            "skipped a stop that Quell may have forwarded; if no forwarder runs, add "
+                + "?forwarder=none to the URL or see `quell tenant forwarders`"
+        }
+    }
+}
+
+/// The forwarders that can explain the events of one request.
+struct EchoFilter {
+    private let worker: WorkerContext
+    private let forwarders: [ProviderForwarder]
+    private let isAssumed: Bool
+
+    /// Nil if every event is stored, as on a cache node, which has no records to compare.
+    init?(_ call: Call, _ tenant: KnownTenant, _ worker: WorkerContext) {
+        let mode: [UInt8] = (call.parameter("forwarder") ?? []).map(\.lowercasedASCII)
+        guard worker.cache == nil, !mode.equals("none") else { return nil }
+        let all: [ProviderForwarder.Service] = ProviderForwarder.Service.allCases
+        let services: [ProviderForwarder.Service] = all.filter { $0.mayHaveSent(call.body) }
+        let announced: [ProviderForwarder] = worker.catalog.forwarders(of: tenant.id)
+            .filter { services.contains($0.service) }
+        let isAssumed: Bool = announced.isEmpty && !mode.equals("copy")
+        // Another provider's list is filled by a user's own code, which announces nothing.
+        guard
+            !isAssumed || services.isEmpty
+                || worker.catalog.tenantsWithAssumedForwarder.contains(tenant.id)
+        else { return nil }
+        self.worker = worker
+        self.isAssumed = isAssumed
+        forwarders = announced.isEmpty ? all.map { ProviderForwarder($0) } : announced
+    }
+
+    /// Nil if the event must be stored, which includes a recipient whose records are unreadable.
+    func echo(about subject: RecordSubject) -> Echo? {
+        let seconds: UInt64 = worker.now().wallMillis / 1_000
+        var found: Echo?
+        for case let person? in [subject.person, subject.addressDomain?.person] {
+            do {
+                try worker.view.forEachMark(of: person) { key, mark in
+                    guard let mark, forwarders.contains(where: { $0.copies(key) }) else { return }
+                    found = mark.isSuppressed(atSeconds: seconds) ? .active : found ?? .removed
+                }
+            } catch { return nil }
+        }
+        return found != nil && isAssumed ? .assumed : found
+    }
+}
+
+extension ProviderForwarder.Service {
+    /// Whether a body has the word with which this provider reports an entry of its list.
+    ///
+    /// The node looks for itself because the function ABI has no field for the provider.
+    fileprivate func mayHaveSent(_ body: [UInt8]) -> Bool {
+        let word: StaticString =
+            switch self {
+            case .ses: "suppressionlist"
+            case .sendgrid: "subscribed address"
+            case .mailgun: "suppress-unsubscribe"
+            case .postmark: "subscriptionchange"
+            }
+        return body.indices.contains {
+            body[$0] | 0x20 == UInt8(ascii: "s") && body.holds(ignoringCase: word, at: $0)
+        }
+    }
+}

@@ -1,0 +1,51 @@
+// The result of one request to a function: its suppressions, and what the caller is told.
+//
+// A failure of one part decides the status, and the suppressions of the others are still stored.
+
+import Cluster
+import FunctionHost
+import FunctionKit
+import NodeAPI
+import Suppression
+import Wire
+
+/// The replies to the parts of a request; most requests have one part.
+struct StagedBatch {
+    private(set) var effects: [AddressEffect] = []
+    /// Events that the function did not understand.
+    private(set) var unreadCount: Int = 0
+    /// Effects that the node has left out as echoes.
+    var echoCount: Int = 0
+    /// Sent in place of the function's response.
+    var failure: Refused?
+    /// The response with the highest status.
+    private var response: Response?
+    private var partsCount: Int = 0
+
+    mutating func add(_ reply: DirectReply) {
+        effects += reply.effects
+        unreadCount += reply.unreadCount
+        partsCount += 1
+        if reply.response.status > response?.status ?? 0 { response = reply.response }
+    }
+
+    func respond(_ durability: Durability?, _ rule: RetryRule, into answer: inout HTTPAnswer) {
+        if let failure { return answer.fail(failure.status, failure.detail, rule) }
+        response.map(recounted)?.write(into: &answer, durability: durability, rule)
+    }
+
+    /// Corrects a response that begins with `N staged`: a function sees one part and no records.
+    private func recounted(_ response: Response) -> Response {
+        guard partsCount > 1 || echoCount > 0 else { return response }
+        let digits: Int = response.body.prefix { (0x30...0x39).contains($0) }.count
+        guard digits > 0, response.body.holds(" staged", at: digits) else { return response }
+        var text: String = "\(effects.count - echoCount) staged"
+        if echoCount > 0 { text += ", \(echoCount) ignored as forwarded by Quell" }
+        return Response(
+            status: response.status,
+            contentType: response.contentType,
+            body: Array(text.utf8) + response.body.dropFirst(digits + " staged".utf8.count),
+            headers: response.headers
+        )
+    }
+}

@@ -1,0 +1,49 @@
+// The calls that announce, list and remove forwarders to email providers.
+
+import Wire
+
+/// A tenant's forwarders.
+package struct ForwarderList: Sendable {
+    /// The service, stream, topic and class of each.
+    package let rows: [[String]]
+    /// None has announced itself, and the nodes assume that one runs.
+    package let isAssumed: Bool
+    package let json: String
+}
+
+extension QuellClient {
+    /// Tells the cluster what a forwarder copies; false if the cluster's release cannot store that.
+    package func announceForwarder(
+        service: String,
+        stream: String,
+        topic: String,
+        mailClass: String
+    ) throws(ClientError) -> Bool {
+        let request = Request(post: "/v1/changes/forwarder") { json in
+            json.field("service", service)
+            json.field("stream", stream)
+            json.field("topic", topic)
+            json.field("class", mailClass)
+        }
+        do { _ = try ask(request) } catch {
+            if case .refused(let status, _, _) = error, [404, 409].contains(status) {
+                return false
+            }
+            throw error
+        }
+        return true
+    }
+
+    /// Lists a tenant's forwarders, after removing those of one service or, for `all`, every one.
+    package func forwarders(tenant: String, removing: String?) throws(ClientError) -> ForwarderList
+    {
+        var query: [(StaticString, String)] = [("tenant", tenant)]
+        if let removing, removing != "all" { query.append(("service", removing)) }
+        let request = Request(removing == nil ? .get : .delete, "/v1/forwarders", query: query)
+        let json: JSONValue = try ask(request)
+        guard let items = json["forwarders"]?.array else { throw unexpected("forwarders") }
+        let names: [String] = ["service", "stream", "topic", "class"]
+        let rows: [[String]] = items.map { item in names.map { item[$0]?.string ?? "" } }
+        return ForwarderList(rows: rows, isAssumed: json["assumed"]?.bool == true, json: json.text)
+    }
+}
