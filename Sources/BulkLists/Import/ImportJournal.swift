@@ -22,6 +22,8 @@ struct ImportProgress: Codable, Equatable {
     var reasonsLeftOut = LeftOut()
     var refsLeftOut = LeftOut()
     var beforeConsent = LeftOut()
+    var expiring = LeftOut()
+    var transactional = LeftOut()
     var resubscribed = LeftOut()
     /// Which rows these were: a long list is not sent in the order of its lines.
     var rowsSum: UInt64 = 0
@@ -41,6 +43,8 @@ struct ImportProgress: Codable, Equatable {
         reasonsLeftOut.add(piece.reasonsLeftOut)
         refsLeftOut.add(answer.refsLeftOut)
         beforeConsent.add(answer.beforeConsent)
+        expiring.add(answer.expiring)
+        transactional.add(answer.transactional)
         resubscribed.add(answer.resubscribed)
     }
 
@@ -56,6 +60,8 @@ struct ImportProgress: Codable, Equatable {
         sum.reasonsLeftOut.add(next.reasonsLeftOut)
         sum.refsLeftOut.add(next.refsLeftOut)
         sum.beforeConsent.add(next.beforeConsent)
+        sum.expiring.add(next.expiring)
+        sum.transactional.add(next.transactional)
         sum.resubscribed.add(next.resubscribed)
         return sum
     }

@@ -286,6 +286,8 @@ extension ImportProgress {
             "suppressed although the recipient resubscribed later, starting at this line; "
                 + "--skip-resubscribed skips such rows if the consent covers the same mail"
         )
+        say(expiring, "will expire, starting at this line: soft bounces and pauses are temporary")
+        say(transactional, "stop transactional mail such as password resets, starting at this line")
         say(
             datesLeftOut,
             "suppressed without their date, starting at this line: the date cannot be read"
@@ -315,6 +317,8 @@ extension ImportProgress {
             ("reasons_left_out", number(reasonsLeftOut.count)),
             ("refs_left_out", number(refsLeftOut.count)),
             ("before_consent", number(beforeConsent.count)),
+            ("expiring", number(expiring.count)),
+            ("stops_transactional", number(transactional.count)),
             ("resubscribed", number(resubscribed.count)), ("decisions", decisions.json),
             ("warnings", .texts(decisions.warnings)),
             ("earlier_rows", number(earlier.rows)), ("earlier_accepted", number(earlier.accepted)),

@@ -20,6 +20,10 @@ public struct ImportAnswer: Sendable {
     public internal(set) var beforeConsent = LeftOut()
     /// Rows that were skipped for that reason; `skipped` counts them too.
     public internal(set) var resubscribed = LeftOut()
+    /// Rows whose suppression expires.
+    public internal(set) var expiring = LeftOut()
+    /// Rows that stop transactional mail.
+    public internal(set) var transactional = LeftOut()
 
     /// What a node would say that took all of these rows.
     public init(accepted: Int = 0) { self.accepted = accepted }
@@ -125,6 +129,8 @@ extension QuellClient {
             answer.refsLeftOut = LeftOut(count: Int(count), line: body.line(refs["line"]) ?? 0)
         }
         answer.beforeConsent = body.tally(json["before_consent"])
+        answer.expiring = body.tally(json["expiring"])
+        answer.transactional = body.tally(json["stops_transactional"])
         answer.resubscribed = body.tally(json["resubscribed"])
         return answer
     }
@@ -192,6 +198,8 @@ extension ImportAnswer {
         rejected += next.rejected
         skipped.add(next.skipped)
         beforeConsent.add(next.beforeConsent)
+        expiring.add(next.expiring)
+        transactional.add(next.transactional)
         resubscribed.add(next.resubscribed)
     }
 

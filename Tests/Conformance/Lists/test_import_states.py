@@ -45,6 +45,10 @@ CLEAR = {
 
 # The list, a value that the refusal shows, and the condition that settles it.
 AMBIGUOUS = {
+    "a compound": (
+        "email,unsubscribed_group_ids\nSTAYS,\nLEFT,4711", "`4711` in 1 row", "2=*"),
+    "a compound beside a state": (
+        "email,subscribed,lastCampaignBounced\nSTAYS,yes,no\nLEFT,yes,yes", "`no` in 1", "3=yes"),
     "codes": ("email,consent_code\nSTAYS,A\nSTAYS,A\nLEFT,B", "`A` in 2 rows", "consent_code=b"),
     "numbered status": ("email,status\nSTAYS,1\nLEFT,3", "`3` in 1 row", "status=3"),
     "a third state": ("email,status\nSTAYS,subscribed\nLEFT,gone", "`gone` in 1 row", "2=gone"),
@@ -362,3 +366,32 @@ def test_what_is_no_list_is_refused(api, tmp_path, body, why):
     done = run(api, "import", tmp_path / "list")
     assert done.returncode == 65 and why in done.stderr.splitlines()[-1], done.stderr[-500:]
     assert api.decision("ann@parquet.example") == "allow"
+
+
+@pytest.mark.parametrize("around, is_partial", [
+    ({"NextToken": "c2Vj"}, True), ({"paging": {"next": "https://example.com/2"}}, True),
+    ({"has_more": True}, True), ({"total_items": 2}, True),
+    ({"NextToken": None, "has_more": False, "next": "", "total": 1}, False)])
+def test_one_page_of_several(api, around, is_partial):
+    """The members around the rows show that the saved response is incomplete."""
+    text = json.dumps({"items": [{"email": address(), "next": "x"}], **around})
+    done = run(api, "import", "-", stdin=text)
+    assert (done.returncode, "one page" in done.stderr) == (0, is_partial), done
+
+
+@pytest.mark.parametrize("number, time", [("45730", "00:00"), ("45730.75", "18:00")])
+def test_day_numbers_are_dates(api, number, time):
+    """A spreadsheet writes them once a column has lost its format."""
+    who = address()
+    post(api, f"email,unsubscribed_at\n{who},{number}\n")
+    assert api.marks(who)[0]["since"].startswith(f"2025-03-14T{time}")
+
+
+@pytest.mark.parametrize("stream, stopping", [("*", 2), ("marketing", 1), ("transactional", 3)])
+def test_the_summary_names_the_effects(api, stream, stopping):
+    """Rows that expire, and rows that stop password resets."""
+    rows = {address(): reason for reason in ("soft bounce", "manual", "legal", "unsubscribe")}
+    text = "email,reason\n" + "".join(f"{who},{reason}\n" for who, reason in rows.items())
+    done = quell("import", "-", "--stream", stream, "--cluster", api.node.cluster.file, stdin=text)
+    assert "1 will expire" in done.stderr and f"{stopping} stop transactional" in done.stderr, done
+    assert [api.decision(who, "transactional", "*") for who in rows].count("deny") == stopping
