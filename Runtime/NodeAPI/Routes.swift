@@ -84,7 +84,7 @@ package enum PublicRoute: RouteTable {
     case history, undo, importOrder, report, proof
     case forwardFunction, announceForwarder
     case preferences, setPreferences, manageLink
-    case counts, events
+    case counts, events, observe, observations
     case functionMethods, function, live, ready, openAPI
 
     package static let all = allCases
@@ -115,6 +115,8 @@ package enum PublicRoute: RouteTable {
         case .people: Route("/v1/people", .post, .key(.link))
         case .counts: Route("/v1/counts", .get, .key(.export))
         case .events: Route("/v1/events", .get, .key(.export))
+        case .observe: Route("/v1/observe", .post, .key(.check))
+        case .observations: Route("/v1/observations", .get, .key(.export))
         case .functionMethods: Route("/f/{name}/{path}", .options, .anybody)
         case .function:
             Route("/f/{name}/{path}", [.get, .head, .post, .others], .staging(.suppress))

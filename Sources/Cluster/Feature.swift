@@ -36,6 +36,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case failureOptions = "failure_options"
     case membershipOverTCP = "membership_over_tcp"
     case forwarders
+    case observations
 
     /// The first format, and version of the peer protocol, that has the feature.
     public var firstFormat: UInt16 { row.format }
@@ -45,7 +46,7 @@ public enum Feature: String, CaseIterable, Sendable {
 
     /// Whether a cluster of this format, or a peer connection of this version, has the feature.
     ///
-    /// - Parameter format: nil for a cluster that has never been finalized.
+    /// `format` is nil for a cluster that has never been finalized.
     public func isAvailable(in format: UInt16?) -> Bool { format ?? 0 >= firstFormat }
 
     private var row: (format: UInt16, title: String) {
@@ -79,6 +80,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .failureOptions: (5, "`classes` and `use_previous` in function.yaml")
         case .membershipOverTCP: (5, "membership over TCP")
         case .forwarders: (5, "forwarder announcements")
+        case .observations: (5, "observe mode")
         }
     }
 }

@@ -12,6 +12,12 @@ package struct MilterCheck: Equatable, Sendable {
     package let tag: [UInt8]
     /// Identifies the message for frequency caps.
     package let message: [UInt8]?
+    /// The external ID in the message; empty for none.
+    package let ref: [UInt8]
+    /// Whether that ID is this recipient's.
+    package let ownsRef: Bool
+    /// Whether the message is sent if Quell cannot decide, which marketing mail must not be.
+    package let failsOpen: Bool
 }
 
 /// What an allowed message gets.
@@ -31,7 +37,9 @@ package struct MilterLink: Sendable {
 /// A message that can be sent if its check allows it.
 package struct MessagePlan {
     private static let prefix: String = "x-quell-"
-    private static let instructions: [String] = ["stream", "topic", "tag", "message", "user"]
+    private static let instructions: [String] = [
+        "stream", "topic", "tag", "message", "ref", "user",
+    ]
 
     /// Nil if the message passes without a check.
     package let check: MilterCheck?
@@ -40,13 +48,13 @@ package struct MessagePlan {
 
     /// Chooses the stream and examines the message.
     package init(_ message: MilterMessage, rules: MilterRules) throws(MilterError) {
-        if let fault = message.fault { throw fault }
+        if let fault = message.fault ?? message.options.fault { throw fault }
         self.message = message
         for field in message.fields where field.name.hasPrefix(Self.prefix) {
             guard Self.instructions.contains(String(field.name.dropFirst(Self.prefix.count))) else {
                 throw MilterError(
                     "unknown header \(field.name.prefix(40)); use X-Quell-Stream, X-Quell-Topic, "
-                        + "X-Quell-Tag or X-Quell-Message"
+                        + "X-Quell-Tag, X-Quell-Ref or X-Quell-Message"
                 )
             }
         }
@@ -66,8 +74,7 @@ package struct MessagePlan {
         }
         // Quell's own List-Unsubscribe replaces the message's.
         for field in message.fields where field.name != "list-unsubscribe" {
-            guard Placeholder.occurs(in: TransferEncoding.decodeWords(field.value) ?? field.value)
-            else { continue }
+            guard Placeholder.occurs(in: HeaderText(field.value).bytes) else { continue }
             throw Placeholder.cannotReplace("in the header \(field.name.prefix(40))")
         }
         placeholder = try Placeholder(in: message)
@@ -76,29 +83,42 @@ package struct MessagePlan {
             streamAndTopic: place,
             recipient: message.recipient,
             tag: try message.instruction("x-quell-tag") ?? [],
-            message: messageID.isEmpty ? message.identity : messageID
+            message: messageID.isEmpty ? message.identity : messageID,
+            ref: try message.instruction("x-quell-ref") ?? [],
+            ownsRef: message.isForAddressee,
+            failsOpen: message.options.failsOpen
         )
     }
 
     /// Bytes that the plan keeps.
     package var sizeBytes: Int { message.sizeBytes }
 
+    /// Whether the message is sent if the node cannot decide; it then gets no link.
+    package var failsOpen: Bool { message.options.failsOpen && placeholder?.parts.isEmpty != false }
+
     /// The changes to the message; `link` is nil for one that passes without a check.
     package func edits(_ link: MilterLink?) throws(MilterError) -> MessageEdits {
         var edits: MessageEdits = MessageEdits()
+        let options: MilterOptions = message.options
+        let enforced: MilterLink? = options.mode == .enforce ? link : nil
         // Recipients filter by List-Id, so the application's own stays.
-        edits.added = (link?.headers ?? []).filter {
+        edits.added = (enforced?.headers ?? []).filter {
             $0.name != "List-Id" || message.fields["list-id"] == nil
         }
         let replaced: [String] = edits.added.map { $0.name.lowercased() }
         for field in message.fields where field.name == "list-unsubscribe" && replaced.isEmpty {
-            guard Placeholder.occurs(in: field.value) else { continue }
-            throw Placeholder.cannotReplace("in List-Unsubscribe of transactional or skipped mail")
+            guard Placeholder.occurs(in: HeaderText(field.value).bytes) else { continue }
+            throw Placeholder.cannotReplace(
+                "in List-Unsubscribe of transactional or skipped mail, or in suppress mode"
+            )
         }
         edits.delete(from: message.fields) { $0.hasPrefix(Self.prefix) || replaced.contains($0) }
         guard let link else { return edits }
         // An empty sender prevents mail loops, and must stay empty (RFC 5321, 4.5.5).
-        edits.sender = message.sender.isEmpty ? nil : link.returnPath
+        edits.sender = message.sender.isEmpty || options.keepsSender ? nil : enforced?.returnPath
+        if options.rechecks, let check {
+            RecheckLabel(check).add(to: &edits, sender: message.sender)
+        }
         try placeholder?.replace(with: link.url, in: message, &edits)
         return edits
     }

@@ -41,15 +41,15 @@ package struct MilterMessage: Equatable, Sendable {
     package internal(set) var sizeBytes: Int = 0
     /// Set if the message cannot be processed; then header and body are not kept.
     var fault: MilterError?
+    package internal(set) var options: MilterOptions = MilterOptions()
 
     /// The address in `From`.
-    var author: [UInt8] {
-        let value: [UInt8] = fields["from"] ?? []
-        if let open = value.lastIndex(of: UInt8(ascii: "<")) {
-            return value[(open + 1)...].prefix { $0 != UInt8(ascii: ">") }.trimmed
-        }
-        let words: [ArraySlice<UInt8>] = value.split(whereSeparator: \.isBlank)
-        return Array(words.first { $0.contains(UInt8(ascii: "@")) } ?? [])
+    var author: [UInt8] { fields.first { $0.name == "from" }?.addresses.last ?? [] }
+
+    /// Whether the envelope recipient is the only address in `To`.
+    var isForAddressee: Bool {
+        let named: [[UInt8]] = fields.filter { $0.name == "to" }.flatMap(\.addresses)
+        return named.map(\.lowered) == [recipient.lowered]
     }
 
     /// The SASL login name, also after the message was queued and split.

@@ -11,6 +11,9 @@ package struct MessageEdits: Sendable {
     var sender: String?
     var body: [UInt8]?
 
+    /// No changes.
+    package init() {}
+
     /// Bytes of the new body; 0 if the body stays.
     package var bodyBytes: Int { body?.count ?? 0 }
 

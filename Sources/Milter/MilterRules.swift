@@ -14,10 +14,10 @@ package struct MilterRules: Equatable, Sendable {
         case user(String)
         case sender(String)
         case author(String)
-        case header(String, containing: [UInt8])
+        case header(String, containing: [Character])
         case always
 
-        func matches(_ message: MilterMessage) -> Bool {
+        func matches(_ message: MilterMessage) throws(MilterError) -> Bool {
             func fits(_ address: [UInt8], _ pattern: String) -> Bool {
                 pattern.hasPrefix("@") ? address.ends(with: pattern) : address.lowered == pattern
             }
@@ -27,18 +27,27 @@ package struct MilterRules: Equatable, Sendable {
             case .author(let pattern): return fits(message.author, pattern)
             case .always: return true
             case .header(let name, let text):
-                return message.fields.contains { field in
-                    guard field.name == name else { return false }
-                    let value: [UInt8] = field.value.map(\.folded)
-                    return text.isEmpty
-                        || value.indices.contains { value[$0...].starts(with: text) }
+                for field in message.fields where field.name == name {
+                    if text.isEmpty { return true }
+                    let decoded: HeaderText = HeaderText(field.value)
+                    let value: [Character] = decoded.folded
+                    if value.indices.contains(where: { value[$0...].starts(with: text) }) {
+                        return true
+                    }
+                    let isASCII: Bool = text.allSatisfy(\.isASCII)
+                    guard decoded.charset <= (isASCII ? .extendsASCII : .western) else {
+                        throw MilterError("a rule cannot read the charset of \(name); use UTF-8")
+                    }
                 }
+                return false
             }
         }
     }
 
     private struct Rule: Equatable, Sendable {
         let condition: Condition
+        /// The condition as it is written; empty for `default`.
+        let name: String
         /// Nil for `skip`.
         let place: Place?
     }
@@ -90,12 +99,18 @@ package struct MilterRules: Equatable, Sendable {
                 throw MilterError("`\(text)` is never reached; put `default` last")
             }
             let isSkipped: Bool = place.elementsEqual("skip".utf8)
-            rules.append(Rule(condition: condition, place: isSkipped ? nil : Place(place)))
+            let written: [UInt8] = Array(words.dropLast().joined(separator: [0x20]))
+            let name: String = condition == .always ? "" : String(decoding: written, as: UTF8.self)
+            rules.append(
+                Rule(condition: condition, name: name, place: isSkipped ? nil : Place(place))
+            )
         }
     }
 
     private static func condition(_ words: [[UInt8]]) -> Condition? {
-        guard words.count == 2 else { return words.map(\.lowered) == ["default"] ? .always : nil }
+        guard words.count >= 2 else { return words.map(\.lowered) == ["default"] ? .always : nil }
+        let hasText: Bool = words[0].lowered == "header" && words[1].contains(UInt8(ascii: "="))
+        guard words.count == 2 || hasText else { return nil }
         let pattern: String = words[1].lowered
         let isAddress: Bool =
             pattern.contains("@") && !pattern.hasSuffix("@")
@@ -107,12 +122,29 @@ package struct MilterRules: Equatable, Sendable {
         case "header":
             let name: ArraySlice<UInt8> = words[1].prefix { $0 != UInt8(ascii: "=") }
             guard !name.isEmpty, !name.contains(UInt8(ascii: ":")) else { return nil }
-            return .header(
-                name.lowered,
-                containing: words[1].dropFirst(name.count + 1).map(\.folded)
-            )
+            let all: [UInt8] = Array(words.dropFirst().joined(separator: [0x20]))
+            let text: HeaderText = HeaderText(Array(all.dropFirst(name.count + 1)))
+            return .header(name.lowered, containing: text.folded)
         default: return nil
         }
+    }
+
+    private func firstRule(for message: MilterMessage) throws(MilterError) -> Rule? {
+        for rule in rules {
+            if try rule.condition.matches(message) { return rule }
+        }
+        return nil
+    }
+
+    /// The name of what classifies a message, and the tenant of its rule or else of any rule.
+    func origin(of message: MilterMessage) -> (rule: String, tenant: [UInt8]?) {
+        var rule: Rule?
+        do { rule = try firstRule(for: message) } catch { rule = nil }
+        let tenant: ArraySlice<UInt8>? =
+            rule?.place?.tenant ?? rules.compactMap { $0.place?.tenant }.first
+        var name: String = message.isAutomaticResponse ? "bounce" : rule?.name ?? ""
+        if message.fields["x-quell-stream"] != nil { name = "message" }
+        return (name, tenant.map { Array($0) })
     }
 
     /// The `[TENANT@]STREAM[/TOPIC]` of a message; nil if it passes without a check.
@@ -120,7 +152,7 @@ package struct MilterRules: Equatable, Sendable {
         let stream: [UInt8]? = try message.instruction("x-quell-stream")
         let topic: [UInt8] = try message.instruction("x-quell-topic") ?? []
         if stream == nil, message.isAutomaticResponse { return nil }
-        let rule: Rule? = rules.first { $0.condition.matches(message) }
+        let rule: Rule? = try firstRule(for: message)
         guard var place = stream.map(Place.init) ?? rule?.place else {
             if rule != nil, topic.isEmpty { return nil }
             throw MilterError(
@@ -156,9 +188,10 @@ extension MilterMessage {
         guard values.allSatisfy({ $0 == value }) else {
             throw MilterError("the header \(name) is given twice with different values")
         }
-        guard let text = TransferEncoding.decodeWords(value) else {
+        let text: HeaderText = HeaderText(value)
+        guard text.charset == .utf8 else {
             throw MilterError("the header \(name) is encoded in another charset than UTF-8")
         }
-        return text
+        return text.bytes
     }
 }

@@ -42,6 +42,7 @@ package struct MilterSession: Sendable {
     private var flags: UInt32?
     private var mayEdit: Bool = false
     private var login: [UInt8] = []
+    private var options: MilterOptions = MilterOptions()
     private var message: MilterMessage?
 
     package init() {}
@@ -55,7 +56,7 @@ package struct MilterSession: Sendable {
     /// Frees the unfinished message; it is read to its end and then deferred for this cause.
     package mutating func abandon(_ cause: String) {
         guard message != nil else { return }
-        message = MilterMessage(fault: message?.fault ?? MilterError(cause))
+        message = MilterMessage(fault: message?.fault ?? MilterError(cause), options: options)
     }
 
     /// Reads the packet at `at` and moves past it; appends a response if one is due at once.
@@ -71,7 +72,7 @@ package struct MilterSession: Sendable {
         guard let flags else { return command == "O" ? negotiate(arguments, &output) : .close }
         switch command {
         case "D":
-            if arguments.first == UInt8(ascii: "M") { readLogin(arguments.dropFirst()) }
+            if arguments.first == UInt8(ascii: "M") { readMacros(arguments.dropFirst()) }
             return .next
         case "A", "K":
             message = nil
@@ -102,16 +103,18 @@ package struct MilterSession: Sendable {
         return .next
     }
 
-    private mutating func readLogin(_ macros: ArraySlice<UInt8>) {
+    private mutating func readMacros(_ macros: ArraySlice<UInt8>) {
+        options = MilterOptions()
         login = []
         var rest: ArraySlice<UInt8> = macros
         while let name = rest.popString(), let value = rest.popString() {
             if name.elementsEqual("{auth_authen}".utf8) { login = Array(value) }
+            options.read(name.lowered, String(decoding: value, as: UTF8.self))
         }
     }
 
     private mutating func begin(sender: ArraySlice<UInt8>) {
-        message = MilterMessage(sender: Self.address(sender), login: login)
+        message = MilterMessage(sender: Self.address(sender), login: login, options: options)
         message?.sizeBytes = sender.count + login.count
         login = []
         if !mayEdit {

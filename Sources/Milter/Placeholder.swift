@@ -129,6 +129,8 @@ struct Placeholder {
                 if end < text.count, text[end] == slash { end += 1 }
             } else if before.last == slash {
                 throw cannotReplace("at the end of another URL; it must be the whole link")
+            } else if before.last?.isWordByte == true {
+                throw cannotReplace("inside a longer word or an encoded URL")
             }
             guard end == text.count || !text[end].isWordByte else {
                 throw cannotReplace("inside a longer word")

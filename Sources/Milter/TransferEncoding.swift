@@ -1,4 +1,4 @@
-// Base64 and quoted-printable (RFC 2045), and their form in header fields (RFC 2047).
+// Base64 and quoted-printable (RFC 2045).
 //
 // Decoding is lenient, as in mail programs: what is not an escape is taken as it is.
 
@@ -43,29 +43,6 @@ enum TransferEncoding: Equatable, Sendable {
             let encoded: [UInt8] = Self.encodeQuoted(text)
             return endsLine && encoded.last != .lf ? encoded + "=\r\n".utf8 : encoded
         }
-    }
-
-    /// Decodes the encoded words of a header value; nil if one is not in UTF-8 or ASCII.
-    static func decodeWords(_ value: [UInt8]) -> [UInt8]? {
-        var text: [UInt8] = []
-        var followsEncoded: Bool = false
-        for word in value.split(whereSeparator: \.isBlank) {
-            let pieces = word.split(separator: UInt8(ascii: "?"), omittingEmptySubsequences: false)
-            let isEncoded: Bool =
-                pieces.count == 5 && pieces[0] == [equals] && pieces[4] == [equals]
-            if !text.isEmpty, !(isEncoded && followsEncoded) { text.append(0x20) }
-            followsEncoded = isEncoded
-            if !isEncoded {
-                text += word
-            } else if !["utf-8", "us-ascii"].contains(pieces[1].lowered) {
-                return nil
-            } else if pieces[2].lowered == "b" {
-                text += decodeBase64(pieces[3])
-            } else {
-                text += decodeQuoted(pieces[3].map { $0 == UInt8(ascii: "_") ? 0x20 : $0 })
-            }
-        }
-        return text
     }
 
     private static func decodeQuoted(_ bytes: [UInt8]) -> [UInt8] {

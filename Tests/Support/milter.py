@@ -81,13 +81,15 @@ class MailServer:
         assert self.flags & unanswered or self.read() == (b"c", b"")
 
     def send(self, content: str | bytes, *recipients: str, sender: str = "news@example.com",
-             login: str = "") -> Result:
-        """Passes one message, and applies the changes that come back."""
+             login: str = "", **options: str) -> Result:
+        """Passes one message, and applies the changes that come back; `options` become macros."""
         if isinstance(content, str):
             content = content.replace("\n", "\r\n").encode()
         head, _, body = content.partition(b"\r\n\r\n")
         fields = [line.split(":", 1) for line in re.split(r"\r\n(?![ \t])", head.decode())]
-        self.link.sendall(packet(b"DM", "{auth_authen}", login) if login else packet(b"DM"))
+        macros = ["{auth_authen}", login] if login else []
+        macros += [word for name, value in options.items() for word in (f"{{quell_{name}}}", value)]
+        self.link.sendall(packet(b"DM", *macros))
         self.tell(packet(b"M", f"<{sender}>", "BODY=8BITMIME"), 0x4000)
         for recipient in recipients:
             self.tell(packet(b"R", f"<{recipient}>"), 0x8000)

@@ -34,6 +34,42 @@ extension Operation {
         .unprocessable
     )
 
+    static let observe: Operation = Operation(
+        "Count what enforcement would do with a message, without spending a frequency cap.",
+        json: .object(
+            ["addresses": .list(.text, 1, Limits.observedCount)],
+            optional: [
+                "stream": .text, "topic": Shape.text.orNull, "rule": Shape.text.orNull,
+                "outcome": Shape.words(["skip", "error"]).orNull,
+            ]
+        ),
+        answer: .object(["outcomes": .list(.text)]),
+        .conflict
+    )
+
+    static let observations: Operation = Operation(
+        "Count the cluster's observed recipients by rule, stream, topic and outcome.",
+        query: [
+            Parameter("from", .day, "The first day, in UTC. The default covers 30 days."),
+            Parameter("to", .day, "The last day. The default is today."),
+            Parameter("by", .text, "Some of day, rule, stream, topic, outcome."),
+        ],
+        answer: .object([
+            "from": .text, "to": .text, "node": .text,
+            "counts": .list(
+                .object(
+                    ["recipients": .count],
+                    optional: [
+                        "day": .text, "rule": .text, "stream": Shape.text.orNull,
+                        "topic": Shape.text.orNull, "outcome": .text,
+                    ]
+                )
+            ),
+        ]),
+        .conflict,
+        .unprocessable
+    )
+
     static let events: Operation = Operation(
         "List the suppressions that this node has stored, oldest first.",
         query: [

@@ -25,7 +25,11 @@ struct OperationTag: Equatable, Sendable {
 
     /// In the order of the description.
     static let all: [OperationTag] = [
-        OperationTag("Sending", "Checks and unsubscribe links.", "check prepare links people"),
+        OperationTag(
+            "Sending",
+            "Checks and unsubscribe links.",
+            "check prepare observe links people"
+        ),
         OperationTag(
             "Suppressions",
             "Create, read and remove suppressions.",
@@ -37,7 +41,11 @@ struct OperationTag: Equatable, Sendable {
             "Import, export and the change feed.",
             "import export changes forwarders"
         ),
-        OperationTag("Counts", "Campaign and traffic statistics.", "counts events traffic"),
+        OperationTag(
+            "Counts",
+            "Campaign and traffic statistics.",
+            "counts events observations traffic"
+        ),
         OperationTag(
             "Compliance",
             "Signed statements, the audit log and retention.",

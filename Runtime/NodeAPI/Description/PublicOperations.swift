@@ -39,6 +39,8 @@ extension PublicRoute: DescribedRoutes {
         case .report: .report
         case .counts: .counts
         case .events: .events
+        case .observe: .observe
+        case .observations: .observations
         case .proof: .proof
         case .suppress:
             Operation(

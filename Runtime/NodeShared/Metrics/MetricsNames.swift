@@ -192,7 +192,8 @@ enum MetricName: String, CaseIterable {
         case .milter:
             "Messages that the milter has handled, by outcome: prepared, dropped (suppressed), "
                 + "skipped (not checked), deferred (will be retried), misconfigured (deferred "
-                + "until the rules or the message change) or rejected (not an address)."
+                + "until the rules or the message change), rejected (not an address), observed "
+                + "(observe mode) or unchecked (sent although the node could not decide)."
         case .probations:
             "Domains whose hard bounces are on probation (treated as temporary) after a mass "
                 + "bounce."

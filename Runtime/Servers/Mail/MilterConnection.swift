@@ -50,9 +50,10 @@ final class MilterConnection: Connection {
     private func examine(_ message: MilterMessage) {
         request += 1
         phase = .waiting
+        guard message.options.mode != .observe else { return observe(message) }
         do {
             let plan: MessagePlan = try MessagePlan(message, rules: server.rules)
-            guard let check = plan.check else { return accept(plan, nil) }
+            guard let check = plan.check else { return accept(plan, nil, as: .skipped) }
             waiting = plan
             server.service.prepare(check, exchange) { [weak self, exchange] verdict in
                 guard let self, awaits(exchange) else { return }
@@ -64,23 +65,35 @@ final class MilterConnection: Connection {
         }
     }
 
+    private func observe(_ message: MilterMessage) {
+        let observation: MilterObservation = MilterObservation(message, rules: server.rules)
+        server.service.observe(observation, exchange) { [weak self, exchange] in
+            guard let self, awaits(exchange) else { return }
+            respond(.accept(MessageEdits()), .observed)
+            settle()
+        }
+    }
+
     private func complete(_ verdict: MilterVerdict) {
         switch verdict {
-        case .allow(let link): if let waiting { accept(waiting, link) }
+        case .allow(let link): if let waiting { accept(waiting, link, as: .prepared) }
         case .deny: respond(.discard, .dropped)
         case .invalid(let text): respond(.reject(text), .rejected)
+        case .unknown(let text):
+            guard let waiting, waiting.failsOpen else { return respond(.retry(text), .deferred) }
+            accept(waiting, nil, as: .unchecked)
         case .later(let text): respond(.retry(text), .deferred)
         case .misconfigured(let text): respond(.retry(text), .misconfigured)
         }
     }
 
-    private func accept(_ plan: MessagePlan, _ link: MilterLink?) {
+    private func accept(_ plan: MessagePlan, _ link: MilterLink?, as outcome: MilterOutcome) {
         do {
             let edits: MessageEdits = try plan.edits(link)
             guard keeps(edits.bodyBytes, of: nil) else {
                 return respond(.retry("Quell: \(Self.crowded)"), .deferred)
             }
-            respond(.accept(edits), link == nil ? .skipped : .prepared)
+            respond(.accept(edits), outcome)
         } catch { respond(.retry("Quell: \(error.text)"), .misconfigured) }
     }
 

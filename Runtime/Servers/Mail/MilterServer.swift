@@ -11,6 +11,8 @@ package enum MilterVerdict {
     case deny
     /// The recipient is not an email address.
     case invalid(String)
+    /// The node cannot decide.
+    case unknown(String)
     /// A later attempt may succeed.
     case later(String)
     /// The stream, topic or tag is wrong.
@@ -19,7 +21,7 @@ package enum MilterVerdict {
 
 /// What became of a message; a label of `quell_milter_messages_total`.
 package enum MilterOutcome: Int, CaseIterable {
-    case prepared, dropped, skipped, deferred, misconfigured, rejected
+    case prepared, dropped, skipped, deferred, misconfigured, rejected, observed, unchecked
 }
 
 /// Checks messages; all calls on the server's loop.
@@ -29,6 +31,13 @@ package protocol MilterService: AnyObject {
         _ check: MilterCheck,
         _ exchange: Exchange,
         then finish: @escaping (MilterVerdict) -> Void
+    )
+
+    /// Counts what enforcement would do, and calls `finish` in the same way.
+    func observe(
+        _ observation: MilterObservation,
+        _ exchange: Exchange,
+        then finish: @escaping () -> Void
     )
 
     func count(_ outcome: MilterOutcome)

@@ -53,9 +53,9 @@ struct CheckQuestion {
     }
 
     /// Takes the members of a JSON body over; addresses stand here alone.
-    mutating func take(_ body: JSONValue) throws {
+    mutating func take(_ body: JSONValue, except own: [String] = []) throws {
         var addresses: JSONValue?
-        for member in body.members ?? [] {
+        for member in body.members ?? [] where !own.contains(member.name) {
             let name = member.name.utf8.map(\.lowercasedASCII)
             if name.equals("addresses") {
                 guard addresses == nil else { throw ambiguous("addresses") }

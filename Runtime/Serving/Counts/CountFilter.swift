@@ -22,11 +22,17 @@ struct CountFilter {
     private static let sources: [Source] = [.oneClick, .page, .api, .function, .mail]
 
     /// Reads the filters; `others` are the route's further parameters.
-    init(_ call: Call, _ tenant: KnownTenant, others: [String]) throws(Refused) {
+    init(
+        _ call: Call,
+        _ tenant: KnownTenant,
+        others: [String],
+        hasFilters: Bool = true
+    ) throws(Refused) {
         guard let fields = call.fields else {
             throw Refused(.badRequest, "The query is malformed; write a percent sign as %25.")
         }
-        let known: [String] = others + ["stream", "topic", "reason", "source", "tag", "provider"]
+        let filters: [String] = ["stream", "topic", "reason", "source", "tag", "provider"]
+        let known: [String] = hasFilters ? others + filters : others
         var seen: Set<String> = []
         for place in fields.places {
             let name = String(decoding: fields.name(place), as: UTF8.self)

@@ -3,6 +3,7 @@
 //     {"from","to","counts":[{"day","tag",...,"suppressed","allowed"}],"node"}
 //
 // Every node has the counts of the whole cluster, so the route reads only the local table.
+// `GET /v1/observations` adds up the rows of observe mode in the same way.
 
 import Cluster
 import NodeAPI
@@ -17,17 +18,21 @@ import Wire
 /// Adds up a tenant's rows, a page in each turn.
 final class CountsJob: Job {
     private enum Dimension: String, CaseIterable {
-        case day, stream, topic, reason, source, tag, provider
+        case day, rule, stream, topic, reason, source, tag, provider, outcome
+
+        static let observed: [Dimension] = [.day, .rule, .stream, .topic, .outcome]
+        static let counted: [Dimension] = allCases.filter { $0 != .rule && $0 != .outcome }
     }
 
     /// The dimensions of a row; those that the request does not group by are zero.
     private struct Group: Hashable {
         var day: UInt16 = 0
-        var scope: Scope = .tenant
+        var scope: Scope?
         var reason: Reason = Reason(raw: 0)
         var source: Source = Source(raw: 0)
         var tag: TagHash = .untagged
         var provider: MailProvider = .unknown
+        var outcome: ObservedOutcome?
     }
 
     let exchange: Exchange
@@ -35,25 +40,37 @@ final class CountsJob: Job {
     var isWaiting: Bool = false
     var lastTurn: UInt64 = 0
     private let isRelayed: Bool
+    private let isObserved: Bool
     private let filter: CountFilter
     private let days: ClosedRange<UInt16>
     private let by: Set<Dimension>
     private var last: [UInt8]
     private var totals: [Group: (suppressed: UInt64, allowed: UInt64)] = [:]
 
-    init(_ call: Call, of tenant: KnownTenant, _ exchange: Exchange, _ worker: WorkerContext) throws
-    {
+    init(
+        _ call: Call,
+        of tenant: KnownTenant,
+        _ exchange: Exchange,
+        _ worker: WorkerContext,
+        isObserved: Bool = false
+    ) throws {
         try worker.needCurrentCounts()
+        if isObserved { try worker.catalog.require(.observations) }
+        self.isObserved = isObserved
         isRelayed = call.door == .admin
         let names: [String] = ["from", "to", "by"] + (isRelayed ? ["tenant"] : [])
-        filter = try CountFilter(call, tenant, others: names)
+        filter = try CountFilter(call, tenant, others: names, hasFilters: !isObserved)
         let to: UInt16 = try call.day("to") ?? CountKey.day(ofMillis: worker.now().wallMillis)
         let from: UInt16 = try call.day("from") ?? to - min(to, Limits.defaultCountDays - 1)
         guard from <= to else { throw Refused(.badRequest, "`to` is earlier than `from`.") }
         var by: Set<Dimension> = []
-        for word in (call.text("by") ?? "day,reason").split(separator: ",") {
-            guard let dimension = Dimension(rawValue: String(word.filter { $0 != " " })) else {
-                let known: String = Dimension.allCases.map(\.rawValue).joined(separator: ", ")
+        let valid: [Dimension] = isObserved ? Dimension.observed : Dimension.counted
+        let usual: String = isObserved ? "rule,topic,outcome" : "day,reason"
+        for word in (call.text("by") ?? usual).split(separator: ",") {
+            guard let dimension = Dimension(rawValue: String(word.filter { $0 != " " })),
+                valid.contains(dimension)
+            else {
+                let known: String = valid.map(\.rawValue).joined(separator: ", ")
                 throw Refused(.badRequest, "`by` must be a comma-separated list of: \(known).")
             }
             by.insert(dimension)
@@ -98,15 +115,18 @@ final class CountsJob: Job {
 
     private func add(_ row: CountRow) {
         guard let key = CountKey(decoding: row.key.span), filter.matches(key) else { return }
+        let outcome: ObservedOutcome? = ObservedOutcome(of: key)
+        guard isObserved == (outcome != nil) else { return }
         var group = Group()
         if by.contains(.day) { group.day = key.day }
-        if by.contains(.stream) {
+        if by.contains(.stream), outcome?.hasStream != false {
             let topic: TopicID = by.contains(.topic) ? key.scope.topic : .any
             group.scope = Scope(stream: key.scope.stream, topic: topic)
         }
         if by.contains(.reason) { group.reason = key.reason }
         if by.contains(.source) { group.source = key.source }
-        if by.contains(.tag) { group.tag = key.label.tag }
+        if by.contains(.outcome) { group.outcome = outcome }
+        if by.contains(.tag) || by.contains(.rule) { group.tag = key.label.tag }
         if by.contains(.provider) { group.provider = key.label.provider }
         if key.run == nil {
             totals[group, default: (0, 0)].suppressed &+= row.value
@@ -129,7 +149,7 @@ final class CountsJob: Job {
         _ names: [TagHash: [String]],
         _ tenant: KnownTenant?
     ) -> [String?] {
-        let scope = by.contains(.stream) ? tenant?.words(of: group.scope) : nil
+        let scope = group.scope.flatMap { tenant?.words(of: $0) }
         return dimensions.map { dimension in
             switch dimension {
             case .day: dayText(group.day)
@@ -139,6 +159,8 @@ final class CountsJob: Job {
             case .source: group.source.raw == 0 ? nil : group.source.name
             case .tag: names[group.tag]?.first
             case .provider: group.provider.name
+            case .rule: names[group.tag]?.joined(separator: ", ") ?? "unclassified"
+            case .outcome: group.outcome?.name
             }
         }
     }
@@ -171,8 +193,12 @@ final class CountsJob: Job {
                     json.key(dimension.rawValue)
                     if let word { json.string(word) } else { json.null() }
                 }
-                json.field("suppressed", totals[group]?.suppressed ?? 0)
-                json.field("allowed", totals[group]?.allowed ?? 0)
+                if isObserved {
+                    json.field("recipients", totals[group]?.allowed ?? 0)
+                } else {
+                    json.field("suppressed", totals[group]?.suppressed ?? 0)
+                    json.field("allowed", totals[group]?.allowed ?? 0)
+                }
                 json.endObject()
             }
             json.endArray()

@@ -97,7 +97,7 @@ final class PublicService: HTTPService {
         }
         return switch route {
         case .optOut: .whole(limit: Limits.optOutBodyBytes, payer: payer)
-        case .check, .prepare, .links, .people, .importOrder:
+        case .check, .prepare, .observe, .links, .people, .importOrder:
             .whole(limit: NodeAPI.Limits.batchBodyBytes, payer: payer)
         case .imports: .streamed
         // Anybody may ask most functions, so no more is kept than one takes.
@@ -318,6 +318,7 @@ final class PublicService: HTTPService {
     ) throws -> Disposition {
         switch route {
         case .prepare: return try checks.prepare(call, by: asker, exchange, into: &answer)
+        case .observe: return try checks.observe(call, by: asker, exchange, into: &answer)
         case .suppressions:
             try worker.needMarks()
             try records.suppressions(call, by: asker, into: &answer)
@@ -351,8 +352,9 @@ final class PublicService: HTTPService {
         case .undo:
             try worker.needMarks()
             return try records.undo(call, by: asker, exchange, into: &answer)
-        case .counts:
-            let job = try CountsJob(call, of: asker.tenant, exchange, worker)
+        case .counts, .observations:
+            let observed: Bool = route == .observations
+            let job = try CountsJob(call, of: asker.tenant, exchange, worker, isObserved: observed)
             guard jobs.hasRoom(for: job.tenant, into: &answer) else { return .answered }
             jobs[exchange] = job
             return .later

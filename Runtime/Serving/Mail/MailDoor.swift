@@ -9,6 +9,7 @@
 // it out, so a mistake is answered like a missing proof, with its cause.
 
 import Cluster
+import Milter
 import NodeAPI
 import NodeCatalog
 import NodeShared
@@ -31,6 +32,13 @@ final class MailCheckService: MailService {
         _ speech: MailSpeech,
         _ exchange: Exchange
     ) -> MailWord? {
+        var question: MailQuestion = question
+        if speech == .socketmap, question.place == RecheckLabel.table {
+            guard let label = RecheckLabel(startOf: question.recipient) else {
+                return .wait("Quell: the table @recheck takes only the milter's labels")
+            }
+            question = MailQuestion(place: label.streamAndTopic, recipient: label.recipient)
+        }
         let caller = Caller(door: .mail(speech), exchange: exchange)
         guard let judged = judge(question, speech, caller) else {
             worker.cache?.wait(WaitingMail(question, speech, caller, service: self))

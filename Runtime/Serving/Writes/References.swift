@@ -42,7 +42,7 @@ extension WorkerContext {
         }
     }
 
-    private func ref(_ text: String, named name: String) throws -> [UInt8] {
+    func ref(_ text: String, named name: String) throws -> [UInt8] {
         try catalog.require(.externalIDs)
         do throws(RefFault) { return try checkedRef(Array(text.utf8).span) } catch {
             let why =

@@ -57,6 +57,14 @@ extension QuellClient {
         try listing(try ask(Request(.get, "/v1/counts", query: query)), "counts", StatsRow.init)
     }
 
+    /// What observe mode has counted; the query has the parameters of `GET /v1/observations`.
+    public func observations(
+        _ query: [(StaticString, String)]
+    ) throws(ClientError) -> Listing<StatsRow> {
+        let request: Request = Request(.get, "/v1/observations", query: query)
+        return try listing(try ask(request), "counts", StatsRow.init)
+    }
+
     /// Every page of this node's events; the query has the parameters of `GET /v1/events`.
     public func events(_ query: [(StaticString, String)]) throws(ClientError) -> NodeEvents {
         var rows: [StatsRow] = []

@@ -18,11 +18,12 @@ struct StatsVerb: ParsableCommand {
               quell stats --by tag,reason
               quell stats --tag xmas-2030 --by provider --csv
               quell stats --events --from 2030-12-14 --reason complaint
+              quell stats --observed
             """
     )
 
     private static let dimensions: [String] = [
-        "day", "stream", "topic", "reason", "source", "tag", "provider",
+        "day", "rule", "stream", "topic", "reason", "source", "tag", "provider", "outcome",
     ]
     private static let eventColumns: [String] = [
         "at", "person", "stream", "topic", "reason", "source", "tag", "counted", "id",
@@ -39,7 +40,7 @@ struct StatsVerb: ParsableCommand {
         name: .long,
         help: """
             Columns to group by, separated by commas: day, stream, topic, reason, source, tag, \
-            provider. (default: day,reason)
+            provider. With --observed: day, rule, stream, topic, outcome. (default: day,reason)
             """
     )
     var by: String?
@@ -57,6 +58,8 @@ struct StatsVerb: ParsableCommand {
     var provider: String?
     @Flag(name: .long, help: "List each suppression instead of counting; requires --from.")
     var events: Bool = false
+    @Flag(name: .long, help: "Count what enforcement would do with mail sent in observe mode.")
+    var observed: Bool = false
     @Flag(name: .long, help: "Print the result as CSV.")
     var csv: Bool = false
     @Flag(name: .long, help: "Print the result as JSON.")
@@ -67,6 +70,10 @@ struct StatsVerb: ParsableCommand {
         if csv, json { throw ValidationError("Pass either --csv or --json.") }
         if events, by != nil { throw ValidationError("--events does not take --by.") }
         if events, from == nil { throw ValidationError("--events requires --from.") }
+        let filters: [String?] = [stream, topic, reason, source, tag, provider]
+        if observed, events || filters.contains(where: { $0 != nil }) {
+            throw ValidationError("--observed takes --from, --to and --by, but no other filter.")
+        }
     }
 
     func run() throws {
@@ -89,11 +96,15 @@ struct StatsVerb: ParsableCommand {
             )
         }
         if events { return try listEvents(query, doors) }
-        let counts = try doors.call { client throws(ClientError) in try client.counts(query) }
+        let counts = try doors.call { client throws(ClientError) in
+            try observed ? client.observations(query) : client.counts(query)
+        }
         if json { return print(counts.json) }
-        var asked: [String] = (by ?? "day,reason").split { $0 == "," || $0 == " " }.map(String.init)
+        let usual: String = observed ? "rule,topic,outcome" : "day,reason"
+        var asked: [String] = (by ?? usual).split { $0 == "," || $0 == " " }.map(String.init)
         if asked.contains("topic") { asked.append("stream") }
-        write(counts.rows, StatsVerb.dimensions.filter(asked.contains) + ["suppressed", "allowed"])
+        let totals: [String] = observed ? ["recipients"] : ["suppressed", "allowed"]
+        write(counts.rows, StatsVerb.dimensions.filter(asked.contains) + totals)
     }
 
     private func listEvents(_ query: [(StaticString, String)], _ doors: Endpoints) throws {

@@ -208,6 +208,7 @@ MISTAKES = {
     "outside the MIME parts": (within("mixed", "\nHello") + PLACEHOLDER,),
     "end of another URL": (f"Subject: a\n\nhttps://app.example/admin/{PLACEHOLDER}\n",),
     "longer word": (f"Subject: a\n\n{PLACEHOLDER}S\n",),
+    "encoded URL": (f"Subject: a\n\nhttps://t.example/?url=http%3A%2F%2F{PLACEHOLDER}\n",),
     "no plain boundary": ("Content-Type: multipart/mixed\n\nHello\n",),
     "more than 100 times": (HELLO + f"{PLACEHOLDER}\n" * 101,),
     "more than 10 deep": (NESTED,),

@@ -14,7 +14,7 @@ import socket
 import pytest
 
 from api import Api, problem
-from cluster import ROOT, Cluster, address, call, quell
+from cluster import ROOT, Cluster, address, call, eventually, quell
 from statements import said
 
 PAGE = ROOT / "Docs" / "concepts" / "security-model.md"
@@ -206,6 +206,8 @@ def test_another_tenants_key(tenants):
     query = f"stream=marketing&topic=news&address={reader}"
     consent = {"address": reader, "reason": "unsubscribe", "observed": ids,
                "evidence": {"method": "theft"}}
+    own.ok("POST", "/v1/observe", {**place, "addresses": [reader]})
+    eventually(lambda: own.ok("GET", "/v1/observations")["counts"], "the observation")
     samples = {
         "check-get": (f"?{query}", None, 404), "check-head": (f"?{query}", None, 404),
         "check-post": ("", {**place, "addresses": [reader]}, 404),
@@ -225,6 +227,8 @@ def test_another_tenants_key(tenants):
         "links-post": ("", {**place, "addresses": [reader]}, 404),
         "imports-post": ("?stream=marketing", [reader], 404), "export-get": ("", None, 200),
         "counts-get": ("", None, 200), "events-get": ("", None, 200),
+        "observe-post": ("", {**place, "addresses": [reader]}, 200),
+        "observations-get": ("", None, 200),
         "importOrder-post": ("", [reader], 415), "forwardFunction-get": ("?name=crm", None, 404),
         "announceForwarder-post": ("", {**place, "service": "ses", "class": "marketing"}, 404),
         "changes-get": ("", None, 200), "people-post": ("", {"addresses": [reader]}, 200)}
@@ -239,6 +243,10 @@ def test_another_tenants_key(tenants):
                 assert set(answer.json()) == {"cursor", "staleness_ms"}, "no line, only the end"
             elif operation["operationId"] in ("counts-get", "events-get"):
                 assert answer.json()[operation["operationId"].removesuffix("-get")] == []
+            elif operation["operationId"] == "observe-post":
+                assert answer.json() == {"outcomes": ["error"]}
+            elif operation["operationId"] == "observations-get":
+                assert {row["outcome"] for row in answer.json()["counts"]} <= {"error"}
             elif operation["operationId"] == "people-post":
                 assert answer.json() != own.send("POST", "/v1/people", body).json()
             elif operation["operationId"] == "report-get":

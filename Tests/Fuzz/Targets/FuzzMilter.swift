@@ -19,6 +19,20 @@ enum FuzzMilter {
                 return "\(encoding) has a long line, or one that may be a boundary"
             }
         }
+        let check = MilterCheck(
+            streamAndTopic: [0x61],
+            recipient: bytes,
+            tag: [],
+            message: nil,
+            ref: [],
+            ownsRef: false,
+            failsOpen: false
+        )
+        let label = RecheckLabel(check)
+        if RecheckLabel(startOf: Array(label.text.utf8) + bytes) != label {
+            return "the label does not round-trip"
+        }
+        _ = RecheckLabel(startOf: Array("quell-recheck.".utf8) + bytes)
         var messages = whole.messages
         if let header = try? PartHeader(bytes, in: bytes.indices) {
             let body = Array(bytes[header.range.upperBound...])

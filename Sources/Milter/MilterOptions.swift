@@ -1,0 +1,49 @@
+// What the mail server's configuration tells the milter, as macros of the MAIL command.
+//
+// These are not keys of the node, because the mail server must act on the same values while the
+// node is down. Two settings could disagree, and marketing mail would then fail open.
+
+/// The options of one message; the defaults apply if the mail server sends no macros.
+package struct MilterOptions: Equatable, Sendable {
+    /// How much the milter does.
+    package enum Mode: String, Sendable {
+        /// Counts what enforcement would do, and changes nothing.
+        case observe
+        /// Drops suppressed recipients, and keeps the application's headers and envelope sender.
+        case suppress
+        /// Also adds Quell's headers and return path.
+        case enforce
+    }
+
+    package private(set) var mode: Mode = .enforce
+    /// The mail server would have sent this message if the milter had not responded.
+    private(set) var failsOpen: Bool = false
+    private(set) var keepsSender: Bool = false
+    /// The mail server reads and removes a `RecheckLabel`.
+    private(set) var rechecks: Bool = false
+    /// Set if a value is misspelled.
+    private(set) var fault: MilterError?
+
+    /// Reads a macro; other names are ignored.
+    mutating func read(_ name: String, _ value: String) {
+        switch name {
+        case "{quell_mode}":
+            guard let known = Mode(rawValue: value) else {
+                fault = MilterError("quell_mode must be observe, suppress or enforce")
+                return
+            }
+            mode = known
+        case "{quell_fail_open}": failsOpen = flag(name, value)
+        case "{quell_keep_sender}": keepsSender = flag(name, value)
+        case "{quell_recheck}": rechecks = flag(name, value)
+        default: break
+        }
+    }
+
+    private mutating func flag(_ name: String, _ value: String) -> Bool {
+        if value != "yes", value != "no" {
+            fault = MilterError("\(name.dropFirst().dropLast()) must be yes or no")
+        }
+        return value == "yes"
+    }
+}
