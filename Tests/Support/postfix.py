@@ -2,11 +2,12 @@
 
 Whatever it delivers goes to a sink on this machine, and it never looks a name up."""
 
+import re
 import socket
 import subprocess
 from pathlib import Path
 
-from cluster import eventually
+from cluster import ROOT, Node, eventually, split
 from ports import free_block
 
 SERVICES = """
@@ -49,6 +50,15 @@ minimal_backoff_time = 1s
 """
 
 
+def shipped(name: str, changes: dict[str, object]) -> str:
+    """A file of Deploy/postfix with these replacements, each of which must apply."""
+    text = (ROOT / "Deploy" / "postfix" / name).read_text()
+    for old, new in changes.items():
+        assert old in text, old
+        text = text.replace(old, str(new))
+    return text
+
+
 class Postfix:
     """Runs for the length of a block; `settings` are the lines of main.cf that matter."""
 
@@ -59,6 +69,15 @@ class Postfix:
         self.settings = settings
         self.services = SERVICES.format(port=self.port)
         self.sinking: subprocess.Popen[bytes] | None = None
+
+    def use_shipped(self, node: Node, changes: dict[str, object]) -> None:
+        """Takes the files of Deploy/postfix, with free ports and these changes to main.cf."""
+        own = {":10025": f":{self.port + 3}", ":10026": f":{self.port + 4}"}
+        quell = {f":{8100 + at}": f":{split(node.http)[1] + at}" for at in (5, 6, 8)}
+        self.settings = shipped("main.cf", {**own, **quell, **changes})
+        self.services = shipped("master.cf", {
+            **own, "\nsubmission inet": f"\n127.0.0.1:{self.port} inet",
+            "\nsmtp inet": f"\n127.0.0.1:{self.port + 2} inet"})
 
     def __enter__(self) -> "Postfix":
         self.dir.mkdir(exist_ok=True)
@@ -71,7 +90,10 @@ class Postfix:
             folder.mkdir()
         subprocess.run(["chown", "postfix", self.dir / "data"], check=True)
         own = OWN.format(dir=self.dir, port=self.port, sink=self.sink)
-        (conf / "main.cf").write_text(own + self.settings)
+        # Postfix warns of each repeated name, and ten such warnings block its log as it starts.
+        entries = re.finditer(r"^(\w+).*(\n[ \t].*)*", own + self.settings, re.M)
+        last = {entry[1]: entry[0] + "\n" for entry in entries}
+        (conf / "main.cf").write_text("".join(last.values()))
         (conf / "master.cf").write_text(self.services)
         self.run("postfix", "start")
         eventually(lambda: "started" in self.log, "Postfix starts", 10)

@@ -22,13 +22,12 @@ import yaml
 from api import FORM, ONE_CLICK, Api, visit
 from cluster import ROOT, Cluster, address, background, eventually, is_heard, quell
 from milter import PLACEHOLDER, parsed, port_of
-from postfix import Postfix
+from postfix import Postfix, shipped
 from sending import Sink, dkim_key
 from signing import openssl
 
 pytestmark = pytest.mark.integration
 
-SHIPPED = ROOT / "Deploy" / "postfix"
 PAGE = (ROOT / "Docs" / "sending" / "milter.md").read_text(encoding="utf-8")
 NEWS = ("From: News <news@example.com>\r\nSubject: News\r\nMIME-Version: 1.0\r\n"
         "List-Unsubscribe: <https://app.example/u>\r\nContent-Type: text/html\r\n\r\n"
@@ -103,33 +102,21 @@ class Site(NamedTuple):
         assert recipient not in self.sink.recipients
 
 
-def shipped(name, changes):
-    """A shipped file with these replacements, each of which must apply."""
-    text = (SHIPPED / name).read_text()
-    for old, new in changes.items():
-        assert old in text, old
-        text = text.replace(old, str(new))
-    return text
-
-
 @contextlib.contextmanager
 def running(folder, has_sasl):
     """The set-up of the page. With SASL it also has a relay that watches the milter."""
     keys = yaml.safe_load(re.search(r"```yaml\n(.*?)```", PAGE, re.S)[1])
     by_login = ["user listmonk marketing/news", "user shop transactional"] if has_sasl else []
     keys["milter_rules"] = ",".join(by_login + keys["milter_rules"])
-    del keys["lmtp_listen"]  # `quell dev` always sets it
+    del keys["lmtp_listen"], keys["postfix_listen"]  # `quell dev` always sets them
     flags = [word for key, value in keys.items() for word in ("--" + key.replace("_", "-"), value)]
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(Cluster(folder / "dev", "--loops", "1", *flags))
         sink, commands, milter = stack.enter_context(Sink()), [], port_of(cluster.node)
         mail = Postfix(folder / "mail", "")
         mail.dir.mkdir()
-        mail.sink, inbound, split, signer = sink.port, *range(mail.port + 2, mail.port + 5)
-        mail.settings = shipped(
-            "main.cf", {":10025": f":{split}", "127.0.0.1:8106": cluster.node.entry["lmtp"]})
-        changes = {"\nsubmission inet": f"\n127.0.0.1:{mail.port} inet", ":10025": f":{split}",
-                   "\nsmtp inet": f"\n127.0.0.1:{inbound} inet", ":8891": f":{signer}"}
+        mail.sink, signer = sink.port, mail.port + 5
+        mail.use_shipped(cluster.node, {":8891": f":{signer}"})
         if has_sasl:
             logins, tls = stack.enter_context(Local(accept_logins)), mail.dir / "tls"
             tls.write_bytes(openssl(
@@ -138,10 +125,10 @@ def running(folder, has_sasl):
             mail.settings += (
                 f"smtpd_sasl_type = dovecot\nsmtpd_sasl_path = inet:127.0.0.1:{logins.port}\n"
                 f"smtpd_tls_chain_files = {tls}\n")
-            changes["#  -o"] = "  -o"
+            mail.services = mail.services.replace("#  -o", "  -o")
             milter = stack.enter_context(
                 Local(lambda link: relay(link, port_of(cluster.node), commands))).port
-        mail.services = shipped("master.cf", {**changes, ":8108": f":{milter}"})
+        mail.settings += f"quell_milter = inet:127.0.0.1:{milter}\n"
         (folder / "key").write_bytes(dkim_key())
         (folder / "opendkim.conf").write_text("RequireSafeKeys no\n" + shipped("opendkim.conf", {
             "/etc/dkimkeys/mail.private": folder / "key", "inet:8891": f"inet:{signer}",
