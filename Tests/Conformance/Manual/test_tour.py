@@ -37,9 +37,9 @@ VARIES = [
     (r"[\d.]+ s \(\d+ rows/s\)", "N s (N rows/s)"),
     (r"\d+ bytes\tratio [\d.-]+\t\d+ round trips\t[\d.]+ s", "MEASURED")]
 # A person types slower than a shell: these only ask, and are asked again until all has settled.
-QUESTIONS = ("quell check", "quell status", "quell repair --dry-run")
+QUESTIONS = ("quell check", "quell status", "quell stats", "quell repair --dry-run")
 SECONDS = 30
-PAGES = ["README.md", *sorted(
+PAGES = ["README.md", "Docs/sending/move-to-quell.md", *sorted(
     str(page.relative_to(ROOT)) for page in (ROOT / "Docs" / "getting-started").glob("*.md"))]
 DEPLOYMENT_GUIDE = "Docs/operating/deploy.md"
 
