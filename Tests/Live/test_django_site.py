@@ -209,7 +209,8 @@ def test_a_retry_repeats_no_delivered_copy(site, server, queue, delivery, mood):
 
 
 def test_a_429_between_two_copies_is_retried_at_once(site):
-    result = site.run("send", {"to": [ANN, BOB]}, {BOB: b"429 Slow"}, delivery="anymail")
+    result = site.run("send", {"to": [ANN, BOB]}, {BOB: b"429 Slow"}, delivery="anymail",
+                      RETURN_PATH=True)  # The default, which Brevo does not support
     assert readers(result) == [ANN, BOB]
     assert result["returned"] == [1, dict.fromkeys([ANN, BOB], ["queued", "m1"])]
 

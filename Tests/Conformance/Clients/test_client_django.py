@@ -1,5 +1,6 @@
 """The Django backend under Django 5 and 6, from an installed wheel, sending to an SMTP sink."""
 
+import collections
 import contextlib
 import email
 import email.policy
@@ -10,8 +11,9 @@ from pathlib import Path
 
 import pytest
 
+import cluster
 from api import Api, one_click
-from cluster import address, background
+from cluster import address, background, eventually
 from installing import environment, examples, installed, with_django
 from pretender import SILENCE, reply
 from sending import MAIL_DOMAIN, CountingProxy, Sink, assert_lint_passes, sending_cluster
@@ -595,3 +597,57 @@ def test_observe_mode_survives_outages_and_mistakes(own, shop, quell, requests):
     assert [mail.recipients for mail in shop.sink.mails] == [people] * 2
     assert shop.proxy.paths == ["/v1/observe"] * requests
     assert "2 recipients were not observed" in shop.log[-1]
+
+
+def test_observe_mode_counts_by_rule_stream_and_reason(own, shop):
+    def counts():
+        done = cluster.quell("stats", "--observed", "--json", "--cluster", own.file)
+        return collections.Counter({
+            (row["rule"], row["stream"], row["outcome"]): row["recipients"]
+            for row in json.loads(done.stdout)["counts"]})
+    before, people = counts(), [address(), stopped(own), "rené@example.org"]
+    shop.run(OBSERVE, people=people, quell={
+        "RULES": ["header A transactional", "header B skip"],
+        "DELIVERY_BACKEND": "django.core.mail.backends.dummy.EmailBackend"},
+        headers=[{}, {"A": "1"}, {"B": "1"}, {"X-Quell-Topic": "nwes"}, {"X-Quell-X": "1"}])
+    assert set(shop.proxy.paths) == {"/v1/observe"}
+    eventually(lambda: (counts() - before).total() == 15, "all recipients are counted")
+    assert counts() - before == {
+        **{("unclassified", "marketing", one): 1 for one in ("allow", "unsubscribe", "invalid")},
+        ("header A", "transactional", "allow"): 2, ("header A", "transactional", "invalid"): 1,
+        ("header B", None, "skip"): 3, ("message", None, "error"): 3,
+        ("unclassified", None, "error"): 3}
+
+
+def test_the_connections_and_the_callbacks_choice_survive_a_queue(shop):
+    shop.run("""
+        settings.QUELL = {"QUEUE_BACKEND": "django.core.mail.backends.locmem.EmailBackend"}
+        mail.outbox = []
+        for options in ({"topic": "news", "tag": "may"}, {"classify": lambda _: "transactional"}):
+            mail.send_mail("Hi", "x", None, [ann], connection=mail.get_connection(queue, **options))
+        mail.get_connection().send_messages(mail.outbox)
+        mail.outbox = []
+        """, ann=address(), queue=QUEUE)
+    bodies = [json.loads(asked.body) for asked in shop.proxy.asked]
+    assert [(one["stream"], one["topic"], one.get("tag")) for one in bodies] == [
+        ("marketing", "news", "may"), ("transactional", "*", None)]
+    assert [b"X-Quell" in mail.content for mail in shop.sink.mails] == [False, False]
+
+
+def test_a_delivery_backend_can_filter_recipients_and_report_on_the_message(own, shop):
+    """As django-ses does, whose errors are no `OSError`."""
+    ann, bob = address(), address()
+    assert shop.run("""
+        from unittest import mock
+        path = "django.core.mail.backends.dummy.EmailBackend"
+        settings.QUELL = {"MODE": "suppress", "DELIVERY_BACKEND": path}
+        class Throttled(Exception):
+            response = {"ResponseMetadata": {"HTTPStatusCode": 400}}
+        def send(_, messages):
+            del messages[0].to[0]
+            messages[0].extra_headers["status"], messages[0].tried = 400, messages[0].recipients()
+            raise Throttled()
+        message = mail.EmailMessage("Hi", "x", to=people)
+        with mock.patch(path + ".send_messages", send):
+            result = message.send(fail_silently=True), message.extra_headers, message.tried
+        """, people=[stopped(own), ann, bob]) == [0, {"status": 400}, [bob]]

@@ -66,6 +66,8 @@ def backends_behind(queue: str) -> List[str]:
     """The backends through which a known queue delivers. An empty name is Django's default."""
     if queue.startswith("mailer."):
         return [getattr(settings, "MAILER_EMAIL_BACKEND", "")]
+    if queue.startswith("djcelery_email."):
+        return [getattr(settings, "CELERY_EMAIL_BACKEND", "")]
     if not queue.startswith("post_office."):
         return []
     own = getattr(settings, "POST_OFFICE", {})

@@ -91,4 +91,10 @@ def narrow(message: Any, addresses: List[str], shows_others: bool) -> None:
                 own.append(django_entry(entry))
         setattr(message, field, own)
     # Recipients that a subclass adds, such as an archive, get their own copies.
-    message.recipients = functools.partial(list, [django_address(one) for one in addresses])
+    message.recipients = functools.partial(envelope, message, sorted(unplaced))
+
+
+def envelope(message: Any, added: List[str]) -> List[str]:
+    """A copy's bare addresses, without those that the delivery backend has removed since."""
+    entries = map(str, (*message.to, *message.cc, *message.bcc, *added))
+    return list(dict.fromkeys(django_address(entry) or entry for entry in entries))

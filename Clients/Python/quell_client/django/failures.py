@@ -44,7 +44,7 @@ def is_anymail(value: object, name: str) -> bool:
 def is_silenced(error: Exception) -> bool:
     """Whether `fail_silently` hides an error. As in Django, it does not hide a wrong header."""
     return not isinstance(error, InvalidMessage) and (
-        isinstance(error, OSError) or is_anymail(error, "AnymailError"))
+        isinstance(error, OSError) or is_anymail(error, "AnymailError") or bool(http_status(error)))
 
 
 def http_status(error: Exception) -> Optional[int]:

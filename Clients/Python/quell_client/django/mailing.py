@@ -30,9 +30,8 @@ class Mailing:
                             for state in states for address in state.left]
         self._postponed: List[datetime] = []
         self._outage: Optional[NotSent] = None
-        wanted = options["return_path"]
-        self._uses_return_path = options["mode"] == "enforce" and (
-            not transport.is_anymail if wanted is None else wanted)
+        self._uses_return_path = options["mode"] == "enforce" and options["return_path"] and (
+            not transport.is_anymail or providers.takes_envelope_sender(transport.backend))
 
     @functools.cached_property
     def _decider(self) -> Decider:
@@ -51,6 +50,8 @@ class Mailing:
             try:
                 self._send_message(state, range(start, end))
             finally:
+                state.message.extra_headers.update(state.new_headers)
+                vars(state.message).update(state.new_attributes)
                 if self._transport.is_anymail:
                     providers.finish_status(state.message, state.status)
                 if state.choice.question and state.has_sent:
@@ -166,9 +167,14 @@ class Mailing:
         addresses, refused = [one.address for one in group], []
         # Set first, so that it also stands after an interruption, such as a task's time limit.
         state.status.update(dict.fromkeys(addresses, "uncertain"))
+        headers, attributes = dict(made.extra_headers), set(vars(made))
         try:
             is_sent = self._transport.backend.send_messages([made]) != 0
         finally:
+            state.new_headers.update((name, value) for name, value in made.extra_headers.items()
+                                     if name not in headers or headers[name] != value)
+            state.new_attributes.update(
+                (name, value) for name, value in vars(made).items() if name not in attributes)
             if self._transport.is_anymail:
                 refused = providers.collect_status(state.message, made, addresses)
         state.has_sent |= is_sent

@@ -31,7 +31,7 @@ DEFAULTS: Options = {
     "fail_open_streams": (),
     "fail_open_after": 1.0,
     "native_errors": False,
-    "return_path": None,
+    "return_path": True,
     "wait": 5.0,
 }
 MODES = ("observe", "suppress", "enforce")

@@ -79,6 +79,9 @@ class MessageState:
         self.content_refusal: Optional[Exception] = None
         # The recipients whom the mail server has refused with 4xx.
         self.deferred: List[str] = []
+        # What the delivery backend has written on the copies, such as a provider's message ID.
+        self.new_headers: Dict[str, Any] = {}
+        self.new_attributes: Dict[str, Any] = {}
 
     def is_in_to(self, address: str) -> bool:
         """False for a recipient who is only in Cc or Bcc."""

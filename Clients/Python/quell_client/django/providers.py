@@ -6,12 +6,21 @@ need one in To.
 
 # mypy: disable-error-code="import"
 
+import sys
 from typing import Any, Dict, Iterable, List
 
 from ..addresses import mailbox
 from ..envelopes import django_address
 
 PER_RECIPIENT = ("merge_data", "merge_metadata", "merge_headers")
+
+
+def takes_envelope_sender(backend: Any) -> bool:
+    """Whether the provider's payload class implements it. Anymail raises for the others."""
+    modules = {base.__module__ for base in type(backend).__mro__} - {"anymail.backends.base"}
+    return any("set_envelope_sender" in vars(value)
+               for module in modules for value in vars(sys.modules[module]).values()
+               if type(value) is type and value.__module__ == module)
 
 
 def readdress(made: Any, message: Any, replaced_headers: Iterable[str]) -> None:
