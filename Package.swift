@@ -414,7 +414,7 @@ let package = Package(
             dependencies: [
                 "Address", "AdminAPI", "Backups", "Cluster", "EventLoop", "FunctionHost",
                 "FunctionKit", "NodeAPI", "NodeCatalog", "NodeConfig", "NodeShared", "Servers",
-                "Serving", "Storage", "Suppression", "Token", "Wire",
+                "Serving", "Storage", "Suppression", "Token", "Wire", "Disk",
             ],
             path: "Runtime/Node",
             swiftSettings: strict

@@ -8,6 +8,7 @@
 // belongs to a cluster writes the marker and deletes the other two.
 
 import Cluster
+import Disk
 import Foundation
 import Glibc
 package import NodeConfig
@@ -122,10 +123,7 @@ package struct FoundingFiles {
     }
 
     private static func flush(_ folder: String) {
-        let file: Int32 = unsafe open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard file >= 0 else { return }
-        fsync(file)
-        close(file)
+        try? DurableFile.syncDirectory(of: folder + "/")
     }
 }
 

@@ -91,7 +91,7 @@ enum ImportTable {
         "Runtime/Node": platform.union([
             "Address", "AdminAPI", "Backups", "Cluster", "EventLoop", "Foundation", "FunctionHost",
             "FunctionKit", "NodeAPI", "NodeCatalog", "NodeConfig", "NodeShared", "Servers",
-            "Serving", "Storage", "Suppression", "Token", "Wire",
+            "Serving", "Storage", "Suppression", "Token", "Wire", "Disk",
         ]),
         "Sources/quell": platform.union([
             "ArgumentParser", "Backups", "BulkLists", "CCommit", "ChildProcess", "Client",
