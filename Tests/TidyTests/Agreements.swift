@@ -53,7 +53,7 @@ extension Rule {
             #"\bDESIGN[\s/#*]+(?:section\s+)?(\#(number)(?:(?:, | and )\#(number))*)"#
         )
         let known = Set((page?.text ?? "").matches(of: heading).compactMap(\.output[1].substring))
-        return files.filter { $0.text.contains("DESIGN") }.flatMap { file in
+        return files.filter { $0.text.mentions(["DESIGN"]) }.flatMap { file in
             file.text.matches(of: citation).flatMap { match in
                 let cited = match.output[1].substring?.matches(of: compiled(number)) ?? []
                 let line = 1 + file.text[..<match.range.lowerBound].count { $0 == "\n" }

@@ -142,7 +142,8 @@ enum ImportTable {
             + #"import\s+(?:\#(kinds)\s+)?(\w+)"#
         let regex = compiled(pattern)
         return file.code.lines.enumerated().compactMap { index, line in
-            line.firstMatch(of: regex).flatMap { match in
+            guard line.mentions(["import"]) else { return nil }
+            return line.firstMatch(of: regex).flatMap { match in
                 match.output[1].substring.map { (index + 1, String($0)) }
             }
         }

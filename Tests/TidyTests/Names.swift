@@ -17,11 +17,14 @@ extension Rule {
         var found = problems(String(stem), isFunction).map {
             Finding(path: file.path, line: 1, problem: $0)
         }
+        let suspects = Array(bannedWords) + ["data"]
+        guard file.code.text.lowercased().mentions(suspects) else { return found }
         let declaration = compiled(
             #"\b(?:func|var|let|class|struct|enum|protocol|typealias|actor|case|associatedtype)\s+"#
                 + #"(\w+)"#
         )
         for (index, line) in file.code.lines.enumerated() {
+            guard line.lowercased().mentions(suspects) else { continue }
             for match in line.matches(of: declaration) {
                 let name = match.output[1].substring.map(String.init) ?? ""
                 found += problems(name, isFunction).map {

@@ -28,7 +28,7 @@ enum Rule {
 
     /// Pattern, a word without which it cannot match (regexes are slow), and what to say.
     private static let bannedForms: [(pattern: String, word: String, problem: String)] = [
-        (#"\btry!"#, "try", "`try!` has no place in a server"),
+        (#"\btry!"#, "try!", "`try!` has no place in a server"),
         (#"\bnonisolated\s*\(\s*unsafe\s*\)"#, "nonisolated", "`nonisolated(unsafe)` is banned"),
         (#"\bunowned\s*\(\s*unsafe\s*\)"#, "unowned", "`unowned(unsafe)` is banned"),
         (#"(?:^|[^.\w])Task(?:\.detached)?\s*\{"#, "Task", "`Task {` hops to a pool"),
@@ -41,13 +41,15 @@ enum Rule {
         let isMeeting = ["Mailbox.swift", "Published.swift"].contains {
             file.path.hasSuffix("/" + $0)
         }
+        let forms = bannedForms.filter { file.code.text.mentions([$0.word]) }
         for (index, line) in file.code.lines.enumerated() {
-            for form in bannedForms where line.contains(form.word) {
+            for form in forms where line.mentions([form.word]) {
                 if !line.contains(compiled(form.pattern)) { continue }
                 if isMeeting && !form.problem.hasPrefix("`try") { continue }
                 found.append(Finding(path: file.path, line: index + 1, problem: form.problem))
             }
         }
+        guard file.code.text.mentions(["catch"]) else { return found }
         let emptyCatch = compiled(#"\bcatch\b[^{}]*\{\s*\}"#)
         for match in file.code.text.matches(of: emptyCatch) {
             let line = 1 + file.code.text[..<match.range.lowerBound].count { $0 == "\n" }
@@ -71,6 +73,7 @@ enum Rule {
 
     /// `TODO` names a decision page: `TODO(0007)`.
     static func todo(_ file: SourceFile) -> [Finding] {
+        guard file.text.mentions(["TODO", "FIXME", "XXX"]) else { return [] }
         let pattern = compiled(#"\b(?:TODO|FIXME|XXX)\b(?!\(\d{4}\))"#)
         return file.lines.enumerated().filter { $0.element.contains(pattern) }.map {
             Finding(
@@ -102,7 +105,9 @@ enum Rule {
     /// A path of somebody's machine helps nobody else.
     static func machinePaths(_ file: SourceFile) -> [Finding] {
         // In pieces, so that this line does not find itself.
-        let folders = ["work", "root", "farm", "tmp/wt"].joined(separator: "|")
+        let names = ["work", "root", "farm", "tmp/wt"]
+        guard file.text.mentions(names.map { "/" + $0 }) else { return [] }
+        let folders = names.joined(separator: "|")
         let pattern = compiled(#"(?:^|[^\w.\-/}])/(?:\#(folders))(?:/|\b(?![\w-]))"#)
         return file.lines.enumerated().filter { $0.element.contains(pattern) }.map {
             Finding(path: file.path, line: $0.offset + 1, problem: "a path of one machine")

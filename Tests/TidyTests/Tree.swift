@@ -28,6 +28,16 @@ struct SourceFile {
     }
 }
 
+extension StringProtocol {
+    /// Whether one of the words occurs.
+    ///
+    /// Rules skip text that lacks a word which their regex needs, because regexes are slow.
+    func mentions(_ words: [String]) -> Bool {
+        let text: String = String(self)
+        return words.contains { unsafe strstr(text, $0) != nil }
+    }
+}
+
 /// A broken rule: where, and what is wrong.
 struct Finding: CustomStringConvertible, Equatable {
     /// Path from the root.
