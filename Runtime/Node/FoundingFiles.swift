@@ -42,6 +42,23 @@ package struct FoundingFiles {
         _ = create(unusedName(in: folder), in: folder)
     }
 
+    /// Throws if the node has belonged to a cluster and its data is gone.
+    package func requireNoLostCluster() throws(ConfigError) {
+        guard let markerPath, !hasState else { return }
+        throw ConfigError(
+            """
+            \(config.dataDirectory): is empty, but this node has belonged to a cluster. Check that \
+            the disk is mounted. To join the cluster, pass --join. If no node has the data, run \
+            `quell restore` first. To create a new cluster without any opt-outs, delete \
+            \(markerPath)
+            """
+        )
+    }
+
+    private var hasState: Bool {
+        FileManager.default.fileExists(atPath: config.dataDirectory + "/state.mdb")
+    }
+
     /// Permits one founding, unless the data directory is already in use, as after a restore.
     ///
     /// `user` is the account that runs the node, if that is not the caller's.
@@ -53,10 +70,9 @@ package struct FoundingFiles {
                 _ = unsafe chown(folder, account.pointee.pw_uid, account.pointee.pw_gid)
             }
         }
-        if FileManager.default.fileExists(atPath: config.dataDirectory + "/state.mdb") { return }
+        if hasState { return }
         let hasUnusedKeys: Bool = evidence.hasUnusedKeys
         for each in folders {
-            FoundingFiles.remove(marker, in: each)
             FoundingFiles.remove(FoundingFiles.unusedName(in: each), in: each)
         }
         // Under systemd, the node sees only copies of the key files.

@@ -86,11 +86,13 @@ struct FirstConfiguration: ParsableArguments {
             )
         }
         let founder = join.flatMap { Target.addresses($0).first } ?? hosts.first?.name ?? own
+        let files: FoundingFiles? = config.isFounder ? FoundingFiles(config, file: place) : nil
+        do throws(ConfigError) { try files?.requireNoLostCluster() } catch {
+            throw Failure(.configuration, error.description)
+        }
         try makeKeys(in: keys, founder: founder, own)
-        if config.isFounder {
-            do throws(ConfigError) {
-                try FoundingFiles(config, file: place).authorize(for: isPackage ? "quell" : nil)
-            } catch { throw Failure(.configuration, error.description) }
+        do throws(ConfigError) { try files?.authorize(for: isPackage ? "quell" : nil) } catch {
+            throw Failure(.configuration, error.description)
         }
         let lines = settings.map { "\($0.rawValue): \(FirstConfiguration.yaml($1))" }
         let text = (FirstConfiguration.head + lines).joined(separator: "\n") + "\n"

@@ -206,3 +206,14 @@ def test_voters_meet_without_udp(site: Site) -> None:
         site.kill(1)
         site.succeeds(2, "suppress", "grace@example.com", *ADA[1:])
         site.prints(3, "deny", "check", "grace@example.com", *ADA[1:])
+
+
+def test_a_second_init_does_not_permit_a_second_cluster(site: Site) -> None:
+    site.found()
+    site.lose_disk(1)
+    config = site.home(1) / "quell.yaml"
+    config.unlink()
+    done = quell("init", "--config", config)
+    assert done.returncode == 78 and "has belonged to a cluster" in done.stderr, done
+    Path(done.stderr.split()[-1]).unlink()
+    site.init(1)
