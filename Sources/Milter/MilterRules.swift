@@ -152,7 +152,11 @@ package struct MilterRules: Equatable, Sendable {
         let stream: [UInt8]? = try message.instruction("x-quell-stream")
         let topic: [UInt8] = try message.instruction("x-quell-topic") ?? []
         if stream == nil, message.isAutomaticResponse { return nil }
-        let rule: Rule? = try firstRule(for: message)
+        var rule: Rule?
+        do { rule = try firstRule(for: message) } catch {
+            // A message that names its stream needs a rule only if rules choose the tenant.
+            guard stream != nil, rules.allSatisfy({ $0.place?.tenant == nil }) else { throw error }
+        }
         guard var place = stream.map(Place.init) ?? rule?.place else {
             if rule != nil, topic.isEmpty { return nil }
             throw MilterError(

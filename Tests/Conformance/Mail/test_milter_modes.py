@@ -151,3 +151,5 @@ def test_an_unreadable_header_does_not_fall_through(server):
     for head in ("Subject: " + word("Grüße im März", "iso-8859-2"),
                  "X-Kind: " + word("sale", "utf-16")):
         assert "cannot read the charset" in server.send(head + "\n\n", address()).decision
+        named = server.send(head + "\nX-Quell-Stream: marketing/news\n\nHello\n", address())
+        assert named.mail["List-Id"].startswith("<news.")
