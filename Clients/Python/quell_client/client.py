@@ -433,6 +433,9 @@ class AsyncClient:
             (index, kind.deny(address, "invalid"))
             for index, address in enumerate(addresses) if not is_sendable(address))
         left = [index for index in range(len(addresses)) if index not in answers]
+        patience = self._patience(len(addresses))
+        if is_strict:  # Every node must be asked before the caller sends without a decision.
+            patience = min(patience, (deadline - time.monotonic()) / (len(waiting) + 1))
         while left and waiting:
             those = [addresses[index] for index in left]
             body = encoded(
@@ -440,7 +443,7 @@ class AsyncClient:
                 refs=[refs.get(index) for index in left] if refs else None)
             found = await first_usable(
                 waiting, Request(path, body), partial(read, those, fresh_until),
-                deadline, self._patience(len(addresses)))
+                deadline, patience)
             if isinstance(found, Failure):
                 # Since 0.2.0, programs rely on a check with a revoked key being `unknown`.
                 is_unknown = kind is Answer and (

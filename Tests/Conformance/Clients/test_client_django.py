@@ -563,6 +563,16 @@ def test_what_counts_as_an_outage(shop, answer, seconds, status):
     assert len(shop.sink.mails) == (status == "unchecked")
 
 
+def test_a_stalled_node_does_not_use_up_the_deadline(own, shop):
+    """The second of six addresses answers, long before the client's own `hedge_after`."""
+    dead, forward = stopped(own, stream="*", topic="*", reason="legal"), shop.proxy.answer
+    answers = [SILENCE]
+    shop.proxy.answer = lambda asked: answers.pop() if answers else forward(asked)
+    code = OUTAGE.replace("Client()", "Client(nodes, hedge_after=600)")
+    assert shop.run(code, quell={"FAIL_OPEN_AFTER": 14}, nodes=[shop.proxy.url] * 6,
+                    rows=[("transactional", "x", [dead])]) == ["suppressed"]
+
+
 def test_a_listed_marketing_stream_fails_closed(shop):
     ann = address()
     answering(shop, {ann: {"decision": "unknown"}})
