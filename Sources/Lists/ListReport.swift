@@ -178,7 +178,7 @@ extension PeopleReader {
                 ![.stopReason, .hint].contains(states.columns[$0].role.kind)
             }
         report.warnings = (states.uninterpreted.map { [$0] } ?? []) + states.conditionWarnings
-        if isOnePage {
+        if hasMorePages {
             report.warnings.append(
                 "the list is one page of several: it names a next page or a larger total. Make "
                     + "sure that you also pass the other pages"

@@ -207,6 +207,9 @@ extension FunctionService {
     ) -> (Scope, Reason)? {
         guard !effect.stream.isEmpty else { return (.tenant, effect.reason) }
         if let scope = try? tenant.recordScope(stream: effect.stream, topic: effect.topic) {
+            if !tenant.hasMail(stream: effect.stream, topic: effect.topic) {
+                functions.note(name, "stored an opt-out for a deleted stream or topic only")
+            }
             return (scope, tenant.heard(effect.reason, in: scope))
         }
         guard worker.missingSettings == nil else {

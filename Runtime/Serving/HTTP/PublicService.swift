@@ -554,6 +554,11 @@ extension KnownTenant {
         return (Scope(stream: entry.id, topic: id), entry.streamClass)
     }
 
+    /// Whether checks accept these names, which they do not after a deletion.
+    func hasMail(stream: [UInt8], topic: [UInt8]) -> Bool {
+        (try? asked(stream: stream.span, topic: topic.span)) != nil
+    }
+
     /// The scope of `recordPlace`, or 404.
     func recordScope(stream: [UInt8], topic: [UInt8]) throws(Refused) -> Scope {
         do {

@@ -135,7 +135,7 @@ extension ImportSession {
         // Also with a count of 0: it tells the caller that this node knows the parameter.
         json.field("resubscribed", resubscribed, evenIfNone: plan.skipsResubscribed)
         if plan.takesDomainRules { json.field("domain_rules", domainRulesCount) }
-        if plan.undo == nil { json.fields(of: parser.report) }
+        if plan.undo == nil { json.fields(of: parser.report, and: warnings) }
         if let origin = plan.origin { json.field("id", hexText(origin.id.raw)) }
         if let identity {
             json.field("cluster", hexText(identity.cluster))
@@ -148,7 +148,7 @@ extension ImportSession {
 
 extension JSONWriter {
     /// `decisions` and `warnings`, where the list has any.
-    fileprivate mutating func fields(of report: ListReport) {
+    fileprivate mutating func fields(of report: ListReport, and others: [String]) {
         if report.hasStates {
             key("decisions")
             beginArray()
@@ -163,10 +163,11 @@ extension JSONWriter {
             }
             endArray()
         }
-        guard !report.warnings.isEmpty else { return }
+        let warnings: [String] = report.warnings + others
+        guard !warnings.isEmpty else { return }
         key("warnings")
         beginArray()
-        for warning in report.warnings { string(warning) }
+        for warning in warnings { string(warning) }
         endArray()
     }
 

@@ -100,6 +100,11 @@ final class ImportService {
             return .answered
         }
         let session = ImportSession(exchange, plan, nanos: Clock.bootNanoseconds())
+        if let stream = call.parameter("stream"),
+            !asker.tenant.hasMail(stream: stream, topic: call.parameter("topic") ?? [])
+        {
+            session.warnings = ["the stream or topic is deleted; its rows stop no other mail"]
+        }
         if call.mediaType == Array("application/x-www-form-urlencoded".utf8) {
             session.form = FormBody()
         }

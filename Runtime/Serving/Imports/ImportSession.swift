@@ -110,6 +110,8 @@ final class ImportSession {
     private(set) var domainRulesCount: Int = 0
     let exchange: Exchange
     let plan: ImportPlan
+    /// Warnings about the request; the parser has those about the list.
+    var warnings: [String] = []
     var parser: ListParser
     var batch = ListBatch()
     /// Digests of the batch; nil for what is no address.

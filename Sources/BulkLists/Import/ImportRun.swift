@@ -29,13 +29,15 @@ package struct ImportRun {
         self.options = options
         self.doors = doors
         var client: QuellClient?
-        let (place, id) = try doors.insist(&client, while: { true }) { open throws(ClientError) in
+        let (place, id, warnings) = try doors.insist(&client, while: { true }) {
+            open throws(ClientError) in
             try open.importPlace(
                 stream: options.stream,
                 topic: options.topic,
                 reason: options.reason
             )
         }
+        for warning in warnings { note("quell: warning: \(warning)") }
         self.place = place
         if options.skipResubscribed {
             let isAble = try doors.insist(&client, while: { true }) { open throws(ClientError) in

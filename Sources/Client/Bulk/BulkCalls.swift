@@ -47,7 +47,7 @@ extension QuellClient {
         stream: String?,
         topic: String = "*",
         reason: String? = nil
-    ) throws(ClientError) -> (place: ImportPlace?, id: String?) {
+    ) throws(ClientError) -> (place: ImportPlace?, id: String?, warnings: [String]) {
         var body = PieceBody.addresses()
         body.bytes = Array("address\n".utf8)
         var scope: [(StaticString, String)] = [("identify", "1")]
@@ -56,8 +56,11 @@ extension QuellClient {
         let json = try ask(request(body, scope))
         guard let cluster = json["cluster"]?.string, let tenant = json["tenant"]?.string,
             let pepper = json["pepper"]?.string
-        else { return (nil, nil) }
-        return (ImportPlace(cluster: cluster, tenant: tenant, pepper: pepper), json["id"]?.string)
+        else { return (nil, nil, []) }
+        return (
+            ImportPlace(cluster: cluster, tenant: tenant, pepper: pepper), json["id"]?.string,
+            json["warnings"]?.array?.compactMap(\.string) ?? []
+        )
     }
 
     /// Whether the node can skip rows that are older than a consent; nothing is imported.

@@ -39,7 +39,7 @@ struct JSONReader: Sendable {
         into batch: inout ListBatch
     ) -> Bool {
         if lines != nil { return stepLine(bytes, from: &start, isLast: isLast, into: &batch) }
-        defer { people.isOnePage = values.isComplete && values.paging.isPartial }
+        defer { people.hasMorePages = values.isComplete && values.paging.isPartial }
         switch values.next(bytes, from: &start) {
         case .more: return false
         case .passed: break

@@ -115,7 +115,7 @@ struct PeopleReader: Sendable {
     var isObserving = false
     var states: ListStates
     /// The list says that it has further pages.
-    var isOnePage: Bool = false
+    var hasMorePages: Bool = false
     /// The line of the row that made the list ambiguous; that row is not read.
     private(set) var ambiguousLine: Int?
     /// Rows for the warnings of `report`.

@@ -162,3 +162,11 @@ def test_a_refused_webhook_key_is_logged_and_counted(one: Cluster) -> None:
     assert counted(one, "refused") == before + 4
     log = run(one, "fn", "logs", "webhook")
     assert "expired at" in log and "unknown or revoked" in log and "accepts up to" in log
+
+
+def test_an_import_into_a_deleted_topic_warns(one: Cluster) -> None:
+    for stream, topic in GONE, ("marketing", "news"):
+        done = quell("import", "-", "--stream", stream, "--topic", topic, "--cluster", one.file,
+                     stdin=f"email\n{address()}\n")
+        assert done.returncode == 0, done
+        assert ("warning" in done.stderr) == ((stream, topic) == GONE), done
