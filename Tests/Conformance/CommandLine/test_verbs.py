@@ -241,6 +241,12 @@ def test_renamed_flags(name, alias, tmp_path):
     assert unread == ["QUELL_NONSENSE"], done
 
 
+def test_doctor_knows_the_variables_of_the_clients(tmp_path):
+    names = ("QUELL_NODES", "QUELL_KEY", "QUELL_CACHE", "QUELL_ON_REFUSAL", "QUELL_NONSENSE")
+    done = quell("doctor", env=dict.fromkeys(names, "1"), cwd=tmp_path)
+    assert done.stdout.count("read by nothing") == 1, done
+
+
 def test_init_and_dev_write_the_new_names(fresh, tmp_path):
     """In the configuration file, and in the commands of cluster.json."""
     cluster = fresh("--write-policy", "strict", caches=1)

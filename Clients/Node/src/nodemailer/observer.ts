@@ -35,7 +35,7 @@ export class Observer {
       if (performance.now() < this.#pausedUntil) return;
       this.#pausedUntil = performance.now() + PAUSE_MILLIS;
       const { status, message } = error as QuellError;
-      const hint = status === 404 || status === 409 ? "observe mode needs Quell 0.4.0; " : "";
+      const hint = status === 404 ? "observe mode needs Quell 0.4.0; " : "";
       this.logger.warn(
         `Quell has not observed ${this.#unobserved} recipients since start: ${hint}${message}`);
     }

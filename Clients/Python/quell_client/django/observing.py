@@ -57,7 +57,7 @@ class Observer:
                 raise  # Celery interrupts the task with this, wherever it is.
             self._paused_until = time.monotonic() + PAUSE_SECONDS
             cause = str(error) if isinstance(error, ImproperlyConfigured) else describe(error)
-            if getattr(error, "status", None) in (404, 409):
+            if getattr(error, "status", None) == 404:
                 cause = f"observe mode needs Quell 0.4.0 ({cause})"
         with self._lock:
             self._missed += left
