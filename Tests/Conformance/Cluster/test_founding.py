@@ -1,6 +1,7 @@
 """A cluster that grows from one node: it is founded once, and its voters meet without UDP."""
 
 import contextlib
+import json
 import os
 import shutil
 import socket
@@ -84,8 +85,15 @@ class Site:
             self.init(n, "--host", self.host, "--join", f"{self.host}:{self.port(1, 3)}")
             self.start(n)
         self.succeeds(1, "voters", "add", "n2", "n3")
-        for n in 1, 2, 3:
-            self.prints(n, "seated", "voters", "list", count=3)
+        self.await_voters()
+
+    def await_voters(self) -> None:
+        """Until the change of voters is complete, writes also need a majority of the old ones."""
+        def is_complete(n: int) -> bool:
+            done = self.run([n], "voters", "list", "--json")
+            found = json.loads(done.stdout) if done.returncode == 0 else {"joint": True}
+            return not found["joint"] and sum(one["seated"] for one in found["voters"]) == 3
+        eventually(lambda: all(map(is_complete, (1, 2, 3))), "three voters", 60, 0.2)
 
     def replace(self, n: int) -> None:
         """Follows the advice of `doctor` for a voter that runs on a new disk."""
@@ -93,7 +101,7 @@ class Site:
         self.prints(other, f"`quell voters replace n{n}`", "doctor")
         assert f"`quell voters replace n{n}`" in self.run([other], "status").stderr
         self.succeeds(other, "voters", "replace", f"n{n}")
-        self.prints(n, "seated", "voters", "list", count=3)
+        self.await_voters()
         self.prints(n, "deny", "check", *ADA)
 
 

@@ -39,7 +39,9 @@ def test_until_counts_from_now(cluster):
     run(cluster, *pause, "99999999999d", code=64)
 
 
-def test_from_and_to_count_back(cluster):
+def test_from_and_to_count_back(fresh):
+    cluster = fresh()
+
     def day(days_ago):
         return time.strftime("%F", time.gmtime(time.time() - days_ago * 86_400))
     first, last = day(7), day(2)
@@ -50,7 +52,8 @@ def test_from_and_to_count_back(cluster):
     run(cluster, *undo, "--from", "1h", "--to", "2h", code=64)
 
 
-def test_days_are_never_rounded(cluster):
+def test_days_are_never_rounded(fresh):
+    cluster = fresh()
     assert run(cluster, "retention", "manual=960h")["days"] == {"manual": 40}
     run(cluster, "retention", "manual=961h", code=64)
     assert run(cluster, "retention", "manual=+041d")["days"] == {"manual": 41}

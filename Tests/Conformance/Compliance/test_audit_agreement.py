@@ -3,6 +3,7 @@
 import itertools
 import json
 import time
+from collections import Counter
 
 from api import Api
 from cluster import address, eventually, quell
@@ -43,8 +44,8 @@ def test_a_full_history_is_not_called_complete(cluster):
     def history():
         return api.ok("GET", f"/v1/history?address={reader}")
 
-    eventually(lambda: sum(one["event"] == "suppressed" for one in history()["history"]) < 35,
-               "a checkpoint that applies the limit")
+    eventually(lambda: Counter(one["event"] for one in history()["history"])
+               == {"suppressed": 32, "lifted": 35}, "a checkpoint that applies the limit")
     assert history()["whole_since"] is None
     code, _, errors = audit(cluster, [(reader, sent, "marketing", "news")])
     assert code == 2, errors
