@@ -27,8 +27,8 @@ cluster_key: keys/cluster.key
 
 # --- Cluster membership --------------------------------------------------------------------------
 
-# true: create a new cluster, unless this node finds that it has belonged to one.
-# once: the same, but only with the permit that `quell init` writes.
+# With true, create a new cluster, unless this node finds that it has belonged to one.
+# With once, the same, but only with the permit that `quell init` writes.
 bootstrap: false
 # With bootstrap: the names of the 1, 3 or 5 voters. Default: only this node.
 # voters: [n1, n2, n3]
