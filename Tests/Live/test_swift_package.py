@@ -13,7 +13,8 @@ def test_a_program_of_its_own(cluster, node, api, tmp_path, full, figure):
     if not full:
         pytest.skip("builds the client again, for some minutes; in the full form: QUELL_LIVE=full")
     page = (ROOT / "Docs" / "sending" / "clients.md").read_text()
-    parts, program = re.findall(r"(?ms)^```swift\n(.*?)^```", page)
+    parts = re.findall(r"(?ms)^```swift\n(.*?)^```", page)[0]
+    program = (ROOT / "Clients" / "Swift" / "main.swift").read_text()
     repository = tmp_path / "quell"
     subprocess.run(["git", "clone", "--quiet", ROOT, repository], check=True, timeout=120)
     subprocess.run(["git", "-C", repository, "switch", "--quiet", "-C", "main"], check=True)

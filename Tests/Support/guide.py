@@ -1,4 +1,4 @@
-"""The programs of Docs/sending/clients.md, as they are printed there, built and running."""
+"""The programs of Clients/Examples and Docs/sending/clients.md, built and running."""
 
 import os
 import re
@@ -46,9 +46,18 @@ def programs(language):
     return re.findall(rf"^```{language}\n(.*?)^```", page, re.M | re.S)
 
 
+def example(name):
+    """The text of a file in Clients/Examples."""
+    return (ROOT / "Clients" / "Examples" / name).read_text()
+
+
 def source(language):
     """The program that reads addresses and prints a word for each."""
-    return programs(language)[1 if language == "swift" else 0]
+    if language == "js":
+        return programs("js")[0]
+    if language == "swift":
+        return (ROOT / "Clients" / "Swift" / "main.swift").read_text()
+    return example({"python": "check.py", "java": "Check.java"}.get(language, f"check.{language}"))
 
 
 def lack(language):
@@ -70,8 +79,6 @@ def run(folder, *command, **variables):
 def compiled(language, folder):
     """Writes the program to its file, and returns the command that runs it."""
     if language == "swift":
-        built = (ROOT / "Clients" / "Swift" / "main.swift").read_text()
-        assert built.endswith(source(language)), "the page has another program"
         return [WORKER]
     tool = TOOLS[language]
     file = folder / {"js": "check.mjs", "java": "Check.java"}.get(language, f"check.{language}")

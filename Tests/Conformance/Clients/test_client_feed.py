@@ -1,4 +1,4 @@
-"""The feed reader of Docs/sending/clients.md, as it is printed, through nodes that end."""
+"""The feed reader of Clients/Examples, through nodes that end."""
 
 import contextlib
 import sqlite3
@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from cluster import ROOT, Cluster, address, background, eventually
-from guide import programs
+from guide import example
 from quell_client import Client, QuellError
 
 NEWS = {"stream": "marketing", "topic": "news"}
@@ -25,7 +25,7 @@ def test_the_follower_of_the_guide(tmp_path):
     """Killed, and its node killed: its list has everybody who stopped, and nobody who did not."""
     with Cluster(tmp_path / "dev", nodes=3) as cluster, \
             Client([node.http for node in cluster.nodes], cluster.api_key, deadline=20) as quell:
-        follower = programs("python")[2]
+        follower = example("copy_feed.py")
         people = [address() for _ in range(12)]
 
         def stop(some):

@@ -25,7 +25,7 @@ import pytest
 from api import one_click
 from campaigns import FULL, NEWS, Campaign, _three  # noqa: F401 - pytest finds it here
 from cluster import ROOT, address, eventually
-from guide import programs
+from guide import example
 from quell_client import Client, QuellError
 
 
@@ -189,10 +189,10 @@ def installed(tmp_path_factory):
 
 
 def test_the_worker_of_the_guide(three, installed, tmp_path):
-    """The program of Docs/sending/clients.md as printed, with its outbox and a mail server."""
+    """The SMTP worker of Clients/Examples, with its outbox and a mail server."""
     campaign = Campaign(three, 50_000 if FULL else 1_000)
-    schema, = programs("sql")
-    worker = programs("python")[1]
+    schema = example("outbox.sql")
+    worker = example("smtp_worker.py")
     # In memory where there is such a folder: each message is a commit of its own.
     memory = Path("/dev/shm")
     with tempfile.TemporaryDirectory(dir=memory if memory.is_dir() else None) as folder, \
@@ -228,8 +228,9 @@ def test_the_worker_of_the_guide(three, installed, tmp_path):
 def test_the_worker_outlives_an_unknown_topic(three, installed, tmp_path):
     """It reports the error and tries again, because the topic may have just been created."""
     with contextlib.closing(sqlite3.connect(tmp_path / "outbox.db")) as outbox:
-        outbox.executescript(programs("sql")[0] + "INSERT INTO mail (address) VALUES ('a@x.org');")
-    worker = programs("python")[1].replace('topic="news"', 'topic="nwes"')
+        outbox.executescript(
+            example("outbox.sql") + "INSERT INTO mail (address) VALUES ('a@x.org');")
+    worker = example("smtp_worker.py").replace('topic="news"', 'topic="nwes"')
     env = {"PYTHONPATH": str(installed), "QUELL_KEY": three.api_key,
            "QUELL_NODES": f"http://{three.node.http}"}
     with subprocess.Popen([sys.executable, "-c", worker], cwd=tmp_path, env=env, text=True,
@@ -259,13 +260,13 @@ def test_a_mail_server_with_moods(three, installed, tmp_path):
     late, never, closed, fine = (address() for _ in range(4))
     with Letterbox({late: b"450 later", never: b"550 nobody", closed: b"421 bye"}) as letterbox, \
             contextlib.closing(sqlite3.connect(tmp_path / "outbox.db", timeout=60)) as outbox:
-        outbox.executescript(programs("sql")[0])
+        outbox.executescript(example("outbox.sql"))
         with outbox:
             outbox.executemany(
                 "INSERT INTO mail (address, text) VALUES (?, 'Subject: News')",
                 [[one] for one in (late, never, closed, fine)])
         running = subprocess.Popen(
-            [sys.executable, "-c", programs("python")[1]], cwd=tmp_path, env={
+            [sys.executable, "-c", example("smtp_worker.py")], cwd=tmp_path, env={
                 "PYTHONPATH": str(installed), "SMTP": letterbox.place,
                 "QUELL_KEY": three.api_key, "QUELL_NODES": f"http://{three.node.http}"})
         try:
