@@ -93,6 +93,19 @@ int memcmp(const void *a, const void *b, size count) {
 __attribute__((import_module("quell1"), import_name("log"))) int host_log(int, const byte *, int);
 int quell_log(int level, const byte *text, int count) { return host_log(level, text, count); }
 
+/* Likewise for guests that use SecureHash. */
+__attribute__((import_module("quell1"), import_name("digest")))
+int host_digest(int, const byte *, int, byte *);
+int quell_digest(int algorithm, const byte *bytes, int count, byte *out) {
+    return host_digest(algorithm, bytes, count, out);
+}
+__attribute__((import_module("quell1"), import_name("hmac")))
+int host_hmac(int, const byte *, int, const byte *, int, byte *);
+int quell_hmac(int algorithm, const byte *key, int key_count, const byte *bytes, int count,
+               byte *out) {
+    return host_hmac(algorithm, key, key_count, bytes, count, out);
+}
+
 /* `print` writes lines of the function's log, a long one in parts. */
 int putchar(int character) {
     static byte line[256];

@@ -93,7 +93,7 @@ if [[ ! -d $objects ]]; then
     mv "$work/objects" "$objects"
 fi
 
-for name in globals library testing; do
+for name in globals library crypto testing; do
     esbuild $own/library/$name.ts --bundle --format=esm --target=es2021 --minify-whitespace \
         --minify-syntax --log-level=warning "--outfile=$work/$name.js"
 done

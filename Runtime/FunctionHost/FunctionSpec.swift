@@ -19,6 +19,12 @@ public enum Isolation: String, Sendable {
 public enum Capability: String, CaseIterable, Sendable {
     /// `log(level, pointer, length)`: a line into the function's log.
     case log
+    /// The SHA-1 or SHA-2 hash of some bytes.
+    case digest
+    /// The HMAC of some bytes; a script with this capability has `crypto.subtle`.
+    case hmac
+    /// What a failed delivery says about its recipient.
+    case classifyBounce = "classify_bounce"
 }
 
 /// The rules of one function.
@@ -46,7 +52,7 @@ public struct FunctionSpec: Equatable, Sendable {
     /// Bytes that one call may log.
     public let logBytes: Int
     /// What it may import.
-    public let capabilities: Set<Capability>
+    public internal(set) var capabilities: Set<Capability>
     /// Minutes for which what it counts is kept; 0: it keeps nothing.
     public let stateMinutes: Int
 

@@ -204,7 +204,7 @@ struct MemoryImage {
         _ values: UnsafeMutablePointer<wasmtime_val_raw_t>,
         _ count: Int
     ) throws(CallFailure) {
-        unsafe host.begin(base, firstBytesCount, limits)
+        unsafe host.begin(base, firstBytesCount, limits, growing: growing)
         unsafe wasmtime_context_set_epoch_deadline(context, limits.deadlineTicks)
         var trap: OpaquePointer?
         let failed = unsafe wasmtime_func_call_unchecked(context, &function, values, count, &trap)

@@ -134,6 +134,11 @@ enum Limits {
     static let smokeNameBytes = 255
     /// Calls of the host in one call: each line of a full log, and as many again.
     static let hostCallsCount = 2 * logLinesCount
+    /// Bytes that a call of `digest`, `hmac` or `classify_bounce` costs beside its input. A guest
+    /// may pass one byte for each nanosecond of its deadline, so 5 ms allow about 2,400 calls.
+    static let computationBaseBytes: Int = 2_048
+    /// Bytes of a bounce's recipient that are compared: the longest address (RFC 5321, 4.5.3.1).
+    static let bounceAddressBytes: Int = 254
     /// Bytes that one call may log: every line that is kept, full.
     static let logBytes = logLinesCount * logLineBytes
     /// Minutes for which a function may have something kept: up to 35 days, as nodes keep it.

@@ -22,6 +22,10 @@ import Glibc
         var passedNanos: UInt64?
         let allowance: UInt64
         var extensions = 0
+        /// The JavaScript engine's memory, whose size changes during a call.
+        var growing: wasmtime_memory_t?
+        /// What the guest has passed to the functions of Computations.swift.
+        var computedBytes: UInt64 = 0
     }
 
     private var call = unsafe Call(
@@ -45,14 +49,35 @@ import Glibc
     var isLate: Bool { call.isLate }
 
     /// Before each call.
-    func begin(_ base: UnsafeMutablePointer<UInt8>, _ count: Int, _ limits: CallLimits) {
+    func begin(
+        _ base: UnsafeMutablePointer<UInt8>,
+        _ count: Int,
+        _ limits: CallLimits,
+        growing: wasmtime_memory_t? = nil
+    ) {
         call = unsafe Call(
             base: base,
             bytesCount: count,
             callsLeft: limits.hostCalls,
             logBytesLeft: limits.logBytes,
-            allowance: limits.deadlineNanos
+            allowance: limits.deadlineNanos,
+            growing: growing
         )
+    }
+
+    /// The memory of the guest that is calling the host.
+    func memory(of caller: OpaquePointer?) -> UnsafeMutableRawBufferPointer {
+        var count: Int = call.bytesCount
+        if var memory = call.growing {
+            count = unsafe wasmtime_memory_data_size(wasmtime_caller_context(caller), &memory)
+        }
+        return unsafe UnsafeMutableRawBufferPointer(start: call.base, count: count)
+    }
+
+    /// Charges the call for work in the host, which no deadline interrupts; false if too much.
+    func mayCompute(bytes: Int) -> Bool {
+        call.computedBytes += UInt64(bytes + Limits.computationBaseBytes)
+        return call.computedBytes <= call.allowance
     }
 
     /// Asked at each tick from about the deadline on: whether the guest may go on.
@@ -108,9 +133,10 @@ import Glibc
         }
         var pre: OpaquePointer?
         do throws(LoadError) {
-            // The JavaScript engine always imports it, and is told whether it may call it.
-            if spec.capabilities.contains(.log) || module.runsScripts {
-                unsafe try Linkage.define(linker, host)
+            // The JavaScript engine imports all of them, and is told which it may call.
+            for capability in Capability.allCases
+            where spec.capabilities.contains(capability) || module.runsScripts {
+                unsafe try Linkage.define(capability, in: linker, host)
             }
             if let failed = unsafe wasmtime_linker_instantiate_pre(
                 linker,
@@ -166,10 +192,11 @@ import Glibc
     }
 
     private static func define(
-        _ linker: OpaquePointer,
+        _ capability: Capability,
+        in linker: OpaquePointer,
         _ host: HostContext
     ) throws(LoadError) {
-        let type = unsafe logType()
+        let type = unsafe functionType(parametersCount: capability.parametersCount)
         defer { unsafe wasm_functype_delete(type) }
         // The linker dies before the context: both belong to one Linkage.
         let env = unsafe Unmanaged.passUnretained(host).toOpaque()
@@ -177,25 +204,39 @@ import Glibc
             linker,
             "quell1",
             6,
-            "log",
-            3,
+            capability.rawValue,
+            capability.rawValue.utf8.count,
             type,
-            { env, _, values, _ in unsafe logCalled(env, values) },
+            callback(of: capability),
             env,
             nil
         )
         if let failed = unsafe failed { throw .engine(unsafe message(taking: failed)) }
     }
 
-    /// (i32, i32, i32) -> i32
-    private static func logType() -> OpaquePointer? {
+    private static func callback(of capability: Capability) -> wasmtime_func_unchecked_callback_t {
+        switch capability {
+        case .log: return { env, _, values, _ in unsafe logCalled(env, values) }
+        case .digest:
+            return { env, caller, values, _ in unsafe compute(.digest, env, caller, values) }
+        case .hmac:
+            return { env, caller, values, _ in unsafe compute(.hmac, env, caller, values) }
+        case .classifyBounce:
+            return { env, caller, values, _ in
+                unsafe compute(.classifyBounce, env, caller, values)
+            }
+        }
+    }
+
+    /// (i32, ...) -> i32
+    private static func functionType(parametersCount: Int) -> OpaquePointer? {
         var parameters = unsafe wasm_valtype_vec_t()
         var results = unsafe wasm_valtype_vec_t()
         let kind = UInt8(QUELL_KIND_I32)
         unsafe wasm_valtype_vec_new(
             &parameters,
-            3,
-            (0..<3).map { _ in unsafe wasm_valtype_new(kind) }
+            parametersCount,
+            (0..<parametersCount).map { _ in unsafe wasm_valtype_new(kind) }
         )
         unsafe wasm_valtype_vec_new(&results, 1, [wasm_valtype_new(kind)])
         return unsafe wasm_functype_new(&parameters, &results)

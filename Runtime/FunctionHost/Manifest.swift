@@ -60,7 +60,7 @@ public enum FunctionMethod: String, CaseIterable, Sendable {
 /// The signed rules of a function.
 public struct Manifest: Equatable, Sendable {
     /// What the host enforces in each call.
-    public let spec: FunctionSpec
+    public private(set) var spec: FunctionSpec
     /// What it is for.
     public let kind: FunctionKind
     /// What its author calls this version; only for people.
@@ -94,6 +94,15 @@ public struct Manifest: Equatable, Sendable {
         self.failure = failure
         self.methods = methods
         self.grants = grants
+    }
+
+    /// The same with the capabilities that its code uses, and that need no permission.
+    public func completed(for code: [UInt8]) -> Manifest {
+        var manifest: Manifest = self
+        manifest.spec.capabilities.formUnion(
+            Capability.used(by: code, isScript: javaScriptLevel > 0)
+        )
+        return manifest
     }
 
     /// Whether a name may be a function's: 1 to 32 of a-z 0-9 -, a letter first.

@@ -80,7 +80,8 @@ struct Script: Sendable {
                 return
             }
             let mayLog: Int32 = spec.capabilities.contains(.log) ? 1 : 0
-            let arguments = [kind, mayLog, Int32(limits.memoryBytes)]
+            let hasCrypto: Int32 = spec.capabilities.contains(.hmac) ? 1 : 0
+            let arguments = [kind, mayLog, Int32(limits.memoryBytes), hasCrypto]
             guard try instance.number("quell_load", limits, arguments) == 0 else {
                 report = instance.bytes(at: reportAddress, most: Limits.scriptReportBytes)
                 return

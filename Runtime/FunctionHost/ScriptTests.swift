@@ -23,7 +23,7 @@ extension Workshop {
             responseBytes: 4 * FunctionKit.Limits.responseBytes,
             hostCalls: Limits.logLinesCount,
             logBytes: Limits.logBytes,
-            capabilities: [.log]
+            capabilities: Capability.used(by: bundle, isScript: true).union([.log])
         )
         let engine = try scriptEngine()
         let version = try FunctionVersion(

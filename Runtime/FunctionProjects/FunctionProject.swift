@@ -169,7 +169,7 @@ public struct FunctionProject {
         }
         var smoke: [SmokeRequest] = []
         for proof in file.smoke { smoke.append(try request(proof)) }
-        return Artifact(manifest: file.manifest, wasm: wasm, smoke: smoke)
+        return Artifact(manifest: file.manifest.completed(for: wasm), wasm: wasm, smoke: smoke)
     }
 
     private func request(_ proof: ManifestFile.Proof) throws(NodeFailure) -> SmokeRequest {

@@ -1,7 +1,7 @@
 /* The exports of the JavaScript engine: ABI version 1, and the calls that load a script.
  *
  *     quell_prepare(request, response, n)   allocates the buffers; returns room for n source bytes
- *     quell_load(kind, may_log, memory)     evaluates the top level; the host then copies memory
+ *     quell_load(kind, log, bytes, crypto)  evaluates the top level; the host then copies memory
  *     quell_report()                        the address of the last exception's description
  *
  * Runtime/FunctionHost/Script.swift is the other side.
@@ -22,6 +22,9 @@ static char globals_source[] = {
     , 0};
 static char library_source[] = {
 #embed "library.js"
+    , 0};
+static char crypto_source[] = {
+#embed "crypto.js"
     , 0};
 static char testing_source[] = {
 #embed "testing.js"
@@ -166,7 +169,7 @@ static bool needs_library(void) {
     return false;
 }
 
-static JSValue load(int kind) {
+static JSValue load(int kind, bool has_crypto) {
     JSValue global = JS_GetGlobalObject(context);
     /* The library takes this object, deletes the global, and adds its entry points. */
     JSValue natives = make_natives(context);
@@ -174,6 +177,13 @@ static JSValue load(int kind) {
     const char *library = kind != CHECK || needs_library() ? library_source : globals_source;
     JSValue exports = evaluate(compile(library, strlen(library), "quell", JS_STRIP_DEBUG));
     if (JS_IsException(exports)) return exports;
+    /* Only on request: an older script may take any `crypto` for the complete standard. */
+    if (has_crypto) {
+        size_t count = sizeof crypto_source - 1;
+        JS_SetPropertyStr(context, global, "quellNatives", JS_DupValue(context, natives));
+        exports = evaluate(compile(crypto_source, count, "quell:crypto", JS_STRIP_DEBUG));
+        if (JS_IsException(exports)) return exports;
+    }
     if (kind == TEST) {
         size_t count = sizeof testing_source - 1;
         JS_SetPropertyStr(context, global, "quellNatives", JS_DupValue(context, natives));
@@ -196,7 +206,7 @@ static JSValue load(int kind) {
     return dispatch;
 }
 
-int EXPORT(quell_load)(int kind, int logs, size_t memory_bytes) {
+int EXPORT(quell_load)(int kind, int logs, size_t memory_bytes, int has_crypto) {
     wipes_freed_memory = true;
     runtime = JS_NewRuntime2(&allocator, NULL);
     if (runtime) {
@@ -209,7 +219,7 @@ int EXPORT(quell_load)(int kind, int logs, size_t memory_bytes) {
         strcpy(report, "InternalError\nout of memory\n");
         return THREW;
     }
-    if (JS_IsException(load(kind)) || call.ran_out_of_memory) return threw();
+    if (JS_IsException(load(kind, has_crypto)) || call.ran_out_of_memory) return threw();
     JS_RunGC(runtime);
     wipes_freed_memory = false;
     may_log = logs;
@@ -218,6 +228,7 @@ int EXPORT(quell_load)(int kind, int logs, size_t memory_bytes) {
     collection_threshold = (heap_used() + memory_bytes - reserved) / 2;
     explicit_bzero(globals_source, sizeof globals_source);
     explicit_bzero(library_source, sizeof library_source);
+    explicit_bzero(crypto_source, sizeof crypto_source);
     explicit_bzero(testing_source, sizeof testing_source);
     /* The stack comes first in memory and grows down; wipe what lies below this frame. */
     volatile char *frame = __builtin_frame_address(0);

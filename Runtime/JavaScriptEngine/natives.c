@@ -1,11 +1,15 @@
 /* The few functions that the library in library/ cannot write in JavaScript, or not fast enough:
- * UTF-8, the log, time zone rules and random numbers.
+ * UTF-8, the log, time zone rules, random numbers, hashes and the bounce classifier.
  */
 #include <stdlib.h>
 
 #include "engine.h"
 
-__attribute__((import_module("quell1"), import_name("log"))) int host_log(int, const char *, int);
+#define IMPORT(name) __attribute__((import_module("quell1"), import_name(#name))) int host_##name
+IMPORT(log)(int, const char *, int);
+IMPORT(digest)(int, const uint8_t *, int, uint8_t *);
+IMPORT(hmac)(int, const uint8_t *, int, const uint8_t *, int, uint8_t *);
+IMPORT(classify_bounce)(const uint8_t *, int, const uint8_t *, int, const uint8_t *, int);
 
 /* The table of Sources/FunctionKit/ZoneTable.swift: on each line a rule, then its zones. */
 static const char zones[] = {
@@ -29,15 +33,21 @@ static int sequence(const uint8_t *bytes, size_t left) {
     return length;
 }
 
-/* decode(bytes, fatal): invalid sequences become U+FFFD, or throw. */
-NATIVE(decode) {
-    size_t offset, length, total;
-    JSValue buffer = JS_GetTypedArrayBuffer(context, arguments[0], &offset, &length, NULL);
-    if (JS_IsException(buffer)) return buffer;
+/* The bytes of a typed array; NULL after an exception. */
+static const uint8_t *view(JSContext *context, JSValueConst array, size_t *length) {
+    size_t offset, total;
+    JSValue buffer = JS_GetTypedArrayBuffer(context, array, &offset, length, NULL);
+    if (JS_IsException(buffer)) return NULL;
     const uint8_t *bytes = JS_GetArrayBuffer(context, &total, buffer);
     JS_FreeValue(context, buffer);
+    return bytes ? bytes + offset : NULL;
+}
+
+/* decode(bytes, fatal): invalid sequences become U+FFFD, or throw. */
+NATIVE(decode) {
+    size_t length;
+    const uint8_t *bytes = view(context, arguments[0], &length);
     if (!bytes) return JS_EXCEPTION;
-    bytes += offset;
     size_t invalid = 0;
     for (size_t at = 0; at < length;) {
         int step = sequence(bytes + at, length - at);
@@ -125,15 +135,42 @@ NATIVE(next_random) {
     return JS_NewFloat64(context, ((bits ^ bits >> 31) >> 11) * 0x1p-53);
 }
 
+/* hash(algorithm, bytes, key): an ArrayBuffer with the HMAC, or without a key with the digest. */
+NATIVE(hash) {
+    size_t length, key_length = 0;
+    bool has_key = !JS_IsUndefined(arguments[2]);
+    const uint8_t *bytes = view(context, arguments[1], &length);
+    const uint8_t *key = bytes && has_key ? view(context, arguments[2], &key_length) : NULL;
+    if (!bytes || (has_key && !key)) return JS_EXCEPTION;
+    uint8_t result[64];
+    int algorithm = JS_VALUE_GET_INT(arguments[0]);
+    int written = has_key ? host_hmac(algorithm, key, key_length, bytes, length, result)
+                          : host_digest(algorithm, bytes, length, result);
+    if (written < 0) return JS_ThrowTypeError(context, "unknown hash algorithm");
+    return JS_NewArrayBufferCopy(context, result, written);
+}
+
+/* classifyBounce(status, diagnostic, address): the number of the class. Each is UTF-8. */
+NATIVE(classify_bounce) {
+    const uint8_t *texts[3];
+    size_t lengths[3];
+    for (int at = 0; at < 3; at++) {
+        if (!(texts[at] = view(context, arguments[at], &lengths[at]))) return JS_EXCEPTION;
+    }
+    return JS_NewInt32(context, host_classify_bounce(
+        texts[0], lengths[0], texts[1], lengths[1], texts[2], lengths[2]));
+}
+
 JSValue make_natives(JSContext *context) {
     static const struct {
         const char *name;
         JSCFunction *function;
     } all[] = {{"decode", decode}, {"encode", encode}, {"log", write_log},
-               {"zoneRule", zone_rule}, {"random", next_random}};
+               {"zoneRule", zone_rule}, {"random", next_random}, {"hash", hash},
+               {"classifyBounce", classify_bounce}};
     JSValue natives = JS_NewObject(context);
     for (size_t at = 0; at < sizeof all / sizeof all[0]; at++) {
-        JSValue function = JS_NewCFunction(context, all[at].function, all[at].name, 2);
+        JSValue function = JS_NewCFunction(context, all[at].function, all[at].name, 3);
         JS_SetPropertyStr(context, natives, all[at].name, function);
     }
     return natives;

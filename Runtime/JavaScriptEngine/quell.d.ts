@@ -157,6 +157,21 @@ declare module "quell" {
     raw(text: string): Html;
   };
 
+  export interface Bounce {
+    /** The reporter's code, such as "5.1.1" or 550. */
+    status?: string | number | null;
+    /** The reply of the recipient's mail server. */
+    diagnostic?: string | null;
+    /** The recipient. It tells a missing domain from a missing mail server. */
+    address?: string | null;
+  }
+
+  /** Classifies a failed delivery as Quell's own webhook does. `reason` is what to store. */
+  export function classifyBounce(bounce: Bounce): {
+    class: "hard" | "soft" | "not_about_recipient" | "unknown";
+    reason: "hard_bounce" | "soft_bounce" | null;
+  };
+
   export class TimeZone {
     /** Throws a RangeError for an unknown IANA name. */
     constructor(name: string);
@@ -284,6 +299,34 @@ declare class TextDecoder {
   readonly encoding: string;
   decode(bytes?: ArrayBuffer | ArrayBufferView): string;
 }
+
+type BufferSource = ArrayBuffer | ArrayBufferView;
+type HashName = "SHA-1" | "SHA-256" | "SHA-384" | "SHA-512";
+type HashAlgorithm = HashName | { name: HashName };
+type KeyUsage = "sign" | "verify";
+
+declare class CryptoKey {
+  private constructor();
+  readonly type: "secret";
+  readonly extractable: boolean;
+  readonly algorithm: { name: "HMAC"; hash: { name: HashName }; length: number };
+  readonly usages: readonly KeyUsage[];
+}
+
+declare const crypto: {
+  readonly subtle: {
+    digest(algorithm: HashAlgorithm, data: BufferSource): Promise<ArrayBuffer>;
+    importKey(
+      format: "raw" | "jwk", key: BufferSource | { kty: string; k?: string; alg?: string },
+      algorithm: { name: "HMAC"; hash: HashAlgorithm }, extractable: boolean,
+      usages: readonly KeyUsage[]): Promise<CryptoKey>;
+    sign(algorithm: "HMAC" | { name: "HMAC" }, key: CryptoKey, data: BufferSource):
+      Promise<ArrayBuffer>;
+    verify(
+      algorithm: "HMAC" | { name: "HMAC" }, key: CryptoKey, signature: BufferSource,
+      data: BufferSource): Promise<boolean>;
+  };
+};
 
 declare function atob(base64: string): string;
 declare function btoa(latin1: string): string;

@@ -102,6 +102,42 @@ private let spec = FunctionSpec(
         #expect(try logging(1, 1_024, -1) == .bounds)
     }
 
+    @Test("hashes and the classifier check every address, and count against the deadline")
+    func computations() throws {
+        let allowed = FunctionSpec(
+            name: "computing",
+            kind: .link,
+            isolation: .strict,
+            artifactBytes: 81_920,
+            deadlineMillis: 5,
+            capabilities: [.digest, .hmac, .classifyBounce]
+        )
+        func failure(_ name: String, _ values: [Int], times: Int = 1) throws -> CallFailure? {
+            let types = values.map { _ in "i32" }.joined(separator: " ")
+            let call = "(call $f \(values.map { "(i32.const \($0))" }.joined()))"
+            let wasm = try Rig.module(
+                String(repeating: "(drop \(call))", count: times - 1) + call,
+                before: "(import \"quell1\" \"\(name)\" (func $f (param \(types)) (result i32)))"
+            )
+            #expect(Capability.used(by: wasm, isScript: false).map(\.rawValue) == [name])
+            let guest = try Rig.guest(wasm, allowed)
+            var response: [UInt8] = []
+            do throws(CallFailure) {
+                try guest.call([7], .strict, tenant: 1, into: &response)
+            } catch { return error }
+            return nil
+        }
+        #expect(try failure("digest", [2, 0, 65_536, 65_504]) == nil)
+        #expect(try failure("digest", [2, 1, 65_536, 2_048]) == .bounds)
+        #expect(try failure("digest", [2, 0, 1, 65_505]) == .bounds)
+        #expect(try failure("digest", [5, 0, 1, 2_048]) == .badResponse, "it returns -1")
+        #expect(try failure("hmac", [1, 0, 0, 0, 0, 2_048]) == nil)
+        #expect(try failure("hmac", [1, -1, 2, 0, 0, 2_048]) == .bounds)
+        #expect(try failure("classify_bounce", [0, 0, 0, 65_536, 0, 0]) == nil)
+        #expect(try failure("classify_bounce", [0, 0, 0, 0, 0, -1]) == .bounds)
+        #expect(try failure("digest", [2, 0, 65_536, 2_048], times: 80) == .deadline)
+    }
+
     @Test("a deadline is of processor time: waiting for it ends no call, using it does")
     func deadline() throws {
         let host = HostContext(LogRing())

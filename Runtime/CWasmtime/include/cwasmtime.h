@@ -178,6 +178,7 @@ typedef wasmtime_error_t *(*quell_deadline_callback_t)(
     F(wasmtime_error_t *, wasmtime_func_call_unchecked, \
       (wasmtime_context_t *context, const wasmtime_func_t *func, wasmtime_val_raw_t *values, \
        size_t count, wasm_trap_t **trap), (context, func, values, count, trap)) \
+    F(wasmtime_context_t *, wasmtime_caller_context, (wasmtime_caller_t *caller), (caller)) \
     F(uint8_t *, wasmtime_memory_data, \
       (wasmtime_context_t *context, const wasmtime_memory_t *memory), (context, memory)) \
     F(wasmtime_error_t *, wasmtime_memory_grow, \

@@ -10,6 +10,7 @@ import { Request, Response } from "./http";
 import { Dispatch, natives } from "./natives";
 import { URL } from "./url";
 
+export { classifyBounce } from "./bounces";
 export { html } from "./html";
 export { TimeZone } from "./zone";
 

@@ -10,6 +10,8 @@ interface Natives {
   log(level: number, text: string): void;
   zoneRule(name: string): string | undefined;
   random(): number;
+  hash(algorithm: number, bytes: Uint8Array, key?: Uint8Array): ArrayBuffer;
+  classifyBounce(status: Uint8Array, diagnostic: Uint8Array, address: Uint8Array): number;
   /** Checks a script's default export, and returns what answers requests of its kind. */
   bind(handlers: unknown, kind: number): Dispatch | undefined;
   /** The prototype of a check's message. */
