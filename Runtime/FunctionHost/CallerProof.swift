@@ -14,9 +14,11 @@
 //     - proof: hmac                        hmac x-signature SHOP_KEY     with the body
 //       header: X-Signature
 //       secret: SHOP_KEY
+//     - proof: function                    function acme                 by the function itself
+//       tenant: acme
 //
 // The first two bring an API key by another way; the others name secrets, which belong to a tenant,
-// and so does whoever knows them. The host checks all of it before the function runs.
+// and so does whoever knows them. The host checks all but the last before the function runs.
 
 /// One way.
 public enum CallerProof: Equatable, Sendable {
@@ -38,14 +40,25 @@ public enum CallerProof: Equatable, Sendable {
     case postal(secret: String)
     /// Mandrill's signature of the URL and the form; the secret is the webhook's key.
     case mandrill(secret: String)
+    /// The function verifies each request itself, and acts for this tenant (decision 0064).
+    case function(tenant: String)
 
     /// The words of `proof` in function.yaml.
     public static let kinds = [
         "basic", "header", "mailgun", "sendgrid", "sns", "hmac", "svix", "postal", "mandrill",
+        "function",
     ]
 
     /// Puts one together from its parts; nil where one is missing, wrong, or has no place there.
-    public init?(kind: String, header: String?, secret: String?, certificate: String?) {
+    public init?(
+        kind: String,
+        header: String?,
+        secret: String?,
+        certificate: String?,
+        tenant: String? = nil
+    ) {
+        guard tenant.map(CallerProof.isTenant) ?? true, (tenant != nil) == (kind == "function")
+        else { return nil }
         let header = header?.lowercased()
         if let header, !CallerProof.isHeader(header) { return nil }
         for name in [secret, certificate].compactMap({ $0 }) where !CallerProof.isSecret(name) {
@@ -63,6 +76,7 @@ public enum CallerProof: Equatable, Sendable {
             self = .sns(topics: secret, certificate: certificate)
         case ("hmac", let header?, let secret?, nil):
             self = .hmac(header: header, secret: secret)
+        case ("function", nil, nil, nil): self = .function(tenant: tenant ?? "")
         default: return nil
         }
     }
@@ -79,6 +93,7 @@ public enum CallerProof: Equatable, Sendable {
         case .svix(let secret): "svix \(secret)"
         case .postal(let secret): "postal \(secret)"
         case .mandrill(let secret): "mandrill \(secret)"
+        case .function(let tenant): "function \(tenant)"
         }
     }
 
@@ -88,16 +103,26 @@ public enum CallerProof: Equatable, Sendable {
         let hasHeader = parts[0] == "header" || parts[0] == "hmac"
         var rest = parts.dropFirst()
         let header = hasHeader ? rest.popFirst() : nil
+        let tenant: String? = parts[0] == "function" ? rest.popFirst() : nil
         let secret = rest.popFirst()
         let certificate = rest.popFirst()
         guard rest.isEmpty else { return nil }
-        self.init(kind: parts[0], header: header, secret: secret, certificate: certificate)
+        self.init(
+            kind: parts[0],
+            header: header,
+            secret: secret,
+            certificate: certificate,
+            tenant: tenant
+        )
     }
+
+    /// The tenant of `proof: function`; nil if the node authenticates the caller.
+    public var tenant: String? { if case .function(let name) = self { name } else { nil } }
 
     /// The cluster's secret by which it is judged, with the body; nil for an API key.
     public var secret: String? {
         switch self {
-        case .basic, .header: nil
+        case .basic, .header, .function: nil
         case .mailgun(let secret), .sendgrid(let secret), .hmac(_, let secret): secret
         case .svix(let secret), .postal(let secret), .mandrill(let secret): secret
         case .sns(let topics, _): topics
@@ -107,7 +132,7 @@ public enum CallerProof: Equatable, Sendable {
     /// Headers without which a request does not bring this signature.
     public var signingHeaders: [String] {
         switch self {
-        case .basic, .header, .mailgun: []
+        case .basic, .header, .mailgun, .function: []
         case .sendgrid: ["signature", "timestamp"].map { "x-twilio-email-event-webhook-\($0)" }
         case .sns: ["x-amz-sns-message-type"]
         case .hmac(let header, _): [header]
@@ -121,7 +146,7 @@ public enum CallerProof: Equatable, Sendable {
     public var isOfOneMessage: Bool {
         switch self {
         case .mailgun, .sns, .svix, .postal: true
-        case .basic, .header, .sendgrid, .hmac, .mandrill: false
+        case .basic, .header, .sendgrid, .hmac, .mandrill, .function: false
         }
     }
 
@@ -129,7 +154,7 @@ public enum CallerProof: Equatable, Sendable {
     var isInFormat3: Bool {
         switch self {
         case .basic, .header, .mailgun, .sendgrid, .sns, .hmac: true
-        case .svix, .postal, .mandrill: false
+        case .svix, .postal, .mandrill, .function: false
         }
     }
 
@@ -151,6 +176,11 @@ public enum CallerProof: Equatable, Sendable {
         return bytes.allSatisfy {
             (0x41...0x5a).contains($0) || (0x30...0x39).contains($0) || $0 == 0x5f
         }
+    }
+
+    /// Whether a text fits into the manifest's line; activation checks that the tenant exists.
+    private static func isTenant(_ name: String) -> Bool {
+        !name.isEmpty && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f && $0 != 0x2c }
     }
 
     /// Whether a text may name a header in lower case (RFC 9110, 5.1), without what lists need.

@@ -2,7 +2,8 @@
 //
 // There is no link and so nobody whom it could be about. A function that may stage names people by
 // address, and only where the host has seen an API key that may suppress them: without one, with
-// any method but POST, or where its manifest has none, an answer that stages is a bad one.
+// any method but POST, or where its manifest has none, an answer that stages is a bad one. With
+// `proof: function`, the manifest's tenant takes the place of the key.
 //
 // A request that is too large for the function is neither its fault nor answered by another
 // version: whoever sent it hears what fits.
@@ -75,6 +76,9 @@ extension Guest {
         _ caller: DirectCaller,
         _ buffer: inout [UInt8]
     ) throws(CallFailure) -> DirectReply {
+        guard version.grants.missingSecret(among: request.variables) == nil else {
+            throw .unavailable
+        }
         let encoded: [UInt8]
         do throws(AbiError) {
             encoded = try Abi.encode(request.told(by: version.grants))
@@ -102,12 +106,21 @@ extension Guest {
         do throws(CallFailure) {
             reply = try DirectReply.judged(buffer, effectsMost: most)
         } catch {
+            if let cause = suppressionWithoutPost(request, buffer) { version.log.note(cause) }
             note(error, request.shape, at: request.nowMillis)
             throw error
         }
         version.tally.add(reply.ignoredCount, to: .ignored)
         version.tally.add(reply.unreadCount, to: .unread)
         return reply
+    }
+
+    /// What to tell the author of a function that suppresses in response to a GET or HEAD.
+    func suppressionWithoutPost(_ request: Request, _ response: [UInt8]) -> String? {
+        guard version.grants.callerTenant != nil, request.method != .post,
+            (try? Abi.decodeResponse(response.span))?.addressed.isEmpty == false
+        else { return nil }
+        return "the function can suppress only on POST, because link scanners send GET requests"
     }
 }
 

@@ -52,6 +52,14 @@ public struct Grants: Equatable, Sendable {
     /// The previous version may replace this one after a failure, although this one can suppress.
     public var usesPrevious: Bool = false
 
+    /// The tenant for which the function verifies its own callers; nil if the node verifies them.
+    public var callerTenant: String? { callers.first?.tenant }
+
+    /// Whether an `http` function that can suppress may accept these methods.
+    public func maySuppress(with methods: [FunctionMethod]) -> Bool {
+        callerTenant == nil ? methods == [.post] : methods.contains(.post)
+    }
+
     /// Whether a check is called for messages of this class.
     public func governs(_ streamClass: StreamClass) -> Bool {
         onlyClass == nil || onlyClass == streamClass
@@ -118,6 +126,9 @@ public struct Grants: Equatable, Sendable {
             if callers.count > Limits.callersCount {
                 return ("callers", "write \(Limits.callersCount) at most")
             }
+            if callers.count > 1, callers.contains(where: { $0.tenant != nil }) {
+                return ("callers", "`proof: function` admits every caller; remove the others")
+            }
         }
         if !headers.isEmpty {
             if kind != .http { return ("headers", "only a function of kind http can read them") }
@@ -179,6 +190,15 @@ public struct Grants: Equatable, Sendable {
         }
         guard seesFlags != 0, spec.requestBytes < Limits.detailedCheckBytes else { return nil }
         return "it needs `limits.request_bytes` of at least \(Limits.detailedCheckBytes)"
+    }
+
+    /// The first secret that a function needs to verify its callers, and that has no value.
+    ///
+    /// A script would sign with the text "undefined", which a forger knows too.
+    public func missingSecret(among values: NamedValues) -> String? {
+        guard callerTenant != nil else { return nil }
+        let known: [[UInt8]] = values.pairs.map(\.name)
+        return secrets.first { !known.contains(Array($0.utf8)) }
     }
 
     /// The manifest's variables, and those of these secrets that it names.

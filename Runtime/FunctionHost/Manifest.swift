@@ -237,7 +237,7 @@ public struct Manifest: Equatable, Sendable {
         guard methods.isEmpty == (kind != .http) else {
             throw .artifact("`methods` is required for kind http, and not allowed for other kinds")
         }
-        if kind == .http, spec.stagedEffects > 0, methods != [.post] {
+        if kind == .http, spec.stagedEffects > 0, !grants.maySuppress(with: methods) {
             throw .artifact("a function of kind http that stages suppressions can accept only POST")
         }
         guard

@@ -132,6 +132,11 @@ extension Guest {
             let most = version.spec.stagedEffects
             let reply = try DirectReply.judged(response, effectsMost: most)
             guard reply.surplus == nil else { throw .badResponse }
+            if let request = try? Abi.decodeRequest(smoke.request.span),
+                let cause = suppressionWithoutPost(request, response)
+            {
+                return cause
+            }
         case .link:
             let request: Request
             do throws(AbiError) {

@@ -89,8 +89,8 @@ struct ManifestFile {
         let failure = try ManifestFile.failure(top, kind)
         let routes = try ManifestRoutes(top, kind, name)
         let methods = routes.methods
-        try ManifestFile.checkStaging(top, kind, limits, methods)
         var grants = try ManifestGrants.read(top, kind, limits.stagedEffects, routes.own)
+        try ManifestFile.checkStaging(top, kind, limits, methods, grants)
         // The JavaScript API has names in place of IDs.
         if entry != nil, kind == .check { grants.seesNames = true }
         var manifest = Manifest(
@@ -176,7 +176,8 @@ struct ManifestFile {
         _ top: ManifestSection,
         _ kind: FunctionKind,
         _ limits: ManifestLimits,
-        _ methods: [FunctionMethod]
+        _ methods: [FunctionMethod],
+        _ grants: Grants
     ) throws(ConfigError) {
         let windows = FunctionSpec.windowsMost(kind.abi)
         guard limits.requestBytes <= windows.request, limits.responseBytes <= windows.response
@@ -191,11 +192,11 @@ struct ManifestFile {
         guard limits.stagedEffects <= most else {
             throw top.wrong("limits", "allow \(limits.stagedEffects) effects", "write \(most)")
         }
-        if kind == .http, limits.stagedEffects > 0, methods != [.post] {
+        if kind == .http, limits.stagedEffects > 0, !grants.maySuppress(with: methods) {
             throw top.wrong(
                 "routes",
-                "accept methods other than POST",
-                "write `methods: [POST]` to stage"
+                methods.contains(.post) ? "accept methods other than POST" : "do not accept POST",
+                "write `methods: [POST]` to stage; only `proof: function` can add GET and HEAD"
             )
         }
     }

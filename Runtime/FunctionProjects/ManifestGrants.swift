@@ -58,7 +58,7 @@ enum ManifestGrants {
     }
 
     private static func callers(_ top: ManifestSection) throws(ConfigError) -> [CallerProof] {
-        let keys = ["proof", "header", "secret", "certificate"]
+        let keys = ["proof", "header", "secret", "certificate", "tenant"]
         var callers: [CallerProof] = []
         for section in try top.sections("callers", allowed: keys) {
             let kind = try section.word("proof", CallerProof.kinds, otherwise: "")
@@ -66,7 +66,8 @@ enum ManifestGrants {
                 kind: kind,
                 header: try section.optionalText("header"),
                 secret: try section.optionalText("secret"),
-                certificate: try section.optionalText("certificate")
+                certificate: try section.optionalText("certificate"),
+                tenant: try section.optionalText("tenant")
             )
             guard let proof else {
                 throw section.wrong("proof", "is `\(kind)`", needs(kind))
@@ -82,6 +83,7 @@ enum ManifestGrants {
         return switch kind {
         case "basic": "write nothing beside it"
         case "header": "write `header: NAME` and nothing else beside it"
+        case "function": "write `tenant: NAME` and nothing else beside it"
         case "sns": "write \(secret), and `certificate: NAME` beside it"
         case "hmac": "write `header: NAME` and \(secret), beside it"
         case "mailgun", "sendgrid", "svix", "postal", "mandrill":

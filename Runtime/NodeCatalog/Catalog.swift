@@ -434,7 +434,7 @@ package final class Catalog: Sendable {
                 Setting.key(known.tenant, name: known.name, hash: [], scopes: []).registerName
             ]
         else { return nil }
-        return FunctionAsker(key, right, register)
+        return FunctionAsker(key, right, register, tenant: known.tenant)
     }
 
     /// Whether this key opens the admin port.

@@ -13,6 +13,8 @@ import Wire
 package struct FunctionAsker: Sendable {
     /// Signs what comes of the request.
     package let signer: SettingSigner
+    /// The tenant of the key; nil for an admin.
+    package let tenant: TenantID?
     /// The register of the key; empty for an admin.
     private let grant: [UInt8]
     /// What it may change; nil: every function.
@@ -20,13 +22,15 @@ package struct FunctionAsker: Sendable {
 
     package init(_ admin: AdminKey) {
         signer = admin.signer
+        tenant = nil
         grant = []
         functions = nil
     }
 
     /// A key with its own register, as an admin signed it.
-    package init(_ key: ApiKey, _ right: DeployRight, _ register: Register) {
+    package init(_ key: ApiKey, _ right: DeployRight, _ register: Register, tenant: TenantID) {
         signer = key.signer
+        self.tenant = tenant
         var bytes: [UInt8] = []
         register.encode(into: &bytes)
         grant = bytes

@@ -34,6 +34,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case localAcknowledgments = "local_acknowledgments"
     case scans
     case failureOptions = "failure_options"
+    case functionCallers = "function_callers"
     case membershipOverTCP = "membership_over_tcp"
     case forwarders
     case observations
@@ -78,6 +79,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .localAcknowledgments: (4, "stored counts of `local` acknowledgments")
         case .scans: (4, "scans through cache nodes")
         case .failureOptions: (5, "`classes` and `use_previous` in function.yaml")
+        case .functionCallers: (5, "`proof: function`, hashes and `classifyBounce` in functions")
         case .membershipOverTCP: (5, "membership over TCP")
         case .forwarders: (5, "forwarder announcements")
         case .observations: (5, "observe mode")

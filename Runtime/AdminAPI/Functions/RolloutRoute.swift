@@ -50,6 +50,11 @@ extension AdminService {
         if artifact.manifest.grants.onlyClass != nil || artifact.manifest.grants.usesPrevious {
             try catalog.require(.failureOptions)
         }
+        if artifact.manifest.grants.callerTenant != nil
+            || !artifact.manifest.spec.capabilities.isSubset(of: [.log])
+        {
+            try catalog.require(.functionCallers)
+        }
         guard let digest = ArtifactDigest(artifact.digest) else {
             throw Refused(.badRequest, "The artifact has no digest.")
         }
@@ -170,6 +175,7 @@ extension AdminService {
             if !asker.isAdmin { try refuseMore(than: name, digest) }
             try refuseTaken(by: name, digest, isBack: isBack)
         }
+        try refuseOtherCallers(of: name, digest, proposal, by: asker)
         deploys.ask(name, proposal, by: asker, for: exchange)
         return .later
     }

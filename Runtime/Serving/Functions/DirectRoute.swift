@@ -45,7 +45,9 @@ final class FunctionService {
     ) throws -> Disposition {
         let name = place.name
         var caller = asker.map { FunctionCaller(tenant: $0.tenant, sender: Sender(key: $0.key)) }
-        if caller == nil, functions.stages(name) {
+        if let tenant = functions.callerTenant(name) {
+            caller = try unverified(name, for: tenant, exchange)
+        } else if caller == nil, functions.stages(name) {
             if MandrillSignature.isURLTest(call.body),
                 functions.proofs(name).contains(where: \.isMandrills)
             {
@@ -92,6 +94,10 @@ final class FunctionService {
             }
             var request: Request = request(call, body: body, at: place)
             tell(&request, of: name, asker?.tenant, head, bytes)
+            if let secret = functions.missingSecret(name, among: request.variables) {
+                failure = Refused(.unavailable, "The function's secret \(secret) is not set.")
+                continue
+            }
             switch functions.direct(name, request, caller, from: sender) {
             case .unknown:
                 answer.problem(.notFound, detail: "No such function; `quell fn list` shows them.")

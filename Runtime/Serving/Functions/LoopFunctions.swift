@@ -245,6 +245,14 @@ final class LoopFunctions {
         direct[name]?.state.version?.grants.callers ?? []
     }
 
+    /// The tenant for which a function verifies its own callers; nil if the node verifies them.
+    func callerTenant(_ name: [UInt8]) -> String? { proofs(name).first?.tenant }
+
+    /// A secret without which such a function cannot verify them.
+    func missingSecret(_ name: [UInt8], among values: NamedValues) -> String? {
+        direct[name]?.state.version?.grants.missingSecret(among: values)
+    }
+
     /// What each version that a request may meet is told.
     func grants(_ name: [UInt8]) -> [Grants] {
         guard let state = direct[name]?.state else { return [] }

@@ -1,10 +1,11 @@
 // Chooses a failure status that the calling email provider retries.
 //
 //     Amazon SNS    retries only 5xx and 429
+//     EventBridge   the same, and 401, 407 and 409
 //     Brevo         retries only 429
 //     the others    retry any failure that a node reports after authentication
 //
-// Any other status makes these two providers discard the event, which may be an opt-out. Brevo has
+// Any other status makes these providers discard the event, which may be an opt-out. Brevo has
 // no header of its own, so the node also recognizes it by the URL and by a field of its events.
 
 import FunctionKit
@@ -18,11 +19,13 @@ enum RetryRule {
     case tooManyRequests
 
     init(_ call: Call, _ head: borrowing RequestHead, _ bytes: Span<UInt8>) {
-        if head.value(of: "x-amz-sns-message-type", in: bytes) != nil {
+        let agent = head.value(of: "user-agent", in: bytes) ?? []
+        if head.value(of: "x-amz-sns-message-type", in: bytes) != nil
+            || agent.holds("Amazon/EventBridge/", at: 0)
+        {
             self = .serverErrors
             return
         }
-        let agent = head.value(of: "user-agent", in: bytes) ?? []
         let body = call.body
         let isBrevo =
             call.parameter("provider")?.equals("brevo") == true

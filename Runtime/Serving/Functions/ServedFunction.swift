@@ -29,6 +29,14 @@ final class ServedVersion {
         self.guest = guest
     }
 
+    /// Whether it is called although its breaker is open.
+    ///
+    /// Anybody can make a function with `proof: function` throw, and must not stop the opt-outs of
+    /// others that way. Only timeouts, which hold up the worker thread, keep it from being called.
+    private var ignoresBreaker: Bool {
+        guest.version.grants.callerTenant != nil && guest.version.tally.lastFailure != .deadline
+    }
+
     /// Asks it, unless it has failed this sender too often of late; counts what came of it.
     func answer<Answer>(
         _ sender: Sender,
@@ -37,7 +45,7 @@ final class ServedVersion {
         let tally = guest.version.tally
         let started = Clock.kernelNanoseconds()
         accuser = nil
-        guard breaker.permits(sender.number, now: started) else {
+        guard breaker.permits(sender.number, now: started) || ignoresBreaker else {
             tally.failed(.breakerOpen)
             return nil
         }
@@ -155,7 +163,8 @@ final class ServedFunction {
         }
         serving = served(state.version)
         trial = state.trial.flatMap { trial in
-            served(trial.version).map {
+            guard state.admitsCallers(of: trial.version) else { return nil }
+            return served(trial.version).map {
                 ServedTrial(
                     version: $0,
                     isCanary: trial.isCanary,
@@ -181,6 +190,7 @@ final class ServedFunction {
     /// The version that served before, where the function's policy falls back on it.
     private var lastGood: ServedVersion? {
         guard let version = state.lastGood, state.version?.failure != .closed else { return nil }
+        guard state.admitsCallers(of: version) else { return nil }
         if let before { return before }
         before = ServedVersion(version)
         return before
@@ -238,5 +248,14 @@ final class ServedFunction {
             return serving
         }
         return trial.version
+    }
+}
+
+extension FunctionState {
+    /// Whether another version may get the active version's requests.
+    ///
+    /// The active version decides whether the node verifies a caller, and for which tenant.
+    fileprivate func admitsCallers(of other: FunctionVersion) -> Bool {
+        other.grants.callerTenant == version?.grants.callerTenant
     }
 }

@@ -3,6 +3,7 @@
 //     an API key      as `Bearer`, or as its manifest says: the password of Basic, a header
 //     a signature     of the service's own, under a secret that a tenant has set; the tenant whose
 //                     secret fits is the one whose people are suppressed
+//     anybody         with `proof: function`, for the manifest's tenant; API keys are not read
 //
 // Services do not send a tenant's name. Where several tenants have set the same secret, the first
 // whose key fits counts; with more than a few of them the URL must name one: `?tenant=acme`.
@@ -47,15 +48,35 @@ extension FunctionService {
         _ head: borrowing RequestHead,
         _ bytes: Span<UInt8>
     ) -> [UInt8]? {
+        guard proofs.first?.tenant == nil else { return nil }
         if let text = head.bearer(in: bytes) { return text }
         for proof in proofs {
             switch proof {
             case .basic: if let text = head.password(in: bytes) { return text }
             case .header(let name): if let text = head.value(of: name, in: bytes) { return text }
-            case .mailgun, .sendgrid, .sns, .hmac, .svix, .postal, .mandrill: continue
+            case .mailgun, .sendgrid, .sns, .hmac, .svix, .postal, .mandrill, .function: continue
             }
         }
         return nil
+    }
+
+    /// The caller of a function with `proof: function`.
+    ///
+    /// - Throws: 503 while this node does not know the tenant; 404 once the tenant is deleted.
+    func unverified(
+        _ name: [UInt8],
+        for tenantName: String,
+        _ exchange: Exchange
+    ) throws(Refused) -> FunctionCaller {
+        let named: [KnownTenant] = worker.catalog.tenants(.named(Array(tenantName.utf8)))
+        guard let tenant = named.first(where: { !$0.isDeleted }) else {
+            noteRefusal(name, "the tenant \(tenantName) is unknown or deleted")
+            throw named.isEmpty
+                ? Refused(.unavailable, "This node does not know the function's tenant yet.")
+                : Refused(.notFound, "The function's tenant was deleted.")
+        }
+        worker.attribute(to: tenant)
+        return FunctionCaller(tenant: tenant, sender: Sender(peer: worker.peer(of: exchange)))
     }
 
     /// Whose signature a request without a key brings.
@@ -159,7 +180,7 @@ extension FunctionService {
     ) -> Claim? {
         let body = call.body
         switch proof {
-        case .basic, .header: return nil
+        case .basic, .header, .function: return nil
         case .sendgrid(let secret):
             var said: [[UInt8]] = []
             for header in proof.signingHeaders {

@@ -61,6 +61,12 @@ extension PublicService {
         while base > 0, path[base - 1] != UInt8(ascii: "/") { base -= 1 }
         let last = path.extracting(base..<path.count)
         let isToken = LinkToken.tenant(of: last) != nil || !MangledLink.candidates(last).isEmpty
+        // Another system's token can have the length of Quell's.
+        if isToken, let place, worker.functions.callerTenant(place.name) != nil,
+            worker.opened(last.indices.map { last[$0] }) == nil
+        {
+            return nil
+        }
         return isToken ? LinkPlace(base: base, isPreferences: false) : nil
     }
 

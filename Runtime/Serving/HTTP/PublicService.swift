@@ -131,6 +131,7 @@ final class PublicService: HTTPService {
             case .function:
                 let name = functionName(head, bytes)
                 guard worker.functions.serves(name) else { return .nobody }
+                if worker.functions.callerTenant(name) != nil { return .anybody }
                 if asker == nil, worker.functions.stages(name) {
                     let most = functions.signedBytes(name, Call(head, bytes), head, bytes)
                     return most > 0 ? .signer(most) : .nobody
@@ -405,7 +406,9 @@ final class PublicService: HTTPService {
         let proofs = worker.functions.proofs(name)
         let text = functions.keyText(proofs, head, bytes)
         guard worker.functions.stages(name) else { return presented(text) }
-        if text == nil, proofs.contains(where: { $0.secret != nil }) { return nil }
+        if text == nil, proofs.contains(where: { $0.secret != nil || $0.tenant != nil }) {
+            return nil
+        }
         do {
             return try authorize(text, scope)
         } catch { throw error.challenging(proofs) }
