@@ -15,7 +15,10 @@ package enum ScriptTemplates {
     package typealias Contents = [(path: String, text: String)]
 
     /// The folders of Functions/examples.
-    package static let examples = ["crm", "quiet-hours", "role-accounts", "survey"]
+    package static let examples = [
+        "crm", "jwt-links", "old-links", "quiet-hours", "role-accounts", "ses-events", "stripe",
+        "survey",
+    ]
 
     /// A new function; its name decides its kind.
     package static func files(_ name: String, isTyped: Bool) throws(Failure) -> Contents {
@@ -47,7 +50,7 @@ package enum ScriptTemplates {
             + (try editorFiles())
     }
 
-    /// A copy of an example; only a forwarder can take another name.
+    /// A copy of an example; only kinds `http` and `forward` can take another name.
     package static func example(_ example: String, as name: String) throws(Failure) -> Contents {
         let shim = try FunctionKitSources.find().shim
         let folder = URL(filePath: shim).deletingLastPathComponent().path() + "examples/" + example
@@ -60,7 +63,8 @@ package enum ScriptTemplates {
                 continue
             }
             let text = String(decoding: bytes, as: UTF8.self)
-            files.append((path, text.replacing("\nname: crm\n", with: "\nname: \(name)\n")))
+                .replacing("\nname: \(example)\n", with: "\nname: \(name)\n")
+            files.append((path, text.replacing("/f/\(example)/", with: "/f/\(name)/")))
         }
         return files + (try editorFiles())
     }

@@ -1,4 +1,4 @@
-"""The four examples of Functions/examples, copied with `fn new --like` and used as the manual says.
+"""The examples of Functions/examples, copied with `fn new --like` and used as the manual says.
 
 With QUELL_LIVE=full, 10,000 survey answers are read back after `kill -9`.
 """

@@ -1,0 +1,20 @@
+# Receives Amazon SES events from an EventBridge API destination, at /f/ses-events/.
+name: ses-events
+version: 1.0.0
+kind: http
+callers:
+  - proof: header          # the connection's API key: a Quell key with the scope `suppress`
+    header: X-Quell-Key
+routes:
+  - path: /f/ses-events/*
+    methods: [POST]
+capabilities: {stage: [suppress]}
+limits: {staged_effects: 1000, request_bytes: 270336, response_bytes: 131072, memory_pages: 64,
+  deadline_ms: 50}
+smoke:
+  - request: fixtures/bounce.http
+    expect: fixtures/bounce.txt
+  - request: fixtures/complaint.http
+    expect: fixtures/complaint.txt
+build:
+  entry: src/index.ts
