@@ -99,25 +99,19 @@ package struct LinkPage {
         }
         state.hasNoPause = streamClass != .marketing
         guard let known else { return }
-        state.isAllStopped = recordsStoppingAll(of: .tenant, known, .marketing).contains {
-            $0.reason == .unsubscribe
+        state.isAllStopped = known.ruling(on: .tenant, .marketing).stops.contains {
+            $0.isWhole && $0.key.reason == .unsubscribe
         }
         // A pause is shown while it stops any of the page's mail, even if a topic is exempt.
         let scopes: [Scope] =
             [claims.scope] + topics.map { Scope(stream: claims.scope.stream, topic: $0.id) }
-        let stops: [MarkKey] = scopes.flatMap { known.stops(in: $0, streamClass) }.map(\.key)
-            .filter { $0.scope.includes(claims.scope) }
-        state.isBlocked = stops.contains { $0.reason == .hardBounce || $0.reason == .softBounce }
-        let pauses: [KeyedMark] = known.records.filter {
-            $0.key.reason == .pause && stops.contains($0.key)
-        }
-        guard let end = pauses.compactMap({ $0.mark?.end(atSeconds: known.nowSeconds) }).max()
-        else {
-            return
-        }
+        let stops: [ActiveStop] = scopes.flatMap { known.ruling(on: $0, streamClass).stops }
+            .filter { $0.key.scope.includes(claims.scope) }
+        state.isBlocked = stops.contains(where: \.isBounce)
+        let pauses: [ActiveStop] = stops.filter { $0.key.reason == .pause }
+        guard let end = pauses.compactMap(\.untilSeconds).max() else { return }
         state.pausedUntil = Array(Timestamp.text(millis: end * 1_000).utf8.prefix(10))
-        let onlyPauses = RecipientRecords(pauses, of: known.person, nowSeconds: known.nowSeconds)
-        state.mayEndPause = !known.isErased && mayResume(claims.scope, onlyPauses, seen)
+        state.mayEndPause = !known.isErased && mayRemove(pauses, seen)
     }
 
     private var streamClass: StreamClass {
@@ -135,55 +129,31 @@ package struct LinkPage {
             list.language = Array(LanguageTag.spelled(description.language).utf8)
         }
         guard let known else { return list }
-        let lasting = RecipientRecords(
-            known.records.filter { !$0.key.reason.mayExpire && $0.key.reason != .hardBounce },
-            of: known.person,
-            nowSeconds: known.nowSeconds
-        )
-        if recordsStoppingAll(of: scope, lasting, streamClass).isEmpty {
-            list.subscription = .subscribed
+        let lasting: [ActiveStop] = known.ruling(on: scope, streamClass).stops.filter {
+            $0.untilSeconds == nil && !$0.isBounce
+        }
+        if lasting.contains(where: \.isWhole) {
+            list.subscription = mayRemove(lasting, seen) ? .resumable : .stopped
         } else {
-            list.subscription = mayResume(scope, lasting, seen) ? .resumable : .stopped
+            list.subscription = .subscribed
         }
         return list
     }
 
-    /// The records that stop all mail of a scope, with no exception in effect for a part of it.
-    private func recordsStoppingAll(
-        of scope: Scope,
-        _ known: RecipientRecords,
-        _ kind: StreamClass
-    ) -> [MarkKey] {
-        known.stops(in: scope, kind).map(\.key).filter { key in
-            let exceptions: [MarkKey] = known.records.map(\.key).filter {
-                $0.overridden == key && scope.includes($0.scope)
-            }
-            return key.scope.includes(scope)
-                && exceptions.allSatisfy { exception in
-                    known.stops(in: exception.scope, kind).contains { $0.key == key }
+    /// Whether this link can remove all of these stops.
+    private func mayRemove(_ stops: [ActiveStop], _ seen: [SeenSuppression]?) -> Bool {
+        guard let seen else { return false }
+        return stops.allSatisfy { stop in
+            PreferenceCaller.manageLink.mayRemove(stop.key.reason)
+                && stop.writes.allSatisfy {
+                    seen.contains(SeenSuppression(key: stop.key, dot: $0.dot))
                 }
         }
     }
-
-    /// Whether this link can remove every record that stops a scope.
-    private func mayResume(
-        _ scope: Scope,
-        _ known: RecipientRecords,
-        _ seen: [SeenSuppression]?
-    ) -> Bool {
-        let caller: PreferenceCaller = seen == nil ? .messageLink : .manageLink
-        var change = PreferenceChange(stream: scope.stream, streamClass: streamClass, by: caller)
-        (change.seen, change.wanted) = (seen ?? [], [scope.topic])
-        let stops: [KeyedMark] = known.stops(in: scope, streamClass)
-        return stops.allSatisfy { caller.mayRemove($0.key.reason) }
-            && !known.hasUnseenOptOut(for: change)
-    }
 }
 
-extension RecipientRecords {
-    fileprivate func stops(in scope: Scope, _ kind: StreamClass) -> [KeyedMark] {
-        stops(Query(person: person, stream: scope.stream, topic: scope.topic, streamClass: kind))
-    }
+extension ActiveStop {
+    fileprivate var isBounce: Bool { key.reason == .hardBounce || key.reason == .softBounce }
 }
 
 extension KnownStream {

@@ -62,11 +62,3 @@ extension MarkKey {
     @inline(__always)
     public var filterKey: MarkKey? { reason.holdsOnlyConsents ? overridden : self }
 }
-
-extension Mark {
-    /// Whether this exception covers every active suppression of the record that it overrides.
-    public func overrides(_ wide: Mark, atSeconds now: UInt64) -> Bool {
-        wide.isSuppressed(atSeconds: now)
-            && wide.suppressions.allSatisfy { !$0.isLive(atSeconds: now) || covers($0.dot) }
-    }
-}

@@ -132,7 +132,7 @@ public struct Judgement {
     ///
     /// - Parameter mark: nil when its bytes are damaged, which suppresses.
     public mutating func consider(_ key: MarkKey, _ mark: Mark?) {
-        guard query.touches(key.scope), key.reason.blocks(query.streamClass) else { return }
+        guard query.isConcerned(by: key) else { return }
         if let mark, !mark.isSuppressed(atSeconds: nowSeconds) { return }
         if let winner {
             let held = (winner.reason.precedence, -winner.scope.width)

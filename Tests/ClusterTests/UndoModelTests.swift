@@ -205,8 +205,9 @@ private struct UndoWalk {
             let dot = Dot(origin: peer, sequence: 1)
             let time = HybridTime(raw: 1)
             let stop = SuppressingDot(dot: dot, time: time, source: .api, expiresSeconds: end)
-            var standing = Standing.nothing
-            standing.consider(old, Mark(stop), before: new, nowSeconds: 1_000)
+            let records = [KeyedMark(key: old, mark: Mark(stop))]
+            let known = RecipientRecords(records, of: person, nowSeconds: 1_000)
+            let standing = Standing(before: new, in: known)
             #expect(standing.mark == (old == new ? Mark(stop) : Mark()))
             return standing.isStopped
         }
@@ -225,8 +226,8 @@ private struct UndoWalk {
         #expect(!isStopped(written(0, 0, .unsubscribe), behind: written(1, 0, .unsubscribe)))
         #expect(!isStopped(written(1, 2, .manual), behind: topic))
         #expect(isStopped(written(1, 2, .manual), behind: written(1, 0, .hardBounce)))
-        var damaged = Standing.nothing
-        damaged.consider(topic, nil, before: topic, nowSeconds: 1_000)
-        #expect(damaged == .unknown)
+        let damaged = [KeyedMark(key: topic, mark: nil)]
+        let known = RecipientRecords(damaged, of: person, nowSeconds: 1_000)
+        #expect(Standing(before: topic, in: known) == .unknown)
     }
 }

@@ -117,7 +117,7 @@ final class Subscribers {
         var isStopped: Bool = mark.isSuppressed(atSeconds: 0)
         if bugs.has(.undoHonoursExceptions) {
             isStopped = records(of: key.person, at: shell)
-                .stops(Self.query(key.person, Self.topics[0])).contains { $0.key == key }
+                .ruling(on: Self.query(key.person, Self.topics[0])).stops.contains { $0.key == key }
         }
         var call = Call(shell: shell, life: shell.life, steps: [[draft]])
         call.duties = [wishes.add(key, nanos: world.now)]
@@ -133,6 +133,7 @@ final class Subscribers {
         ]
         let caller: PreferenceCaller = dice.one(of: callers)
         var change = PreferenceChange(stream: Self.stream, streamClass: .marketing, by: caller)
+        change.bugs = bugs
         // A version that is full lacks some suppressions, and is never refused as stale.
         let isFull: Bool = dice.thousandths(300)
         change.seen = version.seen.filter { _ in !isFull || dice.thousandths(600) }

@@ -103,7 +103,8 @@ extension Subscribers {
     func records(of person: Person, at shell: Shell) -> RecipientRecords {
         let keys: [MarkKey] = shell.disk.truth.marks.keys.filter { $0.person == person }.sorted()
         let all = keys.map { KeyedMark(key: $0, mark: shell.disk.truth.marks[$0]) }
-        return RecipientRecords(all, of: person, nowSeconds: 0, bugs: bugs)
+        let seeded = world.swarm.bugs.compactMap { RecipientRecords.Bug(rawValue: $0.rawValue) }
+        return RecipientRecords(all, of: person, nowSeconds: 0, bug: seeded.first)
     }
 
     /// Asks every node that may allow about every recipient.
@@ -128,7 +129,7 @@ extension Subscribers {
             let known: RecipientRecords = records(of: person, at: shell)
             for topic in Self.everyTopic + [.any] {
                 let query: Query = Self.query(person, topic)
-                if !isDeniedByFilter(query, known), known.denial(query) == nil {
+                if !isDeniedByFilter(query, known), !known.ruling(on: query).isStopped {
                     allowed(query, at: shell.name, before: due)
                     if known.records.contains(where: { Self.stops($0, query) }) {
                         wishes.exceptionsCount += 1
@@ -140,7 +141,7 @@ extension Subscribers {
         }
         let isOld: Bool = shell === world.shells.last && world.now < finalizeNanos
         if !isOld, stage(in: shell.disk.truth.registers) > .off,
-            records(of: Self.domain, at: shell).denial(Self.query(Self.domain, .any)) != nil
+            records(of: Self.domain, at: shell).ruling(on: Self.query(Self.domain, .any)).isStopped
         {
             wishes.domainDenialsCount += 1
         } else {

@@ -261,16 +261,8 @@ extension NodeLoop {
     }
 
     private func standing(_ key: MarkKey) throws(StorageError) -> Standing {
-        let seconds = now().wallMillis / 1_000
-        var standing = Standing.nothing
+        var standing = Standing(before: key, in: try view.records(of: key.person, now: now()))
         standing.keepsSince = catalog.has(.provenance)
-        let known: RecipientRecords = try view.records(of: key.person, now: now())
-        // A wider record with an exception does not stop all the mail that this write stops.
-        for other in known.records
-        where other.key == key || known.exceptionsInEffect(to: other.key, within: key.scope).isEmpty
-        {
-            standing.consider(other.key, other.mark, before: key, nowSeconds: seconds)
-        }
         guard view.memory().hasSeenRecently(key) else { return standing }
         // Under another reason it ends nothing of this key's.
         let isOfKey = recentImports.mayHave(key.reason)

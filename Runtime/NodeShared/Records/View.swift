@@ -139,19 +139,22 @@ package struct View: ~Copyable {
         of person: Person,
         now: Instant
     ) throws(StorageError) -> RecipientRecords {
+        try records(of: person, atSeconds: now.wallMillis / 1_000)
+    }
+
+    private mutating func records(
+        of person: Person,
+        atSeconds now: UInt64
+    ) throws(StorageError) -> RecipientRecords {
         var all: [KeyedMark] = []
         try forEachMark(of: person) { all.append(KeyedMark(key: $0, mark: $1)) }
-        return RecipientRecords(all, of: person, nowSeconds: now.wallMillis / 1_000)
+        return RecipientRecords(all, of: person, nowSeconds: now)
     }
 
     /// A record in which the write IDs that its exceptions cover count as removed.
     package mutating func markWithExceptions(_ key: MarkKey) throws(StorageError) -> Mark {
-        var merged: Mark = try mark(key) ?? Mark()
-        guard key.scope.topic == .any else { return merged }
-        try forEachMark(of: key.person) { other, exception in
-            if other.overridden == key, let exception { merged.merge(exception) }
-        }
-        return merged
+        guard key.scope.topic == .any else { return try mark(key) ?? Mark() }
+        return try records(of: key.person, atSeconds: 0).markWithExceptions(key)
     }
 
     /// Whether a record is an exception that overrides its wider record now.
@@ -160,10 +163,9 @@ package struct View: ~Copyable {
         _ exception: Mark?,
         atSeconds now: UInt64
     ) throws(StorageError) -> Bool {
-        guard let wide = key.overridden, let exception, !memory().hasSeenRecently(wide),
-            let overridden = try mark(wide)
+        guard let wide = key.overridden, exception != nil, !memory().hasSeenRecently(wide)
         else { return false }
-        return exception.overrides(overridden, atSeconds: now)
+        return try records(of: key.person, atSeconds: now).isInEffect(key)
     }
 
     /// Walks some marks of a tenant behind a key, as the state has them.
@@ -419,7 +421,8 @@ package struct View: ~Copyable {
         if let denial = judgement.denial {
             guard keys.contains(where: { $0.reason.isException }) else { return denial }
             do {
-                if let left = try records(of: query.person, now: now).denial(query) { return left }
+                let known: RecipientRecords = try records(of: query.person, now: now)
+                if let left = known.ruling(on: query).denial { return left }
             } catch { return denial }
         }
         if memory.deniesRecently(query) { return Verdict(decision: .deny) }

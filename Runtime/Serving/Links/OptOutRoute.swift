@@ -227,29 +227,12 @@ struct OptOutRoute {
         else {
             return true
         }
-        var left: [(key: MarkKey, mark: Mark?)] = []
-        do { try worker.view.forEachMark(of: claims.person) { left.append(($0, $1)) } } catch {
-            return true
-        }
-        for at in left.indices {
-            let dots: [Dot] = undone.filter { $0.key == left[at].key }.map(\.dot)
-            left[at].mark?.merge(Mark(covering: dots))
-        }
-        let after: RecipientRecords = RecipientRecords(
-            left.map { KeyedMark(key: $0.key, mark: $0.mark) },
-            of: claims.person,
-            nowSeconds: now.wallMillis / 1_000
-        )
+        guard var after = try? worker.view.records(of: claims.person, now: now) else { return true }
+        for item in undone { after = after.removing([item.dot], from: item.key) }
         let topics: [Scope] = undone.map(\.key.scope).filter { $0.topic != .any }
         return ([claims.scope] + topics).contains { scope in
             let stream: KnownStream? = tenant.streams.first { $0.id == scope.stream }
-            let query = Query(
-                person: claims.person,
-                stream: scope.stream,
-                topic: scope.topic,
-                streamClass: stream?.streamClass ?? .marketing
-            )
-            return after.denial(query) != nil
+            return after.ruling(on: scope, stream?.streamClass ?? .marketing).isStopped
         }
     }
 

@@ -144,7 +144,10 @@ struct ManageRoute {
             guard !ticks.added.isEmpty, !change.unwanted.contains(.any) else { break }
             known = try worker.completeRecords(of: person)
             // A tick leaves a pause alone, which has its own button.
-            change.seen = link.seen.filter { $0.key.reason != .pause }
+            let paused: [MarkKey] = known.records.filter {
+                $0.key.reason == .pause && $0.mark?.end(atSeconds: known.nowSeconds) != nil
+            }.map(\.key)
+            change.seen = link.seen.filter { !paused.contains($0.key) }
             let page: LinkPage = page(link, call, known)
             let offered = zip(page.topics, page.state.topics).filter {
                 $1.subscription == .resumable

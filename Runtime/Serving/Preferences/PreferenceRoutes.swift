@@ -241,18 +241,20 @@ struct PreferenceRoutes {
         into answer: inout HTTPAnswer
     ) throws {
         let own: RecipientRecords = try worker.completeRecords(of: subject.person)
-        let rules: RecipientRecords? = try subject.addressDomain.map {
-            try worker.completeRecords(of: $0.person)
+        var all: RecipientRecords = own
+        if let domain = subject.addressDomain {
+            all = own.adding(domainRules: try worker.completeRecords(of: domain.person))
         }
         let seen = own.seen(in: stream.id, stream.streamClass)
             .prefix(Limits.versionSuppressionsCount).map(\.item)
         let version: [UInt8] = try tenant.ring.sealVersion(seen, of: own.person, in: stream.id)
         let languages: [String] = PageLanguage.ranges(call.acceptLanguage).flatMap { $0 }
         func state(of topic: TopicID, into json: inout JSONWriter) {
-            let place = (Scope(stream: stream.id, topic: topic), stream.streamClass)
-            let reasons = Set(own.stops(Query(own.person, place)).map(\.key.reason))
+            let scope = Scope(stream: stream.id, topic: topic)
+            let stops: [ActiveStop] = all.ruling(on: scope, stream.streamClass).stops
+            let reasons = Set(stops.filter { !$0.isDomainRule }.map(\.key.reason))
             var words: [String] = reasons.sorted { $0.precedence < $1.precedence }.map(\.word)
-            if let rules, rules.denial(Query(rules.person, place)) != nil { words.append("domain") }
+            if stops.contains(where: \.isDomainRule) { words.append("domain") }
             json.field("allowed", words.isEmpty)
             json.key("stopped_by")
             json.value(.array(words.map(JSONValue.string)))

@@ -129,29 +129,27 @@ extension WorkerContext {
         let now: Instant = now()
         let seconds: UInt64 = now.wallMillis / 1_000
         var bytes: [UInt8] = []
-        var found: [(record: KeyedMark, domain: RuleDomain?)] = []
+        var found: [KeyedMark] = []
         for person in [subject.person] + (subject.addressDomain.map { [$0.person] } ?? []) {
-            let all: [KeyedMark] = try view.records(of: person, now: now).records.map { record in
-                guard let consent, consent.key == record.key else { return record }
-                var mark: Mark? = record.mark
-                mark?.merge(Mark(covering: consent.covers))
-                return KeyedMark(key: record.key, mark: mark)
-            }
+            var known: RecipientRecords = try view.records(of: person, now: now)
+            if let consent { known = known.removing(consent.covers, from: consent.key) }
             let query = Query(person, place)
-            var stops = RecipientRecords(all, of: person, nowSeconds: seconds).stops(query)
+            let stops: [ActiveStop] = known.ruling(on: query).stops
+            found += known.records.filter { record in stops.contains { $0.key == record.key } }
             if stops.isEmpty, view.memory().deniesRecently(query) {
                 // A large import, whose records cannot be listed before the next checkpoint.
                 let key = MarkKey(person: person, scope: place.scope, reason: .imported)
-                stops = [KeyedMark(key: key, mark: nil)]
+                found.append(KeyedMark(key: key, mark: nil))
             }
-            found += stops.map { ($0, person == subject.domain?.person ? subject.domain : nil) }
         }
         bytes.appendJSON { json in
             json.beginArray()
-            for (record, domain) in found {
+            for record in found {
                 json.beginObject()
                 json.stated(record.key, record.mark, tenant, at: seconds)
-                if let domain { json.field("domain", domain.text) }
+                if let domain = subject.domain, domain.person == record.key.person {
+                    json.field("domain", domain.text)
+                }
                 json.endObject()
             }
             json.endArray()

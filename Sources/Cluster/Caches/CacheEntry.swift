@@ -41,7 +41,7 @@ struct PersonMarks: Equatable, Sendable {
         let all: [KeyedMark] =
             marks.map { KeyedMark(key: $0.key, mark: $0.mark) }
             + damaged.map { KeyedMark(key: $0, mark: nil) }
-        return RecipientRecords(all, of: query.person, nowSeconds: now).denial(query)
+        return RecipientRecords(all, of: query.person, nowSeconds: now).ruling(on: query).denial
     }
 }
 

@@ -26,20 +26,6 @@ public struct CacheLink: Hashable, Sendable {
     public init(raw: UInt64) { self.raw = raw }
 }
 
-/// A mark under its key.
-public struct KeyedMark: Equatable, Sendable {
-    /// Who, how wide, why.
-    public let key: MarkKey
-    /// The mark; nil where the holder cannot read its bytes, which suppresses.
-    public let mark: Mark?
-
-    /// Pairs the two.
-    public init(key: MarkKey, mark: Mark?) {
-        self.key = key
-        self.mark = mark
-    }
-}
-
 /// Whole marks of the people of a question.
 public struct CacheAnswer: Equatable, Sendable {
     /// Names the question.

@@ -11,7 +11,7 @@
 // One disk is not enough for `local`: an autoscaler removes exactly the node that is cut off, with
 // its disk. The copy does not wait for its owner for the same reason (Holder writes it by itself).
 
-import Suppression
+public import Suppression
 
 /// What a cache node has said yes to: all its loops know it before the caller does.
 public enum CachePromise: Equatable, Sendable {

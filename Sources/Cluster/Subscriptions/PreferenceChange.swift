@@ -62,6 +62,7 @@ public struct PreferenceChange: Sendable {
     public var wanted: [TopicID] = []
     /// The topics to stop; `.any` is the whole stream.
     public var unwanted: [TopicID] = []
+    var bugs: SeededBugs = SeededBugs()
 
     /// Starts with no change.
     public init(stream: StreamID, streamClass: StreamClass, by caller: PreferenceCaller) {
@@ -74,10 +75,9 @@ public struct PreferenceChange: Sendable {
 extension RecipientRecords {
     /// The active suppressions that concern a stream, the widest first: the content of a version.
     public func seen(in stream: StreamID, _ streamClass: StreamClass) -> [SeenSuppression] {
-        let all = Query(person: person, stream: stream, topic: .any, streamClass: streamClass)
-        let concerned: [KeyedMark] = records.filter {
-            all.touches($0.key.scope) && $0.key.reason.blocks(streamClass)
-        }
+        let scope = Scope(stream: stream, topic: .any)
+        let all = Query(person: person, scope: scope, streamClass: streamClass)
+        let concerned: [KeyedMark] = records.filter { all.isConcerned(by: $0.key) }
         return concerned.sorted { $0.key < $1.key }.flatMap { record in
             (record.mark?.suppressions ?? []).filter { $0.isLive(atSeconds: nowSeconds) }
                 .map { SeenSuppression(key: record.key, dot: $0.dot) }
@@ -88,11 +88,10 @@ extension RecipientRecords {
     public func hasUnseenOptOut(for change: PreferenceChange) -> Bool {
         let seen: [SeenSuppression] = shown(to: change)
         return change.wanted.contains { topic in
-            let query: Query = query(change, topic)
-            return stops(query).contains { record in
-                mayRemove(record.key, by: change)
-                    && activeIDs(of: record, against: query).contains { dot in
-                        !seen.contains(SeenSuppression(key: record.key, dot: dot))
+            ruling(on: query(change, topic)).stops.contains { stop in
+                mayRemove(stop.key, by: change)
+                    && stop.writes.contains {
+                        !seen.contains(SeenSuppression(key: stop.key, dot: $0.dot))
                     }
             }
         }
@@ -102,10 +101,13 @@ extension RecipientRecords {
     ///
     /// The consents have no evidence yet.
     public func steps(for change: PreferenceChange, from source: Source) -> [[Draft]] {
+        let bugs: SeededBugs = change.bugs
         let reason: Reason = Reason.unsubscribe.blocks(change.streamClass) ? .unsubscribe : .manual
         var optOuts: [Draft] = []
         for topic in change.unwanted {
-            if bugs.has(.offSkippedWhenStopped), denial(query(change, topic)) != nil { continue }
+            if bugs.has(.offSkippedWhenStopped), ruling(on: query(change, topic)).isStopped {
+                continue
+            }
             let scope = Scope(stream: change.stream, topic: topic)
             let key = MarkKey(person: person, scope: scope, reason: reason)
             optOuts.append(.suppress(key, source: source, expiresSeconds: 0))
@@ -118,13 +120,14 @@ extension RecipientRecords {
     }
 
     private func consents(to topic: TopicID, _ change: PreferenceChange) -> [Draft] {
+        let bugs: SeededBugs = change.bugs
         let scope = Scope(stream: change.stream, topic: topic)
         let query: Query = query(change, topic)
         let removed: [SeenSuppression] = shown(to: change).filter {
             query.touches($0.key.scope) && mayRemove($0.key, by: change)
         }
         guard !removed.isEmpty else {
-            let isStopped: Bool = stops(query).contains { $0.key.scope.includes(scope) }
+            let isStopped: Bool = ruling(on: query).stops.contains { $0.key.scope.includes(scope) }
             guard !isStopped, change.caller.mayRemove(.unsubscribe, bugs: bugs) else { return [] }
             // The Core makes it cover its own write ID, which must not hide a racing opt-out.
             let reason: Reason = bugs.has(.firstConsentInTopicRecord) ? .unsubscribe : .consent
@@ -143,12 +146,13 @@ extension RecipientRecords {
     }
 
     private func shown(to change: PreferenceChange) -> [SeenSuppression] {
-        bugs.has(.putRereadsRecords) ? seen(in: change.stream, change.streamClass) : change.seen
+        guard change.bugs.has(.putRereadsRecords) else { return change.seen }
+        return seen(in: change.stream, change.streamClass)
     }
 
     /// A change leaves alone the records of a topic that it also stops.
     private func mayRemove(_ key: MarkKey, by change: PreferenceChange) -> Bool {
-        change.caller.mayRemove(key.reason, bugs: bugs)
+        change.caller.mayRemove(key.reason, bugs: change.bugs)
             && (key.scope.topic == .any || !change.unwanted.contains(key.scope.topic))
     }
 

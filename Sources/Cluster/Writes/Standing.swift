@@ -30,31 +30,19 @@ public struct Standing: Equatable, Sendable {
         self.isStopped = isStopped
     }
 
-    /// Takes one mark of the key's person into account.
+    /// Reads it from the records of the key's recipient.
     ///
     /// Behind a pause there is something to take back, for mail would have come again; behind an
     /// unsubscribe, too, where the key stops receipts as well.
-    ///
-    /// - Parameters:
-    ///   - other: the key of that mark.
-    ///   - found: nil when its bytes are damaged, which suppresses.
-    ///   - key: what is about to be written.
-    ///   - nowSeconds: wall clock, for expiry alone.
-    public mutating func consider(
-        _ other: MarkKey,
-        _ found: Mark?,
-        before key: MarkKey,
-        nowSeconds: UInt64
-    ) {
-        if other == key { mark = found }
-        guard found?.isSuppressed(atSeconds: nowSeconds) ?? true else { return }
-        let isAsWide =
-            other.scope.stream == .any || other.scope == key.scope
-            || other.scope.stream == key.scope.stream && other.scope.topic == .any
-        let isAsStrong =
-            other.reason.blocks(.transactional) || !key.reason.blocks(.transactional)
-        let isForGood = found?.end(atSeconds: nowSeconds) == nil
-        if other == key || isAsWide && isAsStrong && isForGood { isStopped = true }
+    public init(before key: MarkKey, in known: RecipientRecords) {
+        let own: KeyedMark =
+            known.records.first { $0.key == key } ?? KeyedMark(key: key, mark: Mark())
+        mark = own.mark
+        // An undo would remove the record's earlier writes too, also those with an exception.
+        isStopped =
+            own.mark?.isSuppressed(atSeconds: known.nowSeconds) ?? true
+            || known.ruling(on: key.scope, key.reason.strictestClass).stops
+                .contains(where: \.isWholeAndPermanent)
     }
 
     /// When the active suppression that a new write of `origin` replaces began; 0 if there is none.
