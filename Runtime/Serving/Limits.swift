@@ -97,6 +97,8 @@ enum Limits {
     /// Suppressions that the version of a recipient's preferences names: 45 KB of a PUT's 64 KiB.
     static let versionSuppressionsCount: Int = 1_024
     /// Suppressions that a manage link names: 44 characters each keep a URL below 2,600.
+    ///
+    /// With more it names records instead: at most 3 reasons in 34 scopes, 23 characters each.
     static let manageLinkSuppressionsCount: Int = 48
     /// Milliseconds for which a manage link works: 24 hours.
     static let manageLinkMillis: UInt64 = 86_400_000

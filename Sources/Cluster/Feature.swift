@@ -33,6 +33,8 @@ public enum Feature: String, CaseIterable, Sendable {
     case notices
     case localAcknowledgments = "local_acknowledgments"
     case scans
+    case lateBounces = "late_soft_bounces"
+    case largeManageLinks = "large_manage_links"
     case failureOptions = "failure_options"
     case functionCallers = "function_callers"
     case membershipOverTCP = "membership_over_tcp"
@@ -78,6 +80,8 @@ public enum Feature: String, CaseIterable, Sendable {
         case .notices: (4, "cluster-wide key usage and configuration checks")
         case .localAcknowledgments: (4, "stored counts of `local` acknowledgments")
         case .scans: (4, "scans through cache nodes")
+        case .lateBounces: (5, "counting of soft bounces that are reported out of order")
+        case .largeManageLinks: (5, "manage links for more than 48 opt-outs")
         case .failureOptions: (5, "`classes` and `use_previous` in function.yaml")
         case .functionCallers: (5, "`proof: function`, hashes and `classifyBounce` in functions")
         case .membershipOverTCP: (5, "membership over TCP")

@@ -1,10 +1,13 @@
 // What a suppression is counted under: its campaign tag and its recipient's mailbox provider.
 //
-//     tag hash 24 bits | first 1 bit | 4 zero bits | provider 3 bits
+//     tag hash 24 bits | first 1 bit | late days 4 bits | provider 3 bits
 //
 // Only a label with the `first` bit is counted. The accepting node sets that bit if the record was
 // not already suppressed. A repeat keeps its tag without the bit, so that an undo by tag can tell a
 // scanner's second press from a click in another campaign.
+//
+// A soft bounce that is reported after a newer one takes over that one's expiry, which then no
+// longer tells its day. Since format 5, the late days say by how much the expiry was moved.
 
 /// The company that hosts a mailbox, as far as the address's domain shows it.
 public enum MailProvider: UInt8, CaseIterable, Sendable {
@@ -65,6 +68,13 @@ public struct CountLabel: Hashable, Sendable {
         raw = tag.raw << 8 | (isFirst ? 0x80 : 0) | UInt32(provider.rawValue)
     }
 
+    /// The same label for a soft bounce whose expiry was moved; more than 15 days are not stored.
+    public func late(byDays days: UInt64) -> CountLabel {
+        days < 16 ? CountLabel(raw: raw & ~0x78 | UInt32(days) << 3) : self
+    }
+
+    /// The UTC days by which a soft bounce's expiry was moved to that of an earlier write.
+    public var lateDays: UInt64 { UInt64(raw >> 3 & 0xF) }
     /// The campaign.
     public var tag: TagHash { TagHash(raw: raw >> 8) }
     /// The recipient's mailbox provider.
@@ -83,5 +93,12 @@ public struct CountLabel: Hashable, Sendable {
     public init(_ bytes: Span<UInt8>, at cursor: inout ByteCursor) throws(DecodeError) {
         raw = try cursor.u32(bytes)
         guard raw != 0 else { throw .malformed }
+    }
+}
+
+extension SuppressingDot {
+    /// The UTC day on which a soft bounce would have expired by itself; nil if it never expires.
+    public var bounceExpiryDay: UInt64? {
+        expiresSeconds > 0 ? expiresSeconds / 86_400 &- label.lateDays : nil
     }
 }

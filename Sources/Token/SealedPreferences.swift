@@ -7,6 +7,10 @@
 //                       authenticated beside it: tenant u64
 //     item          stream u32 | topic u32 | reason u8 | write ID 24 B
 //
+// Since format 5, a manage link whose sealed part begins with 1 has one item for each record:
+//
+//     item          stream u32 | topic u32 | reason u8 | hash of the record's write IDs u64
+//
 // Both allow suppressions to be removed, so a retired key opens neither.
 
 public import Suppression
@@ -25,6 +29,8 @@ public struct ManageClaims: Equatable, Sendable {
     public let ref: [UInt8]
     /// The suppressions that were active when the link was issued.
     public let seen: [UndoItem]
+    /// Takes the place of `seen` if that is too long: a hash of the write IDs of each record.
+    public var seenRecords: [MarkKey: UInt64] = [:]
 
     /// Puts the claims together.
     public init(
@@ -68,7 +74,7 @@ extension TokenKeyRing {
             throw .malformed
         }
         let plain: [UInt8] = try unseal(bytes, beside: TokenKeyRing.subject(person, stream))
-        var cursor = ByteCursor()
+        var cursor = ByteCursor(at: 1)
         do { return try [UndoItem](plain.span, at: &cursor, of: person) } catch { throw .malformed }
     }
 
@@ -84,7 +90,13 @@ extension TokenKeyRing {
         plain.append(bigEndian: claims.expiresMillis)
         plain.append(bigEndian: claims.issuer)
         plain.append(field: claims.ref)
-        return Base64URL.encode(owner + (try seal(plain + claims.seen.encoded, beside: owner)))
+        if claims.seenRecords.isEmpty { plain += claims.seen.encoded }
+        for (key, hash) in claims.seenRecords.sorted(by: { $0.key < $1.key }) {
+            plain.append(placeOf: key)
+            plain.append(bigEndian: hash)
+        }
+        let form: UInt8 = claims.seenRecords.isEmpty ? 0 : 1
+        return Base64URL.encode(owner + (try seal(plain, form: form, beside: owner)))
     }
 
     /// The tenant that the token of a manage link names; nothing is verified.
@@ -104,19 +116,25 @@ extension TokenKeyRing {
         owner.append(bigEndian: tenant.raw)
         guard bytes.starts(with: owner) else { throw .forged }
         let plain: [UInt8] = try unseal(Array(bytes.dropFirst(owner.count)), beside: owner)
-        var cursor = ByteCursor()
+        let hasRecords: Bool = plain.first == 1
+        var cursor = ByteCursor(at: 1)
         do throws(DecodeError) {
             let high: UInt64 = try cursor.u64(plain.span)
             let recipient = Recipient(high: high, low: try cursor.u64(plain.span))
             let person = Person(tenant: tenant, recipient: recipient)
-            return ManageClaims(
+            var claims = ManageClaims(
                 person: person,
                 stream: StreamID(raw: try cursor.u32(plain.span)),
                 expiresMillis: try cursor.u64(plain.span),
                 issuer: try cursor.u64(plain.span),
                 ref: try cursor.field(plain.span, limit: Suppression.Limits.refBytes),
-                seen: try [UndoItem](plain.span, at: &cursor, of: person)
+                seen: hasRecords ? [] : try [UndoItem](plain.span, at: &cursor, of: person)
             )
+            while cursor.remaining(plain.span) > 0 {
+                let key: MarkKey = try cursor.place(plain.span, of: person)
+                claims.seenRecords[key] = try cursor.u64(plain.span)
+            }
+            return claims
         } catch { throw .malformed }
     }
 
@@ -127,16 +145,20 @@ extension TokenKeyRing {
         return bytes
     }
 
-    private func seal(_ plain: [UInt8], beside subject: [UInt8]) throws(TokenError) -> [UInt8] {
+    private func seal(
+        _ plain: [UInt8],
+        form: UInt8 = 0,
+        beside subject: [UInt8]
+    ) throws(TokenError) -> [UInt8] {
         let key: TokenKey = try newest()
         let head: [UInt8] = TokenKeyRing.head(key.id)
         // The leading byte keeps an empty list from being an empty plaintext.
-        return head + key.preferences.seal([0] + plain, header: head + subject)
+        return head + key.preferences.seal([form] + plain, header: head + subject)
     }
 
     private func unseal(_ bytes: [UInt8], beside subject: [UInt8]) throws(TokenError) -> [UInt8] {
         let (head, id, sealed) = try TokenKeyRing.split(bytes)
-        return Array(try trusted(id).preferences.open(sealed, header: head + subject).dropFirst())
+        return Array(try trusted(id).preferences.open(sealed, header: head + subject))
     }
 }
 
@@ -144,9 +166,7 @@ extension [UndoItem] {
     fileprivate var encoded: [UInt8] {
         var bytes: [UInt8] = []
         for item in self {
-            bytes.append(bigEndian: item.key.scope.stream.raw)
-            bytes.append(bigEndian: item.key.scope.topic.raw)
-            bytes.append(item.key.reason.raw)
+            bytes.append(placeOf: item.key)
             item.dot.encode(into: &bytes)
         }
         return bytes
@@ -156,11 +176,29 @@ extension [UndoItem] {
     init(_ bytes: Span<UInt8>, at cursor: inout ByteCursor, of person: Person) throws(DecodeError) {
         self = []
         while cursor.remaining(bytes) > 0 {
-            let stream = StreamID(raw: try cursor.u32(bytes))
-            let scope = Scope(stream: stream, topic: TopicID(raw: try cursor.u32(bytes)))
-            let reason = Reason(raw: try cursor.u8(bytes))
-            let key = MarkKey(person: person, scope: scope, reason: reason)
+            let key: MarkKey = try cursor.place(bytes, of: person)
             append(UndoItem(key: key, dot: try Dot(bytes, at: &cursor)))
         }
+    }
+}
+
+extension [UInt8] {
+    /// Appends the stream, topic and reason of a key.
+    fileprivate mutating func append(placeOf key: MarkKey) {
+        append(bigEndian: key.scope.stream.raw)
+        append(bigEndian: key.scope.topic.raw)
+        append(key.reason.raw)
+    }
+}
+
+extension ByteCursor {
+    /// Reads what `append(placeOf:)` has written.
+    fileprivate mutating func place(
+        _ bytes: Span<UInt8>,
+        of person: Person
+    ) throws(DecodeError) -> MarkKey {
+        let stream = StreamID(raw: try u32(bytes))
+        let scope = Scope(stream: stream, topic: TopicID(raw: try u32(bytes)))
+        return MarkKey(person: person, scope: scope, reason: Reason(raw: try u8(bytes)))
     }
 }

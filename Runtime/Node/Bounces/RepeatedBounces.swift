@@ -11,14 +11,30 @@ import Storage
 import Suppression
 
 extension NodeLoop {
-    /// The draft without its expiry, if it is a soft bounce that reaches its tenant's count.
-    func withRepeatedBounces(_ draft: Draft) -> Draft {
+    /// The drafts of one request, without the expiry of a soft bounce that reaches its count.
+    func withRepeatedBounces(_ drafts: [Draft]) -> [Draft] {
+        // The records do not show the request's own earlier bounces yet.
+        var earlier: [Person: [SuppressingDot]] = [:]
+        return drafts.map { withRepeatedBounces($0, &earlier) }
+    }
+
+    private func withRepeatedBounces(
+        _ draft: Draft,
+        _ earlier: inout [Person: [SuppressingDot]]
+    ) -> Draft {
         guard case .suppress(let key, let source, let expires) = draft, key.reason == .softBounce,
             !source.isBulk, let rule = catalog.tenant(key.person.tenant)?.settings.softBounces
         else { return draft }
         let seconds: UInt64 = now().wallMillis / 1_000
+        let unwritten = SuppressingDot(
+            dot: .none,
+            time: HybridTime(raw: now().wallMillis << 16),
+            source: source,
+            expiresSeconds: expires
+        )
+        defer { earlier[key.person, default: []].append(unwritten) }
         do {
-            guard let history = try bounceHistory(of: key),
+            guard let history = try bounceHistory(of: key, with: earlier[key.person] ?? []),
                 rule.isReached(byBounceExpiring: expires, nowSeconds: seconds, after: history)
             else { return draft }
             return .suppress(key, source: source, expiresSeconds: 0)
@@ -32,13 +48,16 @@ extension NodeLoop {
     ///
     /// Inbound mail stores a bounce for all mail, and the API for the stream that it names. A
     /// consent to any of these records restarts the count.
-    private func bounceHistory(of key: MarkKey) throws(StorageError) -> BounceHistory? {
+    private func bounceHistory(
+        of key: MarkKey,
+        with unwritten: [SuppressingDot]
+    ) throws(StorageError) -> BounceHistory? {
         var records: [(key: MarkKey, mark: Mark?)] = []
         try view.forEachMark(of: key.person) { other, mark in
             if other.reason == .softBounce { records.append((other, mark)) }
         }
         var own = Mark()
-        var bounces: [SuppressingDot] = []
+        var bounces: [SuppressingDot] = unwritten
         var consentTimes: [UInt64] = []
         for (other, mark) in records {
             guard let mark else { return nil }

@@ -105,7 +105,7 @@ extension NodeLoop {
         }
         if let domain { probation.nameProbation(of: DomainTag(raw: askedActor), domain) }
         let repeated: [Draft] =
-            asked.contains(where: \.mayEnd) ? asked.map(withRepeatedBounces) : asked
+            asked.contains(where: \.mayEnd) ? withRepeatedBounces(asked) : asked
         let (drafts, actor) = probation.judgedBounce(repeated, actor: askedActor)
         let standing = standing(drafts, offersUndo: offersUndo)
         let mayUndo: Bool = offersUndo && !drafts.contains(where: endsException)
@@ -263,6 +263,7 @@ extension NodeLoop {
     private func standing(_ key: MarkKey) throws(StorageError) -> Standing {
         var standing = Standing(before: key, in: try view.records(of: key.person, now: now()))
         standing.keepsSince = catalog.has(.provenance)
+        standing.keepsBounceDay = catalog.has(.lateBounces)
         guard view.memory().hasSeenRecently(key) else { return standing }
         // Under another reason it ends nothing of this key's.
         let isOfKey = recentImports.mayHave(key.reason)

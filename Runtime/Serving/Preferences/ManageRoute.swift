@@ -33,8 +33,16 @@ struct ManageRoute {
         let issuer: KnownKey
 
         var scope: Scope { Scope(stream: stream.id, topic: .any) }
-        var seen: [SeenSuppression] {
-            claims.seen.map { SeenSuppression(key: $0.key, dot: $0.dot) }
+
+        /// What the link may remove: of a record that it names by hash, all or nothing.
+        func seen(in known: RecipientRecords?) -> [SeenSuppression] {
+            guard let known, !claims.seenRecords.isEmpty else {
+                return claims.seen.map { SeenSuppression(key: $0.key, dot: $0.dot) }
+            }
+            let hashes: [MarkKey: UInt64] = known.writeHashes
+            return known.seen(in: stream.id, stream.streamClass).filter {
+                claims.seenRecords[$0.key] == hashes[$0.key]
+            }
         }
     }
 
@@ -147,7 +155,7 @@ struct ManageRoute {
             let paused: [MarkKey] = known.records.filter {
                 $0.key.reason == .pause && $0.mark?.end(atSeconds: known.nowSeconds) != nil
             }.map(\.key)
-            change.seen = link.seen.filter { !paused.contains($0.key) }
+            change.seen = link.seen(in: known).filter { !paused.contains($0.key) }
             let page: LinkPage = page(link, call, known)
             let offered = zip(page.topics, page.state.topics).filter {
                 $1.subscription == .resumable
@@ -155,7 +163,9 @@ struct ManageRoute {
             change.wanted = offered.map(\.0.id).filter(ticks.added.contains)
         case "resume":
             known = try worker.completeRecords(of: person)
-            change.seen = link.seen.filter { $0.key.reason == .pause && $0.key.scope.topic == .any }
+            change.seen = link.seen(in: known).filter {
+                $0.key.reason == .pause && $0.key.scope.topic == .any
+            }
             if page(link, call, known).state.mayEndPause { change.wanted = [.any] }
         case "pause" where isMarketing: stop(link.scope, .pause)
         case "all":
@@ -198,7 +208,7 @@ struct ManageRoute {
 
     private func page(_ link: Link, _ call: Call, _ known: RecipientRecords?) -> LinkPage {
         var page = LinkPage(link.claims.person, link.scope, link.tenant, call, listsTopics: true)
-        page.show(known, managing: link.seen)
+        page.show(known, managing: link.seen(in: known))
         return page
     }
 

@@ -5,6 +5,7 @@
 
 import Cluster
 import EventLoop
+import FunctionKit
 import NodeAPI
 import NodeCatalog
 import NodeConfig
@@ -85,10 +86,10 @@ struct PreferenceRoutes {
         try body.refuseOthers(than: ["address", "stream", "ref"])
         let stream = try stream(named: Array(try body.required("stream").utf8), asker.tenant)
         let person: Person = try worker.subject(in: body, asker.tenant).person
-        let seen: [SeenSuppression] = try worker.completeRecords(of: person)
-            .seen(in: stream.id, stream.streamClass)
+        let known: RecipientRecords = try worker.completeRecords(of: person)
+        let seen: [SeenSuppression] = known.seen(in: stream.id, stream.streamClass)
             .filter { PreferenceCaller.manageLink.mayRemove($0.key.reason) }
-        let claims = ManageClaims(
+        var claims = ManageClaims(
             person: person,
             stream: stream.id,
             expiresMillis: worker.now().wallMillis + Limits.manageLinkMillis,
@@ -96,6 +97,14 @@ struct PreferenceRoutes {
             ref: try worker.ref(body),
             seen: seen.prefix(Limits.manageLinkSuppressionsCount).map(\.item)
         )
+        if seen.count > Limits.manageLinkSuppressionsCount, worker.catalog.has(.largeManageLinks) {
+            // The page lists a bounded number of topics, which bounds the link as well.
+            let whole = Scope(stream: stream.id, topic: .any)
+            let page = LinkPage(person, whole, asker.tenant, call, listsTopics: true)
+            let listed: Set<TopicID> = Set(page.topics.map(\.id) + [.any])
+            let keys: Set<MarkKey> = Set(seen.map(\.key).filter { listed.contains($0.scope.topic) })
+            claims.seenRecords = known.writeHashes.filter { keys.contains($0.key) }
+        }
         let token: [UInt8] = ManageRoute.prefix + (try asker.tenant.ring.sealManageLink(claims))
         answer.json { json in
             json.beginObject()

@@ -4,7 +4,8 @@
 //
 // The node that writes a bounce counts the distinct UTC days on which the recipient bounced. It
 // derives each day from the bounce's expiry, which is 14 days after the event, so a redelivered
-// report adds no day. Bounces that the node does not know only delay the lasting suppression.
+// report adds no day. The label of a bounce that was reported late corrects its expiry for this.
+// Bounces that the node does not know only delay the lasting suppression.
 
 public import Suppression
 
@@ -99,7 +100,9 @@ public struct SoftBounceRule: Equatable, Sendable {
         for one in history.record.suppressions + past
         where !one.source.isBulk && !one.hasDomainTag && !history.record.covers(one.dot) {
             let written: UInt64 = one.time.wallMillis / 1_000
-            if let day = day(expiring: one.expiresSeconds, written: written) { days.append(day) }
+            let late: UInt64 = one.label.lateDays * SoftBounceRule.daySeconds
+            let end: UInt64 = one.expiresSeconds - min(late, one.expiresSeconds)
+            if let day = day(expiring: end, written: written) { days.append(day) }
         }
         let newest: UInt64 = days.max() ?? own
         days.removeAll { newest - $0 >= windowDays }

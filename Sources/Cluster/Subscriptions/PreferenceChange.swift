@@ -84,6 +84,19 @@ extension RecipientRecords {
         }
     }
 
+    /// A hash of the write IDs of each record, which changes with every opt-out and consent.
+    ///
+    /// It stands for a record's suppressions in 8 bytes, however often the opt-out was repeated.
+    public var writeHashes: [MarkKey: UInt64] {
+        var hashes: [MarkKey: UInt64] = [:]
+        for record in records {
+            var bytes: [UInt8] = []
+            for one in record.mark?.suppressions ?? [] { one.dot.encode(into: &bytes) }
+            hashes[record.key] = SipHash.checksum.hash(bytes.span)
+        }
+        return hashes
+    }
+
     /// Whether a wanted topic has an opt-out that the caller could remove, but has not seen.
     public func hasUnseenOptOut(for change: PreferenceChange) -> Bool {
         let seen: [SeenSuppression] = shown(to: change)

@@ -125,8 +125,11 @@ extension Core {
             let end = asked > 0 ? end(asked, of: key, standing, after: changes) : 0
             let seconds: UInt64 = lastTime.wallMillis / 1_000
             let since = standing.sinceMillis(of: own, nowSeconds: seconds)
-            let label: CountLabel? = request.label.map {
+            var label: CountLabel? = request.label.map {
                 CountRules().label($0, source: source, onto: standing.mark, atSeconds: seconds)
+            }
+            if standing.keepsBounceDay, key.reason == .softBounce, !source.isBulk, end > asked {
+                label = label?.late(byDays: end / 86_400 - asked / 86_400)
             }
             let suppression = SuppressingDot(
                 dot: dot,

@@ -23,6 +23,8 @@ public struct Standing: Equatable, Sendable {
     public private(set) var isStopped: Bool
     /// Whether a repeated suppression may record when the first began, which needs format 4.
     public var keepsSince: Bool = false
+    /// Whether a late soft bounce may record its own day, which needs format 5.
+    public var keepsBounceDay: Bool = false
 
     /// Puts together what was looked up.
     public init(mark: Mark?, isStopped: Bool) {
