@@ -67,8 +67,8 @@ extension Limits {
     /// Suppressions kept of one mark behind those that it names: whoever has a link may press its
     /// button all day, and 3 KB tell as much as all of it.
     static let pastOfMarkCount = 32
-    /// The same for soft bounces of different days: one every 14 days for almost 20 years.
-    static let pastBouncesCount: Int = 512
+    /// The same without repeats: a soft bounce every 14 days for almost 20 years, in 50 KB.
+    static let pastChangesCount: Int = 512
     /// Names that are shown for one tag hash; even two are rare.
     static let tagNamesCount: Int = 8
     /// Records that a restore recounts in one transaction.
@@ -91,6 +91,9 @@ extension Limits {
     /// Arrivals of one person that an overlay links before it merges them: a question walks so many
     /// at most, 2 us, and merging costs each of them a thirty-second of that.
     static let overlayChainCount = 32
+    /// Arrivals of one person that a history reads from an overlay: `pastChangesCount` opt-outs,
+    /// each with its consent.
+    static let overlayHistoryCount: Int = 2 * pastChangesCount
 
     /// Bytes of a segment of the log: four of the largest groups, and made in 52 ms.
     public static let segmentBytes = 16 << 20

@@ -26,10 +26,13 @@ extension PublicRoute: DescribedRoutes {
             Operation(
                 "Get the suppressions and consents that this node has seen for an address.",
                 query: Parameter.subject,
-                answer: .object([
-                    "history": .list(.happening), "node": .text, "whole_since": Shape.time.orNull,
-                    "expired_before": Shape.time.orNull,
-                ]),
+                answer: .object(
+                    [
+                        "history": .list(.happening), "node": .text,
+                        "whole_since": Shape.time.orNull, "expired_before": Shape.time.orNull,
+                    ],
+                    optional: ["incomplete": .list(.incompleteRecord)]
+                ),
                 .conflict
             )
         case .manage: method == .post ? .manage : .managePage
@@ -121,7 +124,7 @@ extension PublicRoute: DescribedRoutes {
                         "tag": Shape.tag.orNull,
                     ]
                 ),
-                answer: .object(["links": .list(.link)]),
+                answer: .object(["links": .list(.link)], optional: ["transactional": .flag]),
                 .notFound,
                 .conflict,
                 .unprocessable
@@ -364,6 +367,9 @@ extension Shape {
             ),
         ]
     ).named("HistoryEntry")
+    fileprivate static let incompleteRecord: Shape = object([
+        "stream": text.orNull, "topic": text.orNull, "reason": text, "id": text.orNull,
+    ])
     private static let mailHeaders = object(
         ["List-Unsubscribe": text, "List-Unsubscribe-Post": text],
         optional: ["List-Id": text, "CFBL-Address": text, "CFBL-Feedback-ID": text]

@@ -560,7 +560,7 @@ package struct View: ~Copyable {
     /// What the state will have of that, and of proofs, after the next checkpoint.
     package mutating func coming(
         of person: Person
-    ) throws(StorageError) -> (past: [PastSuppression], proofs: [Proof]) {
+    ) throws(StorageError) -> (past: [PastSuppression], proofs: [Proof], isCut: Bool) {
         try renew()
         return try reader.coming(of: person, under: overlay)
     }

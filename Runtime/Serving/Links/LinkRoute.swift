@@ -32,7 +32,8 @@ struct AddressRoutes {
         let refs = try worker.refs(body, count: addresses.count)
         let tag: TagHash = try worker.accept(tagOf: body, of: tenant)
         guard addresses.count > Limits.linksPerTurnCount else {
-            answer.links(try LinkMaker(worker, tenant, scope, tag: tag).links(addresses[...], refs))
+            let made = try LinkMaker(worker, tenant, scope, tag: tag).links(addresses[...], refs)
+            answer.links(made, in: scope, tenant)
             return .answered
         }
         guard jobs.hasRoom(for: tenant.id, into: &answer) else { return .answered }
@@ -101,7 +102,7 @@ private final class LinksJob: Job {
             let piece = addresses[made.count...].prefix(Limits.linksPerTurnCount)
             made += try LinkMaker(worker, tenant, scope, tag: tag).links(piece, refs)
             guard made.count == addresses.count else { return false }
-            worker.completeHTTP(exchange) { $0.links(self.made) }
+            worker.completeHTTP(exchange) { $0.links(self.made, in: self.scope, tenant) }
         } catch let refused as Refused {
             worker.completeHTTP(exchange) { $0.refuse(refused) }
         } catch {
@@ -114,7 +115,12 @@ private final class LinksJob: Job {
 }
 
 extension HTTPAnswer {
-    fileprivate mutating func links(_ made: [UnsubscribeLink]) {
+    fileprivate mutating func links(
+        _ made: [UnsubscribeLink],
+        in scope: Scope,
+        _ tenant: KnownTenant
+    ) {
+        let stream: KnownStream? = tenant.streams.first { $0.id == scope.stream }
         json { json in
             json.beginObject()
             json.key("links")
@@ -128,6 +134,7 @@ extension HTTPAnswer {
                 json.endObject()
             }
             json.endArray()
+            if stream?.streamClass == .transactional { json.field("transactional", true) }
             json.endObject()
         }
     }

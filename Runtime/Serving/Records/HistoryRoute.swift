@@ -4,7 +4,7 @@
 //                                                       "import","stands","lifted","until",
 //                                                       "feedback"},
 //                 {"at","event":"lifted","stream","topic","reason","id","evidence"}],
-//      "node","whole_since","expired_before"}
+//      "node","whole_since","expired_before","incomplete"}
 //
 // A suppression that a topic was taken back from has `exceptions`; an event of a domain rule has
 // `domain`, also in the history of an address. An event also has `key` or `admin`, the name of
@@ -67,19 +67,21 @@ struct HistoryRoute {
         }
     }
 
-    /// Writes `history`, `whole_since` and `expired_before` into an open object.
+    /// Writes `history` and the members about its extent into an open object.
     func history(
         of subject: RecordSubject,
         _ tenant: KnownTenant,
         proves: Bool
     ) throws -> (inout JSONWriter) -> Void {
-        var (all, fromMillis) = try happenings(of: subject.person, subject.rule)
+        var missing = MissingHistory()
+        var (all, fromMillis) = try happenings(of: subject.person, subject.rule, &missing)
         var hashes: [Person] = [subject.person]
         if let domain = subject.addressDomain {
-            all += try happenings(of: domain.person, domain).0
+            all += try happenings(of: domain.person, domain, &missing).0
             hashes.append(domain.person)
         }
         all.sort { ($0.millis, $0.dot, $0.key) < ($1.millis, $1.dot, $1.key) }
+        if missing.isTruncated { fromMillis = nil }
         var expiredMillis: UInt64 = 0
         let nowMillis = worker.now().wallMillis
         for person in hashes {
@@ -88,7 +90,7 @@ struct HistoryRoute {
                 expiredMillis = max(expiredMillis, rule?.horizon(nowMillis: nowMillis) ?? 0)
             }
         }
-        return { [all, fromMillis, expiredMillis] json in
+        return { [all, fromMillis, expiredMillis, missing] json in
             json.key("history")
             json.beginArray()
             for one in all {
@@ -103,6 +105,7 @@ struct HistoryRoute {
             if let whole { json.time(millis: whole) } else { json.null() }
             json.key("expired_before")
             if expiredMillis > 0 { json.time(millis: expiredMillis) } else { json.null() }
+            missing.write(into: &json, tenant)
         }
     }
 
@@ -117,7 +120,8 @@ struct HistoryRoute {
 
     private func happenings(
         of person: Person,
-        _ domain: RuleDomain?
+        _ domain: RuleDomain?,
+        _ missing: inout MissingHistory
     ) throws -> ([Happening], fromMillis: UInt64?) {
         let seconds = worker.now().wallMillis / 1_000
         var (past, fromMillis) = try worker.view.past(of: person)
@@ -132,6 +136,7 @@ struct HistoryRoute {
             let coming = try worker.view.coming(of: person)
             past += coming.past
             proofs += coming.proofs.filter { one in !proofs.contains { $0.dot == one.dot } }
+            missing.add(marks, past, proofs, isCut: coming.isCut)
         }
         if let erasure = marks[person.erasure], let from = fromMillis {
             // Nothing is kept from before an erasure, nor while it stands.
@@ -139,9 +144,6 @@ struct HistoryRoute {
                 past.filter { $0.key == person.erasure }.map(\.liftedMillis).max() ?? 0
             fromMillis = erasure.suppressions.isEmpty && end > 1 ? max(from, end) : nil
         }
-        // A record whose history is full has lost any later suppressions.
-        let counts: [Int] = Dictionary(grouping: past, by: \.key).values.map(\.count)
-        if counts.contains(where: { $0 >= PastSuppression.perRecordCount }) { fromMillis = nil }
         var all: [Happening] = []
         for (key, mark) in marks {
             for one in mark.suppressions {

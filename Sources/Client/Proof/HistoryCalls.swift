@@ -48,12 +48,14 @@ public struct HistoryLine: Sendable {
     /// The nodes that keep it.
     public fileprivate(set) var nodes: [String]
     fileprivate let name: String
+    fileprivate let id: String
 
     init?(_ json: JSONValue, of node: String) {
         guard let event = json["event"]?.string, let id = json["id"]?.string,
             let reason = json["reason"]?.string
         else { return nil }
         self.reason = reason
+        self.id = id
         nodes = [node]
         at = json["at"]?.string
         millis = at.flatMap { Timestamp.parse($0) } ?? 0
@@ -77,6 +79,11 @@ public struct HistoryLine: Sendable {
             return (one["stream"]?.string, one["topic"]?.string, millis)
         }
         name = "\(id) \(event) \(stream ?? "") \(topic ?? "") \(reason) \(domain ?? "")"
+    }
+
+    /// Its record, without exceptions.
+    func record(until: String?) -> NamedRecord {
+        NamedRecord(stream: stream, topic: topic, reason: reason, until: until)
     }
 
     /// Whether this says more than the same line of another node, which heard of a consent later or
@@ -113,13 +120,19 @@ public struct PersonHistory: Sendable {
         return millis < end
     }
 
-    /// One line of each record with so many suppressions that the nodes may not have kept them all.
-    var fullRecords: [HistoryLine] {
-        let records: [[String?]: [HistoryLine]] = Dictionary(
-            grouping: lines.filter { !$0.isConsent },
-            by: { [$0.stream, $0.topic, $0.reason, $0.domain] }
-        )
-        return records.values.filter { $0.count >= Sealing.pastCount }.compactMap(\.first)
+    /// The records that some node says it lacks changes of, with the ID of a missing write.
+    private var incomplete: [(record: NamedRecord, id: String?)] = []
+
+    /// Whether a limit has kept out changes, and not only repeats.
+    public var isTruncated: Bool { incomplete.contains { $0.id == nil } }
+
+    /// The records whose state at a moment may depend on a change that no node has told.
+    func incompleteRecords(atMillis millis: UInt64) -> [NamedRecord] {
+        let isWhole: Bool = millis >= wholeSince.flatMap(Timestamp.parse) ?? .max
+        return incomplete.filter { one in
+            guard let id = one.id else { return true }
+            return !isWhole && !lines.contains { !$0.isConsent && $0.id == id }
+        }.map(\.record)
     }
 
     /// Nothing yet.
@@ -131,6 +144,17 @@ public struct PersonHistory: Sendable {
         lines = json["history"]?.array?.compactMap { HistoryLine($0, of: node) } ?? []
         wholeSince = json["whole_since"]?.string
         expiredBefore = json["expired_before"]?.string
+        if let listed = json["incomplete"]?.array {
+            incomplete = listed.map { (NamedRecord($0), $0["id"]?.string) }
+            return
+        }
+        // A node of 0.3.0 does not say what it lacks.
+        let records: [[String?]: [HistoryLine]] = Dictionary(
+            grouping: lines.filter { !$0.isConsent },
+            by: { [$0.stream, $0.topic, $0.reason, $0.domain] }
+        )
+        let full: [[HistoryLine]] = records.values.filter { $0.count >= Sealing.pastCount }
+        incomplete = full.map { ($0[0].record(until: nil), nil) }
     }
 
     /// Adds what another node tells.
@@ -145,6 +169,7 @@ public struct PersonHistory: Sendable {
             lines[at].nodes = nodes
         }
         lines.sort { ($0.millis, $0.name) < ($1.millis, $1.name) }
+        incomplete += other.incomplete
         // Both are RFC 3339 in UTC with the same digits.
         wholeSince = [wholeSince, other.wholeSince].compactMap { $0 }.min()
         expiredBefore = [expiredBefore, other.expiredBefore].compactMap { $0 }.max()

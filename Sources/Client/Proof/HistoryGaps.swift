@@ -26,13 +26,13 @@ extension PersonHistory {
         let from: String = Timestamp.text(millis: end)
         // What had not ended by then, as far as is known.
         let others: [HistoryLine] = lines.filter { !$0.isConsent && $0.freeMillis ?? .max > end }
-        let whole: [HistoryLine] = others.filter { $0.covers(one) && $0.exceptions.isEmpty }
+        let whole: [HistoryLine] = others.filter { $0.covers(one) }
         let then: [HistoryLine] = whole.filter { $0.millis <= end }
         // A list's date says nothing of when it came.
         if then.contains(where: { $0.source != "import" && ($0.stands || $0.endMillis != nil) }) {
             return "stayed denied at \(from), by another mark"
         }
-        guard then.isEmpty, end >= expiredBefore.flatMap(Timestamp.parse) ?? 0 else {
+        guard then.isEmpty, !isTruncated, end >= expiredBefore.flatMap(Timestamp.parse) ?? 0 else {
             return "may have been allowed from \(from); when another mark came or went is not kept"
         }
         let next: HistoryLine? = whole.first
@@ -59,17 +59,38 @@ extension HistoryLine {
         return min(lifted.flatMap(Timestamp.parse) ?? late, late)
     }
 
-    private var stopsReceipts: Bool { Reason(named: reason)?.blocks(.transactional) ?? true }
-
-    private func isAround(_ other: HistoryLine) -> Bool {
-        stream == "*" || stream == other.stream && (topic == "*" || topic == other.topic)
+    /// Whether it was removed, or has an exception, at a time that no node knows.
+    var hasUndatedEnd: Bool {
+        !stands && endMillis == nil || exceptions.contains { $0.millis == nil }
     }
 
-    /// Whether it stops all mail that the other stops.
+    /// Whether this suppression, once written, stopped some of this mail at a moment.
+    ///
+    /// With `surely`, a consent or an exception at an unknown time counts as earlier than that.
+    func stops(_ mail: NamedMail, atMillis millis: UInt64, surely: Bool) -> Bool {
+        func isPast(_ time: UInt64?) -> Bool { time.map { $0 <= millis } ?? surely }
+        if isLifted || !stands && until == nil, isPast(lifted.flatMap(Timestamp.parse)) {
+            return false
+        }
+        var record: NamedRecord = self.record(until: until)
+        record.exceptions = exceptions.filter { isPast($0.millis) }.map { ($0.stream, $0.topic) }
+        return mail.isStopped(by: record, atMillis: millis)
+    }
+
+    /// Whether it stops all mail that the other stops, whenever its exceptions came.
     fileprivate func covers(_ other: HistoryLine) -> Bool {
-        isAround(other) && (stopsReceipts || !other.stopsReceipts)
+        var record: NamedRecord = self.record(until: nil)
+        record.exceptions = exceptions.map { ($0.stream, $0.topic) }
+        let strictest: StreamClass = other.record(until: nil).reason.strictestClass
+        return other.mail(isTransactional: strictest == .transactional).isWhollyStopped(by: record)
     }
 
     /// Whether it stops some of it.
-    fileprivate func meets(_ other: HistoryLine) -> Bool { isAround(other) || other.isAround(self) }
+    fileprivate func meets(_ other: HistoryLine) -> Bool {
+        other.mail(isTransactional: false).isStopped(by: record(until: nil))
+    }
+
+    private func mail(isTransactional: Bool) -> NamedMail {
+        NamedMail(stream: stream ?? "?", topic: topic ?? "?", isTransactional: isTransactional)
+    }
 }

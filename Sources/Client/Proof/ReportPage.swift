@@ -112,6 +112,7 @@ extension PersonReport {
         if let since = history.wholeSince {
             lines.append("The history is complete since \(ReportWords.time(since)).")
         }
+        if history.isTruncated { lines.append("The history is long, and may lack some events.") }
         if history.erasure != nil {
             lines.append("Events from before the erasure of your data may have been deleted.")
         }

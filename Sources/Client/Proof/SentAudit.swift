@@ -29,7 +29,7 @@ public struct AuditRules: Sendable {
     public var stream: String?
     /// The same.
     public var topic: String?
-    /// Streams that carry receipts and the like, which an unsubscribe does not stop.
+    /// Streams that carry receipts and the like, besides those that the node calls transactional.
     public var transactional: Set<String> = []
     /// Milliseconds behind an opt-out in which a message may still go out.
     public var graceMillis: UInt64 = 60_000
@@ -49,7 +49,7 @@ public struct SentAudit {
         let address: Int
     }
 
-    private let rules: AuditRules
+    private var rules: AuditRules
     private var messages: [SentMessage] = []
     private var entries: [Entry] = []
     /// Entries that their marks do not settle.
@@ -137,7 +137,11 @@ public struct SentAudit {
                 isKnown[list] = true
                 do throws(ClientError) {
                     let anybody = ["audit@example.com"]
-                    _ = try client.links(stream: list[0], topic: list[1], addresses: anybody)
+                    let made = try client.links(stream: list[0], topic: list[1], addresses: anybody)
+                    let answer: JSONValue? = try? JSONValue(parsing: Array(made.json.utf8))
+                    if answer?["transactional"]?.bool == true {
+                        rules.transactional.insert(list[0])
+                    }
                 } catch {
                     // What the caller has named is the caller's mistake.
                     guard case .refused(let status, _, _) = error, status == 404 || status == 400,
@@ -166,12 +170,14 @@ public struct SentAudit {
             throw .malformedAnswer("a row of the export names nobody")
         }
         var at = first(of: person)
+        guard at < entries.count, entries[at].person == person else { return }
+        let record = NamedRecord(json)
         while at < entries.count, entries[at].person == person {
             let (entry, nth) = (at, entries[at].message)
             at += 1
             let message = messages[nth]
-            let (stream, topic) = (json["stream"]?.string, json["topic"]?.string)
-            guard concerns(stream, topic, reason, message) else { continue }
+            let mail: NamedMail = self.mail(of: message)
+            guard mail.isStopped(by: record) else { continue }
             if reason == "exception" {
                 retract(nth)
                 open.insert(entry)
@@ -179,7 +185,8 @@ public struct SentAudit {
             }
             let since = json["since"]?.string
             if json["suppressed"]?.bool == true, let since, let start = Timestamp.parse(since),
-                start + rules.graceMillis < message.millis.lowerBound, !excepted.contains(nth)
+                start + rules.graceMillis < message.millis.lowerBound, !excepted.contains(nth),
+                mail.isStopped(by: record, atMillis: message.millis.upperBound)
             {
                 note(nth, reason, since, millis: start)
                 settled[nth, default: []].append(entry)
@@ -212,7 +219,6 @@ public struct SentAudit {
     /// Judges messages by what happened to their person; `isWhole` where every node has told it.
     public mutating func judge(_ nths: [Int], by history: PersonHistory, isWhole: Bool) {
         let expired = history.expiredBefore.flatMap { Timestamp.parse($0) } ?? 0
-        let fullRecords: [HistoryLine] = history.fullRecords
         for nth in nths {
             let message = messages[nth]
             let (earliest, latest) = (message.millis.lowerBound, message.millis.upperBound)
@@ -220,24 +226,20 @@ public struct SentAudit {
             if !isWhole { doubts[nth] = "not every node was reached" }
             if earliest < expired { doubts[nth] = "what stood then may have expired" }
             if history.isErased(atMillis: earliest) { doubts[nth] = "its person was erased" }
-            if fullRecords.contains(where: { concerns($0.stream, $0.topic, $0.reason, message) }) {
-                doubts[nth] = "the recipient's history is full, and may lack an opt-out"
+            let mail: NamedMail = self.mail(of: message)
+            let incomplete: [NamedRecord] = history.incompleteRecords(atMillis: earliest)
+            if doubts[nth] == nil, incomplete.contains(where: { mail.isStopped(by: $0) }) {
+                doubts[nth] = "the recipient's history is incomplete, and may lack an opt-out"
             }
             for line in history.lines where !line.isConsent {
                 let start = line.millis + rules.graceMillis
-                let topic: String = message.topic ?? rules.topic ?? "*"
-                let exceptions: [UInt64?] = line.exceptions.filter {
-                    $0.stream == message.stream ?? rules.stream
-                        && ($0.topic == "*" || $0.topic == topic)
-                }.map(\.millis)
-                let end = min(line.endMillis ?? .max, exceptions.compactMap { $0 }.min() ?? .max)
-                guard concerns(line.stream, line.topic, line.reason, message), start < latest,
-                    end > earliest, end > start
+                guard start < latest,
+                    line.stops(mail, atMillis: max(start, earliest), surely: false)
                 else { continue }
-                if end == .max && !line.stands || exceptions.contains(nil) {
-                    doubts[nth] = "nobody knows when an opt-out was lifted"
-                } else if start < earliest, end > latest {
+                if start < earliest, line.stops(mail, atMillis: latest, surely: true) {
                     note(nth, line.reason, line.at ?? "an unknown time", millis: line.millis)
+                } else if line.hasUndatedEnd {
+                    doubts[nth] = "nobody knows when an opt-out was lifted"
                 } else {
                     doubts[nth] = "its time is not exact enough; add the hour, or pass --zone"
                 }
@@ -273,23 +275,14 @@ public struct SentAudit {
         )
     }
 
-    /// Whether a mark stops mail like this message, as a check would answer: a message without a
-    /// topic is any mail of its stream, and one of the stream `*` is any mail at all.
-    private func concerns(
-        _ stream: String?,
-        _ topic: String?,
-        _ reason: String,
-        _ message: SentMessage
-    ) -> Bool {
-        guard let sent = message.stream ?? rules.stream else { return false }
-        let isTransactional = rules.transactional.contains(sent)
-        // What this version does not know stops everything.
-        let stops = Reason(named: reason)?.blocks(isTransactional ? .transactional : .marketing)
-        guard stops ?? true else { return false }
-        if sent == "*" { return true }
-        guard stream == nil || stream == "*" || stream == sent else { return false }
-        guard let list = message.topic ?? rules.topic, list != "*" else { return true }
-        return topic == nil || topic == "*" || topic == list
+    /// A message without a topic is any mail of its stream, as in a check.
+    private func mail(of message: SentMessage) -> NamedMail {
+        let stream: String = message.stream ?? rules.stream ?? "*"
+        return NamedMail(
+            stream: stream,
+            topic: message.topic ?? rules.topic ?? "*",
+            isTransactional: rules.transactional.contains(stream)
+        )
     }
 
     /// The first entry of a person.

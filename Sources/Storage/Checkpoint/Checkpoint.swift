@@ -298,7 +298,14 @@ struct Checkpoint {
                 arrivals: order[first..<at].map { (changes[Int($0.at)].change, Int($0.nth)) },
                 after: passage.after
             )
-            try keepPast(happened, transaction)
+            // Exceptions follow their record in the order of keys.
+            var exceptions: [Mark] = []
+            for place in order[at...] {
+                guard key.scope.topic == .any, place.key.person == key.person else { break }
+                guard place.key.overridden == key else { continue }
+                exceptions.append(changes[Int(place.at)].change.mark(Int(place.nth)))
+            }
+            try keepPast(happened, exceptions: exceptions, transaction)
             try counts.add(happened, transaction)
             hasLearned = hasLearned || happened.hasLearned
         }

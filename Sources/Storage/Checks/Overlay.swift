@@ -52,6 +52,9 @@ public struct Overlay: Sendable {
         let depth: Int
         /// All that the chain before this one said, where it grew too long.
         var merged: [Entry]
+
+        /// The arrival before this one in the same chain; 0 where a chain begins.
+        var unmerged: UInt64 { depth > 1 ? previous : 0 }
     }
 
     private struct Asked: Sendable {
@@ -130,7 +133,7 @@ public struct Overlay: Sendable {
                 sequence: sequence,
                 change: change,
                 nth: nth,
-                previous: isLong ? 0 : previous,
+                previous: previous,
                 depth: isLong ? 1 : depth,
                 merged: isLong ? shorten(from: previous) : []
             )
@@ -141,8 +144,8 @@ public struct Overlay: Sendable {
     private mutating func shorten(from newest: UInt64) -> [Entry] {
         let all = entries(from: newest)
         var oldest = newest
-        while arrival(oldest).previous >= firstNumber + UInt64(gone) {
-            oldest = arrival(oldest).previous
+        while arrival(oldest).unmerged >= firstNumber + UInt64(gone) {
+            oldest = arrival(oldest).unmerged
         }
         arrivals[Int(oldest - firstNumber)].merged = []
         return all
@@ -187,16 +190,17 @@ public struct Overlay: Sendable {
         newest[person].map { entries(from: $0) } ?? []
     }
 
-    /// A person's last changes in order, each with which of its marks is theirs.
-    func changes(of person: Person) -> [(change: Change, nth: Int)] {
+    /// A person's last changes in order, each with which of its marks is theirs, and whether
+    /// earlier ones are left out.
+    func changes(of person: Person) -> (changes: [(change: Change, nth: Int)], isCut: Bool) {
         var found: [(change: Change, nth: Int)] = []
         var number = newest[person] ?? 0
-        while number >= firstNumber + UInt64(gone) {
+        while number >= firstNumber + UInt64(gone), found.count < Limits.overlayHistoryCount {
             let one = arrival(number)
             found.append((one.change, one.nth))
             number = one.previous
         }
-        return found.reversed()
+        return (found.reversed(), number >= firstNumber + UInt64(gone))
     }
 
     /// What changed under one key.
@@ -220,7 +224,7 @@ public struct Overlay: Sendable {
             let one = arrival(number)
             entries.merge(Entry(key: one.change.markKey(one.nth), mark: one.change.mark(one.nth)))
             for entry in one.merged { entries.merge(entry) }
-            number = one.previous
+            number = one.unmerged
         }
         return entries
     }

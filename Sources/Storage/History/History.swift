@@ -31,7 +31,7 @@ public struct PastSuppression: Equatable, Sendable {
     static let keyBytes = MarkKey.encodedBytes + Dot.encodedBytes
     /// Bytes of the value before the label.
     private static let fixedBytes: Int = 33
-    /// A record with this many rows may have lost later suppressions.
+    /// A record with this many rows keeps no more repeats (HistoryLimits.swift).
     public static let perRecordCount: Int = Limits.pastOfMarkCount
 
     init(key: MarkKey, suppression: SuppressingDot, liftedMillis: UInt64) {
@@ -58,12 +58,6 @@ public struct PastSuppression: Equatable, Sendable {
             )
             liftedMillis = try cursor.u64(span)
         } catch { return nil }
-    }
-
-    /// The UTC day on which it expires, if it is a soft bounce that does.
-    fileprivate var bounceExpiryDay: UInt64? {
-        let seconds: UInt64 = suppression.expiresSeconds
-        return key.reason == .softBounce && seconds > 0 ? seconds / 86_400 : nil
     }
 
     fileprivate func write(into record: inout Record) {
@@ -111,10 +105,13 @@ struct MarkPassage {
         var gone = before.suppressions
         for (change, nth) in arrivals { gone += change.mark(nth).suppressions }
         var seen: Set<Dot> = Set(after.suppressions.map(\.dot))
+        let consents: [Change] = arrivals.map(\.change).filter {
+            if case .consent = $0.body { true } else { false }
+        }
         return gone.filter { one in
             one.kind == SuppressingDot.currentKind && seen.insert(one.dot).inserted
         }.map { one in
-            PastSuppression(key: key, suppression: one, liftedMillis: lifted(one.dot))
+            PastSuppression(key: key, suppression: one, liftedMillis: lifted(one.dot, by: consents))
         }.sorted { $0.suppression.time < $1.suppression.time }
     }
 
@@ -128,8 +125,8 @@ struct MarkPassage {
         return isAnySum && seen != after
     }
 
-    private func lifted(_ dot: Dot) -> UInt64 {
-        for (change, _) in arrivals {
+    private func lifted(_ dot: Dot, by consents: [Change]) -> UInt64 {
+        for change in consents {
             guard case .consent(_, let covers, _) = change.body else { continue }
             if covers.contains(where: { $0.origin == dot.origin && $0.sequence >= dot.sequence }) {
                 return change.time.wallMillis
@@ -145,9 +142,11 @@ extension Checkpoint {
     ///
     /// A replay drops the same again and finds it there. A list that is imported every night would
     /// fill the disk: of its repeats, the first that stands is kept, and the mark has the last.
-    /// Beyond the limit, one soft bounce is kept for each day, because they are counted by day.
+    /// Beyond a limit, repeats are left out, except for one soft bounce a day, because those are
+    /// counted by day. `exceptions` are the ones to this record that arrive in the same checkpoint.
     mutating func keepPast(
         _ passage: MarkPassage,
+        exceptions: [Mark],
         _ transaction: borrowing WriteTransaction
     ) throws(StorageError) {
         let dropped = passage.dropped
@@ -155,32 +154,49 @@ extension Checkpoint {
         guard try !transaction.isErased(passage.key.person, tables) else {
             return try transaction.countErasure(tables)
         }
-        var (count, isImported, days) = try past(of: passage, transaction)
-        for one in dropped {
-            let day: UInt64? = one.bounceExpiryDay
+        var (count, kept) = try past(of: passage.key, transaction)
+        func isStandingImport(_ one: SuppressingDot) -> Bool {
+            one.source == .imported && !passage.after.covers(one.dot)
+        }
+        var isImported: Bool = kept.contains(where: isStandingImport)
+        var days: Set<UInt64> = Set(kept.compactMap(\.bounceExpiryDay))
+        var covered: Mark = passage.before
+        var named: [Dot] = []
+        var successors: [Dot: SuppressingDot] = [:]
+        if count + dropped.count > Limits.pastOfMarkCount {
+            for mark in try storedExceptions(to: passage.key, transaction) { covered.merge(mark) }
+            named = (passage.arrivals.map { $0.change.mark($0.nth) } + exceptions)
+                .flatMap(\.covered)
+            successors = passage.successors(of: dropped)
+        }
+        for one in dropped where count < Limits.pastChangesCount {
+            let suppression: SuppressingDot = one.suppression
+            let day: UInt64? = one.key.reason == .softBounce ? suppression.bounceExpiryDay : nil
             let isNewDay: Bool = day.map { days.insert($0).inserted } ?? false
-            guard count < (isNewDay ? Limits.pastBouncesCount : Limits.pastOfMarkCount) else {
+            if count >= Limits.pastOfMarkCount, !isNewDay, let next = successors[suppression.dot],
+                suppression.isRepeat(after: kept, before: next, covered: covered, named: named)
+            {
                 continue
             }
-            let stands =
-                one.suppression.source == .imported && !passage.after.covers(one.suppression.dot)
-            if stands, isImported { continue }
-            isImported = isImported || stands
+            if isStandingImport(suppression) {
+                if isImported { continue }
+                isImported = true
+            }
             one.write(into: &record)
             try transaction.putIfAbsent(record, in: tables.history)
+            kept.append(suppression)
             count += 1
         }
     }
 
-    /// How many are kept of a mark, whether an imported one is among them that no consent has
-    /// lifted, and the days on which its soft bounces expire.
+    /// How many rows a record has, and those that can be read.
     private func past(
-        of passage: MarkPassage,
+        of mark: MarkKey,
         _ transaction: borrowing WriteTransaction
-    ) throws(StorageError) -> (count: Int, isImported: Bool, days: Set<UInt64>) {
+    ) throws(StorageError) -> (count: Int, kept: [SuppressingDot]) {
         var prefix: [UInt8] = []
-        passage.key.encode(into: &prefix)
-        var found = (count: 0, isImported: false, days: Set<UInt64>())
+        mark.encode(into: &prefix)
+        var found: (count: Int, kept: [SuppressingDot]) = (0, [])
         var isOfMark = true
         var buffer = Unsealed()
         let take = { (key: Span<UInt8>, value: Span<UInt8>) in
@@ -189,14 +205,33 @@ extension Checkpoint {
             guard isOfMark else { return }
             found.count += 1
             do { try buffer.open(key: key, value: value) } catch { return }
-            guard let past = PastSuppression(buffer) else { return }
-            if let day = past.bounceExpiryDay { found.days.insert(day) }
-            let one: SuppressingDot = past.suppression
-            if one.source == .imported, !passage.after.covers(one.dot) { found.isImported = true }
+            if let past = PastSuppression(buffer) { found.kept.append(past.suppression) }
         }
         let cursor = try transaction.cursor(tables.history)
         var isThere = try cursor.seek(prefix, take)
         while isThere, isOfMark { isThere = try cursor.next(take) }
+        return found
+    }
+
+    private func storedExceptions(
+        to wide: MarkKey,
+        _ transaction: borrowing WriteTransaction
+    ) throws(StorageError) -> [Mark] {
+        guard wide.scope.topic == .any else { return [] }
+        var prefix: [UInt8] = []
+        wide.person.encode(into: &prefix)
+        var found: [Mark] = []
+        var isOfPerson: Bool = true
+        var buffer = Unsealed()
+        let take = { (key: Span<UInt8>, value: Span<UInt8>) in
+            isOfPerson = wide.person.starts(key)
+            guard isOfPerson, (try? MarkKey(decoding: key))?.overridden == wide else { return }
+            do { try buffer.open(key: key, value: value) } catch { return }
+            if let mark = decodedMark(buffer) { found.append(mark) }
+        }
+        let cursor = try transaction.cursor(tables.marks)
+        var isThere: Bool = try cursor.seek(prefix, take)
+        while isThere, isOfPerson { isThere = try cursor.next(take) }
         return found
     }
 }
@@ -219,11 +254,13 @@ extension ReadTransaction {
     }
 
     /// What the next checkpoint will keep of a person: a history is asked right after a change.
+    ///
+    /// `isCut` says that the person has more such changes than are read.
     public func coming(
         of person: Person,
         under overlay: Overlay
-    ) throws(StorageError) -> (past: [PastSuppression], proofs: [Proof]) {
-        let arrivals = overlay.changes(of: person)
+    ) throws(StorageError) -> (past: [PastSuppression], proofs: [Proof], isCut: Bool) {
+        let (arrivals, isCut) = overlay.changes(of: person)
         var past: [PastSuppression] = []
         for key in Set(arrivals.map { $0.change.markKey($0.nth) }) {
             var before = Mark()
@@ -237,7 +274,7 @@ extension ReadTransaction {
             guard case .consent(let key, _, let evidence) = change.body else { return nil }
             return Proof(key: key, dot: change.dot, millis: change.time.wallMillis, evidence)
         }
-        return (past, proofs)
+        return (past, proofs, isCut)
     }
 
     /// Since when this node has seen every change by itself, in milliseconds since 1970; nil before

@@ -19,7 +19,7 @@ struct Audit: ParsableCommand {
 
             EXAMPLE
               quell audit --sent sent.csv --stream marketing --topic news
-              quell audit --sent sent.ndjson --transactional receipts --grace 10d
+              quell audit --sent sent.ndjson --grace 10d
             """
     )
 
@@ -46,7 +46,7 @@ struct Audit: ParsableCommand {
             """
     )
     var zone: String?
-    @Option(name: .long, help: "A stream that carries transactional mail; repeatable.")
+    @Option(name: .long, help: "A stream to treat as transactional despite its class; repeatable.")
     var transactional: [String] = []
     @Option(
         name: .long,

@@ -212,7 +212,8 @@ extension PersonReport {
     /// When they first said no, and whether any such no was taken back.
     private var answer: String {
         let stops = history.lines.filter { !$0.isConsent && !$0.reason.hasSuffix("_bounce") }
-        let isWhole: Bool = history.erasure == nil && history.expiredBefore == nil
+        let isWhole: Bool =
+            history.erasure == nil && history.expiredBefore == nil && !history.isTruncated
         guard let first = stops.first else {
             return "no opt-out is known" + (isWhole ? "" : "; one that has ended may be gone")
         }

@@ -50,6 +50,7 @@ struct HistoryReport {
         if history.lines.contains(where: { $0.source == "import" }) {
             print("an imported row shows the date from its list; it took effect at the import")
         }
+        if history.isTruncated { print("the history has reached its limit, and may lack changes") }
         if let since = history.wholeSince { print("every change since \(since) is here") }
     }
 

@@ -274,8 +274,11 @@ struct Consent: ParsableCommand {
                 for one in stops { write(one.stream, one.topic, one.reason, domain: one.domain) }
             }
             // With only narrower records left, the consent has had its effect.
+            let mail = NamedMail(stream: scope.stream, topic: scope.topic)
             let isAllStopped: Bool = stops.contains {
-                ["*", scope.stream].contains($0.stream) && ["*", scope.topic].contains($0.topic)
+                mail.isWhollyStopped(
+                    by: NamedRecord(stream: $0.stream, topic: $0.topic, reason: $0.reason)
+                )
             }
             if !left.isEmpty || isAllStopped { finish(.no) }
         case .idsNeeded(let ids):
