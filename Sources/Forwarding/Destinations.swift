@@ -23,6 +23,8 @@ package protocol Destination: AnyObject {
     var marksCount: Int { get }
     /// Whether it keeps the place behind each batch.
     var keepsPlace: Bool { get }
+    /// Whether its batches include exceptions.
+    var takesExceptions: Bool { get }
     /// Changes that it has taken and could not pass on yet.
     var owedCount: Int { get }
     /// Changes of the current batch for which a function returned no request.
@@ -54,6 +56,7 @@ package protocol Destination: AnyObject {
 
 extension Destination {
     package var keepsPlace: Bool { false }
+    package var takesExceptions: Bool { false }
     package var owedCount: Int { 0 }
     package var skippedCount: Int { 0 }
     package var acceptedErrorsCount: Int { 0 }

@@ -1,5 +1,6 @@
 // A line of the feed, as far as a destination must understand it.
 
+import Client
 import Foundation
 
 /// What holds for one mark.
@@ -13,6 +14,21 @@ struct FeedLine: Decodable {
     let source: String?
     /// The domain of a domain rule.
     let domain: String?
+    /// When it expires; nil for never.
+    let until: String?
+    /// Of an exception: whether it is in effect, and the reason of the record that it overrides.
+    let active: Bool?
+    let overridesReason: String?
+
+    enum CodingKeys: String, CodingKey {
+        case person, stream, topic, reason, suppressed, source, domain, until, active
+        case overridesReason = "overrides_reason"
+    }
+
+    /// The record; of an exception, the part of the overridden record that it is about.
+    var record: NamedRecord {
+        NamedRecord(stream: stream, topic: topic, reason: overridesReason ?? reason, until: until)
+    }
 
     init(_ bytes: [UInt8]) throws {
         self = try JSONDecoder().decode(FeedLine.self, from: Data(bytes))

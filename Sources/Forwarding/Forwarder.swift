@@ -108,7 +108,8 @@ package final class Forwarder {
                     try node.changes(
                         after: cursor,
                         stream: stream,
-                        waitSeconds: hasPlace ? Forwarder.waitSeconds : 0
+                        waitSeconds: hasPlace ? Forwarder.waitSeconds : 0,
+                        includesExceptions: destination.takesExceptions
                     ) { self.take($0) }
                     isFirst = false
                 }

@@ -15,7 +15,9 @@ struct OwedMark: Hashable {
     fileprivate let words: String
 
     var person: String { String(words.prefix { $0 != " " }) }
-    var isBounce: Bool { words.hasSuffix(" hard_bounce") }
+    var isBounce: Bool { has("hard_bounce") }
+
+    func has(_ reason: String) -> Bool { words.hasSuffix(" " + reason) }
 }
 
 extension OwedMark {

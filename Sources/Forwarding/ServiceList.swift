@@ -25,11 +25,14 @@ package final class ServiceList: Destination {
     package typealias Announcement = (QuellClient) throws(ClientError) -> Bool
 
     private let service: MailService
-    private let topic: String?
-    private let isTransactional: Bool
+    private let mail: NamedMail
     private var lifted: LiftedAddresses
     private var book: AddressBook
     private var owed: OwedMarks
+    /// Soft bounces and pauses that were taken because they never expire.
+    ///
+    /// The line that reports their removal no longer says so.
+    private var permanent: OwedMarks
     /// Owed, and when each is worth a try.
     private var due: [OwedMark: Date] = [:]
     /// The batch is owed already: a repetition goes on where it stopped.
@@ -43,24 +46,24 @@ package final class ServiceList: Destination {
     private var nextAnnouncement: Date = .distantPast
 
     package let marksCount: Int = 1_000
+    package let takesExceptions: Bool = true
     package var owedCount: Int { owed.marks.count }
     package var hasWork: Bool { !due.isEmpty || book.isOutdated }
 
     package init(
         _ service: MailService,
         _ book: AddressBook,
-        topic: String?,
-        isTransactional: Bool,
+        mail: NamedMail,
         state: String,
         name: String,
         announcement: @escaping Announcement
     ) throws(Failure) {
         self.service = service
         self.book = book
-        self.topic = topic
-        self.isTransactional = isTransactional
+        self.mail = mail
         lifted = try LiftedAddresses(state: state, doors: book.doors)
         owed = try OwedMarks(path: state + ".owed", list: name)
+        permanent = try OwedMarks(path: state + ".permanent", list: "permanent")
         due = owed.marks
         self.announcement = announcement
         try self.book.read()
@@ -117,28 +120,40 @@ package final class ServiceList: Destination {
         for line in lines where line.reason == "erasure" { erasures[line.person] = line.suppressed }
         try lifted.readmit(erasures.filter { !$0.value }.map(\.key))
         var addresses: [String] = []
-        for line in lines where concerns(line) {
+        var ended: [OwedMark] = []
+        for line in lines where mail.isStopped(by: line.record) {
             let mark = OwedMark(line)
-            if line.suppressed {
+            if line.suppressed, mail.isPermanentlyStopped(by: line.record) {
                 let isReported = mark.isBounce && ["mail", "function"].contains(line.source)
                 owed.insert(mark, from: Date() + (isReported ? ServiceList.bounceSeconds : 0))
                 due[mark] = isReported ? owed.marks[mark] : .distantPast
-            } else {
+                if line.record.mayExpire { permanent.insert(mark, from: Date()) }
+                ended.removeAll { $0 == mark }
+            } else if line.active != false, wasTaken(line) {
                 // The end of a domain rule says nothing about the opt-outs of its addresses.
                 if line.domain == nil, !lifted.isErased(line.person) {
                     addresses += book[line.person]
                 }
                 owed.remove(mark)
                 due[mark] = nil
+                if line.record.mayExpire { ended.append(mark) }
             }
         }
+        try permanent.keep()
         try owed.keep()
         try lifted.append(addresses)
+        // Last, so that a batch that is repeated after a crash still finds them.
+        for mark in ended { permanent.remove(mark) }
+        try permanent.keep()
     }
 
-    private func concerns(_ line: FeedLine) -> Bool {
-        (topic == nil || line.topic == topic || line.topic == "*")
-            && QuellClient.stopsForGood(line.reason, transactional: isTransactional)
+    /// Whether the record that a line is about was meant for the list before this change.
+    private func wasTaken(_ line: FeedLine) -> Bool {
+        guard line.record.mayExpire else { return true }
+        guard let reason = line.overridesReason else {
+            return permanent.marks[OwedMark(line)] != nil
+        }
+        return permanent.marks.keys.contains { $0.person == line.person && $0.has(reason) }
     }
 
     /// Lists the people of some marks; says why where that must wait.

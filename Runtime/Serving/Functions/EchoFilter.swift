@@ -9,6 +9,7 @@ import FunctionKit
 import NodeAPI
 import NodeCatalog
 import NodeShared
+import Storage
 import Suppression
 
 /// Why an event counts as an echo.
@@ -60,17 +61,30 @@ struct EchoFilter {
 
     /// Nil if the event must be stored, which includes a recipient whose records are unreadable.
     func echo(about subject: RecordSubject) -> Echo? {
-        let seconds: UInt64 = worker.now().wallMillis / 1_000
         var found: Echo?
         for case let person? in [subject.person, subject.addressDomain?.person] {
             do {
-                try worker.view.forEachMark(of: person) { key, mark in
-                    guard let mark, forwarders.contains(where: { $0.copies(key) }) else { return }
-                    found = mark.isSuppressed(atSeconds: seconds) ? .active : found ?? .removed
+                let known: RecipientRecords = try worker.view.records(of: person, now: worker.now())
+                for record in known.records where record.mark != nil {
+                    let key: MarkKey = record.key
+                    guard forwarders.contains(where: { $0.mayCopy(key) }) else { continue }
+                    if forwarders.contains(where: { $0.copies(key, in: known) }) {
+                        found = .active
+                    } else if found == nil, try wasPermanent(record) {
+                        found = .removed
+                    }
                 }
             } catch { return nil }
         }
         return found != nil && isAssumed ? .assumed : found
+    }
+
+    /// Whether a record has or had a suppression without an expiry.
+    private func wasPermanent(_ record: KeyedMark) throws -> Bool {
+        guard record.key.reason.mayExpire else { return true }
+        let past: [PastSuppression] = try worker.view.past(of: record.key).suppressions
+        return (past.map(\.suppression) + (record.mark?.suppressions ?? []))
+            .contains { $0.expiresSeconds == 0 }
     }
 }
 

@@ -289,7 +289,8 @@ final class ImportService {
             reason: reason
         )
         var end: UInt64 = 0
-        if let life = reason.defaultLifeSeconds {
+        // An export states every expiry, so its row without one is permanent.
+        if let life = reason.defaultLifeSeconds, row.person == nil || row.untilMillis != nil {
             end = row.untilMillis.map { ($0 + 999) / 1_000 } ?? seconds + life
             if end <= seconds { return .skipped }
             end = notBefore(end, key, atSeconds: seconds)

@@ -1,7 +1,6 @@
 // The feed of changes, as a program follows it, and posts to whoever is told of them.
 
 internal import Foundation
-import Suppression
 internal import Wire
 
 /// The response of a server that need not be a node.
@@ -31,18 +30,14 @@ extension QuellClient {
         after cursor: String,
         stream: String?,
         waitSeconds: Int,
+        includesExceptions: Bool = false,
         _ take: @escaping ([UInt8]) -> Void
     ) throws(ClientError) {
         var query: [(StaticString, String)] = [("after", cursor), ("wait", "\(waitSeconds)s")]
         if let stream { query.append(("stream", stream)) }
+        if includesExceptions { query.append(("include", "exceptions")) }
         let answer = try exchange(Request(.get, "/v1/changes", query: query), streaming: take)
         guard answer.status == 200 else { throw refusal(answer) }
-    }
-
-    /// Whether a line's reason stops marketing, or transactional mail, and never ends by itself.
-    public static func stopsForGood(_ reason: String, transactional: Bool) -> Bool {
-        guard let known = Reason(named: reason) else { return true }
-        return !known.mayExpire && known.blocks(transactional ? .transactional : .marketing)
     }
 
     /// Posts or puts JSON to a server that need not be a node.

@@ -59,16 +59,19 @@ package struct ProviderForwarder: Equatable, Sendable {
         return Array("forwarder/\(hexText(tenant.raw))/\(own ?? "none")".utf8)
     }
 
-    /// Whether this forwarder lists the recipient of a record while that record suppresses.
-    package func copies(_ key: MarkKey) -> Bool {
-        let query = Query(
-            person: key.person,
-            stream: scope.stream,
-            topic: scope.topic,
-            streamClass: streamClass
-        )
-        return query.touches(key.scope) && key.reason.blocks(streamClass) && !key.reason.mayExpire
-            && !key.reason.holdsOnlyConsents
+    /// Whether this forwarder lists the recipient because of a record: it stops the forwarder's
+    /// mail, and never expires.
+    package func copies(_ key: MarkKey, in known: RecipientRecords) -> Bool {
+        known.ruling(on: scope, streamClass).stops.contains {
+            $0.key == key && $0.untilSeconds == nil
+        }
+    }
+
+    /// Whether this forwarder would copy a record under this key that never expires.
+    package func mayCopy(_ key: MarkKey) -> Bool {
+        !key.reason.holdsOnlyConsents
+            && Query(person: key.person, scope: scope, streamClass: streamClass)
+                .isConcerned(by: key)
     }
 
     private static func words(_ register: Register) -> [String] {

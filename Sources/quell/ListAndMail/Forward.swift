@@ -196,8 +196,11 @@ struct Forward: ParsableCommand {
             return try ServiceList(
                 list,
                 AddressBook(path: addresses, column: column, doors: doors),
-                topic: topic == "*" ? nil : topic,
-                isTransactional: mailClass == "transactional",
+                mail: NamedMail(
+                    stream: stream,
+                    topic: topic ?? "*",
+                    isTransactional: mailClass == "transactional"
+                ),
                 state: state ?? "",
                 name: "\(to) \(stream) \(topic ?? "*") \(mailClass ?? "")"
             ) { client throws(ClientError) in
