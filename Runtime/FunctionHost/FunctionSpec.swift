@@ -98,7 +98,8 @@ public struct FunctionSpec: Equatable, Sendable {
             )
             : (
                 request: FunctionKit.Limits.requestBytes,
-                response: FunctionKit.Limits.responseBytes
+                response: kind == .link
+                    ? FunctionKit.Limits.largePageBytes : FunctionKit.Limits.responseBytes
             )
     }
 

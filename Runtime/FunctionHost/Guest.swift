@@ -113,7 +113,7 @@ import FunctionKit
     func note(_ failure: CallFailure, _ request: @autoclosure () -> String, at millis: UInt64) {
         guard failure != .unavailable else { return }
         let hasPlace = failure != .badResponse
-        let detail = hasPlace ? exception?.summary : nil
+        let detail: String? = hasPlace ? exception?.summary : oversizeCause
         version.faults.note(failure, hasPlace ? places : [], detail, request(), at: millis)
     }
 
@@ -130,6 +130,17 @@ import FunctionKit
     /// After a bad response: whether the guest said that its answer has no room, as FunctionKit
     /// does (Door.swift).
     var saysTooMuch: Bool { unsafe values[0].i32 == -4 }
+
+    /// After a bad response: the limit that it exceeded, if that was the cause.
+    var oversizeCause: String? {
+        guard saysTooMuch else { return nil }
+        let most: Int = FunctionSpec.windowsMost(version.spec.kind).response
+        // FunctionKit reports too many suppressions in the same way.
+        let other: String =
+            isScript || version.spec.stagedEffects == 0 ? "" : "`staged_effects` or "
+        return "the response exceeds \(other)`response_bytes`, which is \(limits.responseBytes)"
+            + (limits.responseBytes < most ? "; raise it in function.yaml, up to \(most)" : "")
+    }
 
     private func run(
         _ instance: borrowing Instance,

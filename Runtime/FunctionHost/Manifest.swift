@@ -258,6 +258,11 @@ public struct Manifest: Equatable, Sendable {
 }
 
 extension Manifest {
+    /// Whether it permits a larger page than nodes of release 0.3.0 do.
+    public var hasLargePages: Bool {
+        spec.kind == .link && spec.responseBytes > FunctionKit.Limits.responseBytes
+    }
+
     /// Whether it has a limit, a caller or a feature that nodes of release 0.2.0 refuse.
     public var needsFormat4: Bool {
         javaScriptLevel > 0 || spec.memoryPages > Limits.format3MemoryPagesCount

@@ -91,10 +91,10 @@ extension Guest {
 
     /// The word for a failure; for a script, what its author needs to know.
     private func problem(_ failure: CallFailure) -> String {
+        if failure == .badResponse, let oversizeCause { return "\(failure.word): \(oversizeCause)" }
         guard version.script != nil else { return failure.word }
         switch failure {
         case .trap, .stack: return exception?.withMessage ?? failure.word
-        case .badResponse where saysTooMuch: return "the response exceeds `response_bytes`"
         case .badResponse:
             return "the node would reject this response; check its headers, and `capabilities` "
                 + "and `staged_effects` in function.yaml"

@@ -6,7 +6,8 @@
 //     //# quellLines={"files":["src/index.ts"],"rows":[[line, column, file, source line], ...]}
 //
 // A row holds from its position until the next row. Within it, both line numbers advance together.
-// Lines and columns count from 1.
+// Lines and columns count from 1. A minified line holds many source lines, so a row may continue
+// with pairs of steps, in columns and in source lines, each to the next position in the same file.
 
 import Foundation
 
@@ -14,18 +15,26 @@ import Foundation
 package struct SourceLines: Codable, Sendable {
     private static let marker = Array("\n//# quellLines=".utf8)
 
+    private enum CodingKeys: CodingKey { case files, rows }
+
     private var files: [String]
-    private var rows: [[UInt32]] = []
+    private var rows: [[Int]] = []
+    /// The position that was added last.
+    private var last: (line: Int, column: Int, file: Int, sourceLine: Int) = (0, 0, -1, 0)
 
     /// A table without rows.
     package init(files: [String]) { self.files = files }
 
-    /// Adds a position, unless the previous row implies it; positions must ascend.
-    package mutating func add(line: UInt32, column: UInt32, file: UInt32, sourceLine: UInt32) {
-        if let last = rows.last, last[2] == file, last[3] &+ line &- last[0] == sourceLine {
-            return
+    /// Adds a position, unless the previous one implies it; positions must ascend.
+    package mutating func add(line: Int, column: Int, file: Int, sourceLine: Int) {
+        if last.file == file, last.sourceLine + line - last.line == sourceLine { return }
+        let start: Int = last.line == line ? column : 0
+        if last.line == line, last.file == file {
+            rows[rows.count - 1] += [column - last.column, sourceLine - last.sourceLine]
+        } else {
+            rows.append([line, start, file, sourceLine])
         }
-        rows.append([line, rows.last?[0] == line ? column : 0, file, sourceLine])
+        last = (line, start, file, sourceLine)
     }
 
     /// The bytes to append to the bundle.
@@ -43,16 +52,34 @@ package struct SourceLines: Codable, Sendable {
                 SourceLines.self,
                 from: Data(bundle[(end + marker.count)...])
             ),
-            lines.rows.allSatisfy({ $0.count == 4 && Int($0[2]) < lines.files.count })
+            lines.rows.allSatisfy({
+                $0.count >= 4 && $0.count % 2 == 0 && lines.files.indices.contains($0[2])
+            })
         else { return (bundle[...], SourceLines(files: [])) }
         return (bundle[..<end], lines)
     }
 
     /// Such as `src/index.ts:12`.
     package func position(line: UInt32, column: UInt32) -> String {
+        let (line, column): (Int, Int) = (Int(line), Int(column))
         guard let row = rows.last(where: { ($0[0], $0[1]) <= (line, column) }) else {
             return "line \(line) of the bundle"
         }
-        return "\(files[Int(row[2])].suffix(Limits.smokeNameBytes)):\(row[3] &+ line &- row[0])"
+        var (start, sourceLine): (Int, Int) = (row[1], row[3])
+        for step in stride(from: 4, to: row.count, by: 2) {
+            start &+= row[step]
+            guard (row[0], start) <= (line, column) else { break }
+            sourceLine &+= row[step + 1]
+        }
+        return "\(files[row[2]].suffix(Limits.smokeNameBytes)):\(sourceLine &+ line &- row[0])"
+    }
+
+    /// The position of the end of `start`, which is the beginning of a bundle.
+    package func position(after start: ArraySlice<UInt8>) -> String {
+        let lastLine: ArraySlice<UInt8> = start[(start.lastIndex(of: 0x0a) ?? start.startIndex)...]
+        return position(
+            line: UInt32(clamping: start.count { $0 == 0x0a } + 1),
+            column: UInt32(clamping: lastLine.count { !UTF8.isContinuation($0) })
+        )
     }
 }

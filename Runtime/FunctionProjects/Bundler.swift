@@ -1,6 +1,9 @@
 // From a TypeScript or JavaScript entry file to the one bundle that an artifact holds.
 //
-//     src/index.ts ─► esbuild ─► DIR/.build/NAME.js, and its source map ─► bundle + line table
+//     src/index.ts ─► esbuild ─► .build/NAME.js ─► esbuild ─► NAME.min.js ─► bundle + line table
+//
+// The first pass bundles and the second minifies. Between them, comments still show which strings
+// are imported files.
 //
 // A `.js` file that imports nothing but "quell" is its own bundle, and needs no esbuild. Paths in
 // the bundle are relative to the function's folder, so the same sources give the same digest.
@@ -11,6 +14,18 @@ import FunctionHost
 
 /// Makes bundles.
 package enum Bundler {
+    /// Only the platform `browser` obeys a `browser` field that replaces single files.
+    private static let bundling: [String] = [
+        "--bundle", "--platform=browser", "--main-fields=browser,module,main",
+        "--conditions=worker", "--define:process.env.NODE_ENV=\"production\"",
+        "--external:quell", "--external:quell:test", "--loader:.html=text", "--loader:.css=text",
+        "--loader:.svg=base64", "--loader:.png=dataurl", "--loader:.jpg=dataurl",
+        "--loader:.jpeg=dataurl", "--loader:.gif=dataurl", "--loader:.webp=dataurl",
+        "--sourcemap=linked",
+    ]
+    /// Functions and classes keep their `name`, which a script may depend on.
+    private static let minifying: [String] = ["--minify", "--keep-names", "--sourcemap=external"]
+
     /// Bundles `entry`, a path inside `folder`; esbuild's own text is the error.
     package static func bundle(
         _ entry: String,
@@ -26,26 +41,40 @@ package enum Bundler {
             lines.add(line: 1, column: 1, file: 0, sourceLine: 1)
             return source + lines.trailer
         }
-        let out = ".build/\(name).js"
-        try esbuild(["./" + entry, "--outfile=\(out)"], in: folder, for: entry)
-        let map = try Files.read("\(folder)/\(out).map", limitBytes: Toolchain.moduleBytes)
-        guard let lines = SourceMap.lines(map) else {
-            throw Failure(.internal, "\(folder)/\(out).map: is not a source map")
+        let (plain, small): (String, String) = (".build/\(name).js", ".build/\(name).min.js")
+        try esbuild(["./" + entry, "--outfile=\(plain)"] + bundling, in: folder, for: entry)
+        let linked: [UInt8] = try Files.read(
+            "\(folder)/\(plain)",
+            limitBytes: Toolchain.moduleBytes
+        )
+        do {
+            try Data(withImportsCompleted(linked).utf8).write(
+                to: URL(filePath: "\(folder)/\(plain)")
+            )
+        } catch { throw Failure(.configuration, "\(folder)/\(plain): cannot be written") }
+        try esbuild([plain, "--outfile=\(small)"] + minifying, in: folder, for: entry)
+        let bundle = try Files.read("\(folder)/\(small)", limitBytes: Toolchain.moduleBytes)
+        let map = try Files.read("\(folder)/\(small).map", limitBytes: Toolchain.moduleBytes)
+        guard let lines = SourceMap.lines(map, of: bundle) else {
+            throw Failure(.internal, "\(folder)/\(small).map: is not a source map")
         }
-        let bundle = try Files.read("\(folder)/\(out)", limitBytes: Toolchain.moduleBytes)
-        return withoutByteOrderMarks(bundle) + lines.trailer
+        return bundle + lines.trailer
     }
 
-    /// Removes the byte order mark that esbuild leaves at the start of an imported text file.
+    /// Removes the byte order mark of an imported text file, and makes an SVG file a `data:` URL.
     ///
-    /// The file's string follows a comment with its name, inside a wrapper if it is loaded lazily.
-    private static func withoutByteOrderMarks(_ bundle: [UInt8]) -> [UInt8] {
+    /// esbuild's own URL for an SVG file contains quotes, which would end an attribute or `url()`.
+    private static func withImportsCompleted(_ bundle: [UInt8]) -> String {
+        // The file's string follows a comment with its name, inside a wrapper if it loads lazily.
+        func opening(_ extensions: String) -> String {
+            #"(?m)(^// .*\.(?:\#(extensions))(?:[?#].*)?\n(?:(?:var |__export|  |\}\);).*\n){0,8}?"#
+                + #"(?:var | +)[^ \n]+ = ["'`])"#
+        }
+        let svg: String = "$1data:image/svg+xml;base64,"
         let text: String = String(decoding: bundle, as: UTF8.self)
-        let file: String = #"^// .*\.(?:txt|html|css)\n(?:(?:var |__export|  |\}\);).*\n){0,8}?"#
-        let pattern: String = "(?m)(" + file + #"(?:var | +)[^ \n]+ = ["'`])\\uFEFF"#
-        return Array(
-            text.replacingOccurrences(of: pattern, with: "$1", options: .regularExpression).utf8
-        )
+        return [(opening("txt|html|css") + #"\\uFEFF"#, "$1"), (opening("svg"), svg)].reduce(text) {
+            $0.replacingOccurrences(of: $1.0, with: $1.1, options: .regularExpression)
+        }
     }
 
     /// The folder in which the engine's files ship; nil if this build has none.
@@ -80,10 +109,8 @@ package enum Bundler {
             )
         }
         let options = [
-            "--bundle", "--format=esm", "--target=es2022", "--platform=neutral",
-            "--main-fields=module,main", "--conditions=worker", "--external:quell",
-            "--external:quell:test", "--loader:.html=text", "--loader:.css=text",
-            "--sourcemap=external", "--sources-content=false", "--log-level=error", "--color=false",
+            "--format=esm", "--target=es2022", "--sources-content=false", "--log-level=error",
+            "--color=false",
         ]
         let done: (isSuccess: Bool, text: String)
         do {

@@ -152,13 +152,13 @@ public struct FunctionProject {
     private func artifact(_ wasm: [UInt8]) throws(NodeFailure) -> Artifact {
         if entry != nil, wasm.count > artifactBytes {
             let (source, lines) = SourceLines.split(wasm)
-            let line = UInt32(clamping: source.prefix(artifactBytes).count { $0 == 0x0a } + 1)
+            let place: String = lines.position(after: source.prefix(artifactBytes))
             let most = FunctionSpec.most("artifact_bytes")
             throw .configuration(
                 "\(folder)/function.yaml:\(file.sizeLine): limits.artifact_bytes: is "
                     + "\(artifactBytes) and the bundle has \(wasm.count) bytes; "
-                    + "it passes the limit at \(lines.position(line: line, column: 1)); "
-                    + "make it smaller" + (wasm.count <= most ? " or raise the limit" : "")
+                    + "it passes the limit at \(place); make it smaller"
+                    + (wasm.count <= most ? " or raise the limit" : "")
             )
         }
         guard wasm.count <= artifactBytes else {

@@ -183,6 +183,7 @@ package enum ScriptTemplates {
             manifest: """
                 kind: \(kind)
                 limits:
+                  response_bytes: 133120   # 128 KiB of HTML, with its styles and images
                   staged_effects: 8
                 capabilities:
                   stage: [suppress]

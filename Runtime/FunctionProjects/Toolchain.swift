@@ -193,7 +193,7 @@ package struct Toolchain {
         let out = folder + "/.build"
         let kit = try builtKit(under: out)
         try Toolchain.make(out)
-        let inputs = try swiftFiles(sources)
+        let inputs = try swiftFiles(sources) + EmbeddedFiles.generate(from: sources, into: out)
         let guest = "Guest_" + name.map { $0 == "-" ? "_" : "\($0)" }.joined()
         try compile(guest, inputs, kit: kit, into: out, from: folder)
         let shim = try builtShim(windows, kit: kit, into: out)

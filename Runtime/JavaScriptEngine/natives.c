@@ -1,5 +1,5 @@
 /* The few functions that the library in library/ cannot write in JavaScript, or not fast enough:
- * UTF-8, the log, time zone rules, random numbers, hashes and the bounce classifier.
+ * UTF-8, HTML escaping, the log, time zone rules, random numbers, hashes and the bounce classifier.
  */
 #include <stdlib.h>
 
@@ -82,6 +82,28 @@ NATIVE(encode) {
         if (bytes[at] == 0xed && bytes[at + 1] >= 0xa0) memcpy(bytes + at, "\xef\xbf\xbd", 3);
     }
     return buffer;
+}
+
+/* escapeHTML(text). A regular expression would spend a call's whole deadline on one image. */
+NATIVE(escape_html) {
+    static const char *const entities[256] = {
+        ['&'] = "&amp;", ['<'] = "&lt;", ['>'] = "&gt;", ['"'] = "&quot;", ['\''] = "&#39;"};
+    size_t length, added = 0;
+    const uint8_t *text = (const uint8_t *)JS_ToCStringLen(context, &length, arguments[0]);
+    if (!text) return JS_EXCEPTION;
+    for (size_t at = 0; at < length; at++) {
+        if (entities[text[at]]) added += strlen(entities[text[at]]) - 1;
+    }
+    char *escaped = added ? js_malloc(context, length + added + 1) : NULL, *end = escaped;
+    for (size_t at = 0; escaped && at < length; at++) {
+        if (entities[text[at]]) end = stpcpy(end, entities[text[at]]);
+        else *end++ = text[at];
+    }
+    JS_FreeCString(context, (const char *)text);
+    if (!escaped) return added ? JS_EXCEPTION : JS_DupValue(context, arguments[0]);
+    JSValue result = JS_NewStringLen(context, escaped, end - escaped);
+    js_free(context, escaped);
+    return result;
 }
 
 /* log(level, text). The host traps a guest that goes on after a refusal, so this stops at one. */
@@ -167,7 +189,7 @@ JSValue make_natives(JSContext *context) {
         JSCFunction *function;
     } all[] = {{"decode", decode}, {"encode", encode}, {"log", write_log},
                {"zoneRule", zone_rule}, {"random", next_random}, {"hash", hash},
-               {"classifyBounce", classify_bounce}};
+               {"classifyBounce", classify_bounce}, {"escapeHTML", escape_html}};
     JSValue natives = JS_NewObject(context);
     for (size_t at = 0; at < sizeof all / sizeof all[0]; at++) {
         JSValue function = JS_NewCFunction(context, all[at].function, all[at].name, 3);

@@ -74,6 +74,12 @@ declare module "quell" {
     /** The last day of a pause, such as 2030-01-31. */
     readonly pausedUntil: string | null;
     readonly signUpUrl: string | null;
+    /** The recipient has unsubscribed from all of the tenant's marketing mail. */
+    readonly allStopped: boolean;
+    /** A bounce keeps the link's mail away. */
+    readonly blocked: boolean;
+    /** False for transactional mail, which cannot be paused. */
+    readonly canPause: boolean;
     /** One for each of `topics`. `id` names the topic in the fields of a form. */
     readonly choices: (ListState & { name: string; title: string; id: string })[];
   }
@@ -186,6 +192,17 @@ declare module "quell" {
     next(hour: number, minute?: number, after?: Date | number): Date;
   }
 }
+
+// An imported file is its text, or for an image a `data:` URL.
+declare module "*.css" { const text: string; export default text; }
+declare module "*.html" { const text: string; export default text; }
+declare module "*.txt" { const text: string; export default text; }
+declare module "*.gif" { const url: string; export default url; }
+declare module "*.jpeg" { const url: string; export default url; }
+declare module "*.jpg" { const url: string; export default url; }
+declare module "*.png" { const url: string; export default url; }
+declare module "*.svg" { const url: string; export default url; }
+declare module "*.webp" { const url: string; export default url; }
 
 declare module "quell:test" {
   import type { Context, Link, Message } from "quell";

@@ -48,8 +48,6 @@ extension PageTranslator {
 }
 
 extension PageLook {
-    /// How a logo begins; a page that has one may load it.
-    package static let logoStart: StaticString = "<img class=\"logo\" src=\""
     private static let darkMode: StaticString = "@media(prefers-color-scheme:dark)"
     /// The usual ways in which a page's styles declare a dark mode.
     private static let darkSigns: [StaticString] = [
@@ -63,7 +61,7 @@ extension PageLook {
         if let contact { page = page.inserting(footer(contact, of: plain), before: "</main>") }
         if let logo {
             var image: [UInt8] = []
-            image.append(PageLook.logoStart)
+            image.append("<img class=\"logo\" src=\"")
             image += logo
             image.append("\" alt=\"")
             image.append(escaped: name ?? tenant)

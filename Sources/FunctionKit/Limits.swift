@@ -47,4 +47,7 @@ public enum Limits {
     public static let largeRequestBytes = 4_227_072
     /// The same of its response: 8,192 people with 64 bytes each.
     public static let largeResponseBytes = 524_288
+    /// The same of a recipient's page whose manifest asks for more: 128 KiB of HTML, and 2 KiB for
+    /// the header, the content type, effects and feedback.
+    public static let largePageBytes: Int = 133_120
 }

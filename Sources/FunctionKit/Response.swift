@@ -109,7 +109,8 @@ public enum PageHeaders {
     /// Nothing is stored, indexed, framed, sniffed, loaded or told to another site.
     ///
     /// Style stands inside the page, and a deployed function may bring its own, so its hash is not
-    /// known here: `unsafe-inline` for style alone.
+    /// known here: `unsafe-inline` for style alone. An embedded image loads nothing, and a browser
+    /// runs no script inside one.
     public static var all: [PageHeader] {
         [
             PageHeader(name: "Cache-Control", value: "no-store"),
@@ -123,7 +124,7 @@ public enum PageHeaders {
     private static var policy: StaticString {
         """
         default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; \
-        frame-ancestors 'none'; base-uri 'none'
+        frame-ancestors 'none'; base-uri 'none'; img-src data:
         """
     }
 }

@@ -46,6 +46,7 @@ extension AdminService {
         let name = artifact.manifest.spec.name
         try asker.mayChange(name)
         if artifact.manifest.javaScriptLevel > 0 { try catalog.require(.javaScript) }
+        if artifact.manifest.hasLargePages { try catalog.require(.largePages) }
         if artifact.manifest.needsFormat4 { try catalog.require(.functionOptions) }
         if artifact.manifest.grants.onlyClass != nil || artifact.manifest.grants.usesPrevious {
             try catalog.require(.failureOptions)

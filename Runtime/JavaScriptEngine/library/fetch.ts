@@ -46,6 +46,7 @@ interface ListState { subscription: string; description: string | null }
 interface Choice extends ListState { name: string; title: string; id: string }
 interface PageState extends ListState {
   pausedUntil: string | null; signUpUrl: string | null; choices: Choice[];
+  allStopped: boolean; blocked: boolean; canPause: boolean;
 }
 
 /** Reads a field from its start; beyond its end, numbers are 0 and texts are empty. */
@@ -108,10 +109,11 @@ class Link {
     const subscription = (): string => SUBSCRIPTIONS[state.number(1)] ?? "stopped";
     const description = (): string | null => [state.text(2), state.text(2)][0] || null;
     const own = subscription();
-    state.number(1);  // flags
+    const flags = state.number(1);
     const page: PageState = {
       subscription: own, pausedUntil: state.text(2) || null, signUpUrl: state.text(2) || null,
       description: description(), choices: [],
+      allStopped: (flags & 1) > 0, blocked: (flags & 2) > 0, canPause: (flags & 16) === 0,
     };
     while (!topics.isAtEnd) {
       const id = topics.number(4).toString(16).padStart(8, "0");

@@ -1,7 +1,6 @@
 // The `html` template tag, which escapes every value that is not HTML itself.
 
-const ENTITIES: Record<string, string> = {
-  "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#39;" };
+import { natives } from "./natives";
 
 export class Html {
   constructor(private readonly text: string) {}
@@ -12,7 +11,7 @@ function rendered(value: unknown): string {
   if (value instanceof Html) return value.toString();
   if (Array.isArray(value)) return value.map(rendered).join("");
   if (value === null || value === undefined || value === false) return "";
-  return String(value).replace(/[&<>"']/g, (character) => ENTITIES[character]);
+  return natives.escapeHTML(String(value));
 }
 
 export function html(parts: TemplateStringsArray, ...values: unknown[]): Html {

@@ -7,6 +7,7 @@ export type Dispatch = (request: ArrayBuffer) => Promise<Encode>;
 interface Natives {
   decode(bytes: Uint8Array, fatal?: boolean): string;
   encode(text: string): ArrayBuffer;
+  escapeHTML(text: string): string;
   log(level: number, text: string): void;
   zoneRule(name: string): string | undefined;
   random(): number;

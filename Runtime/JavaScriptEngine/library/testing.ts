@@ -89,7 +89,7 @@ export function context(given: Entries = {}): Entries {
       streamTitle: "marketing", topicTitle: "news",
       state: {
         subscription: "subscribed", description: null, pausedUntil: null, signUpUrl: null,
-        choices: [],
+        choices: [], allStopped: false, blocked: false, canPause: true,
       },
       suppress: (scope: unknown, reason = "unsubscribe"): void =>
         void suppressions.push({ scope, reason }),

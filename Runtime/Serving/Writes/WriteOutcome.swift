@@ -134,14 +134,7 @@ extension Response {
     ) {
         answer.start(isRetried ? .unavailable : HTTPStatus.of(status))
         if isRetried { answer.field("Retry-After", "2") }
-        let hasLogo = isPage && body.offset(of: PageLook.logoStart) != nil
-        for header in PageHeaders.all {
-            if hasLogo, "\(header.name)" == "Content-Security-Policy" {
-                answer.field(header.name, "\(header.value); img-src data:")
-            } else {
-                answer.field(header.name, header.value)
-            }
-        }
+        for header in PageHeaders.all { answer.field(header.name, header.value) }
         if let receipt { answer.field("Quell-Receipt", receipt) }
         if let durability { answer.field("Quell-Durability", durability.header) }
         answer.send(type: contentType.span, body.span)

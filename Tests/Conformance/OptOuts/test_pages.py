@@ -63,7 +63,8 @@ def test_all_pages_at_once(acme):
         assert page.header("content-security-policy").endswith("; img-src data:")
     for other in (one_click(node, token), visit(node, "GET", "x" * 88)):
         assert "acme" not in other.text.lower()
-        assert "img-src" not in other.header("content-security-policy")
+        assert "<img" not in other.text
+        assert other.header("content-security-policy").endswith("; img-src data:")
 
 
 @pytest.mark.integration
