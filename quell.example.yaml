@@ -181,3 +181,5 @@ log_level: info
 log_format: text
 # Where to log each HTTP request: `off`, `stdout` or a file, which SIGHUP reopens.
 access_log: "off"
+# What to copy from functions' logs: `off`, `failures`, or `all`, which may include addresses.
+function_log: "off"

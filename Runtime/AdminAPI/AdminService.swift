@@ -212,7 +212,8 @@ package final class AdminService: HTTPService {
         case .releases: answer.json { write(releases, into: &$0) }
         case .finalize: return try finalize(call, by: admin, exchange)
         case .repair: return try repair(call, exchange)
-        case .functions, .publish, .activate, .rollback, .canary, .shadow, .promote, .probe:
+        case .functions, .publish, .activate, .rollback, .canary, .shadow, .promote, .probe,
+            .cacheLogs:
             return try serve(route, call, for: FunctionAsker(admin), exchange, into: &answer)
         case .remove: return try removeFunction(call, by: admin, exchange)
         case .ban: return try banFunction(call, by: admin, exchange)
@@ -315,6 +316,7 @@ package final class AdminService: HTTPService {
         case .canary: return try tryFunction(call, .canary, by: asker, exchange)
         case .shadow: return try tryFunction(call, .shadow, by: asker, exchange)
         case .promote: return try promoteFunction(call, by: asker, exchange)
+        case .cacheLogs: return try cacheLogs(call, by: asker, exchange)
         case .probe: return try probeFunction(call, by: asker, exchange)
         default: throw Refused.noAdminPath
         }

@@ -59,6 +59,8 @@ package protocol ClusterControl: AnyObject {
     var linkedPeers: [LinkedPeer] { get }
     /// The cache nodes that are connected to this node, with their versions of functions.
     var cacheVersions: [CacheVersions] { get }
+    /// Fetches a function's log from those cache nodes, then calls `AdminService.answer`.
+    func requestCacheLogs(of function: String, for exchange: Exchange)
     /// The names of the members that store suppression records.
     var keepers: [String] { get }
     func name(of node: NodeID) -> String

@@ -201,9 +201,10 @@ public final class LogRing: Sendable {
         }
     }
 
-    private static func shown(_ bytes: some Collection<UInt8>) -> String {
+    /// The text with its control characters escaped.
+    package static func shown(_ bytes: some Collection<UInt8>) -> String {
         String(decoding: bytes, as: UTF8.self).unicodeScalars.map { scalar in
-            scalar.value < 0x20 || scalar.value == 0x7f
+            scalar.value < 0x20 || (0x7f..<0xa0).contains(scalar.value)
                 ? scalar.escaped(asASCII: true) : "\(scalar)"
         }.joined()
     }

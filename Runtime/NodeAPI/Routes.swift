@@ -152,6 +152,7 @@ package enum AdminRoute: RouteTable {
     case releases, finalize
     case repairProgress, repair
     case functions, publish, activate, rollback, canary, shadow, promote, ban, probe, remove
+    case cacheLogs
     case prefixes, addPrefix, endPrefix
     case deployers, addDeployer, endDeployer
     case tenants, addTenant, endTenant
@@ -218,6 +219,7 @@ package enum AdminRoute: RouteTable {
         case .shadow: Route("/v1/functions/shadow", .post, .deploying)
         case .promote: Route("/v1/functions/promote", .post, .deploying)
         case .ban: Route("/v1/functions/ban", .post, .admin)
+        case .cacheLogs: Route("/v1/functions/logs", .get, .deploying)
         case .probe: Route("/v1/functions/probe", .post, .deploying)
         case .prefixes: Route("/v1/functions/prefixes", .get, .admin)
         case .addPrefix: Route("/v1/functions/prefixes", .post, .admin)

@@ -149,6 +149,8 @@ public struct Config: Sendable {
     public var logsJSON: Bool
     /// Where each HTTP request is logged.
     public var accessLog: AccessLogTarget
+    /// What is copied from the functions' logs.
+    public var functionLog: FunctionLogScope
     /// What a reload reads again and compares with.
     var source = ConfigSource(file: nil, environment: [:], flags: [:], aliasFlags: [:])
 
@@ -377,6 +379,11 @@ public struct Config: Sendable {
             Dictionary(uniqueKeysWithValues: levels.map { ($0, $0) })
         )
         logsJSON = try reader.choice(.logFormat, default: "text", ["text": false, "json": true])
+        functionLog = try reader.choice(
+            .functionLog,
+            default: "off",
+            ["off": FunctionLogScope.off, "failures": .failures, "all": .all]
+        )
         switch reader.text(.accessLog, default: "") {
         case let text where text.isEmpty || reader.isOff(.accessLog): accessLog = .off
         case "stdout", "/dev/stdout": accessLog = .standardOutput

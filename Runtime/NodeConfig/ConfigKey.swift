@@ -152,6 +152,8 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case logFormat = "log_format"
     /// Where each HTTP request is logged.
     case accessLog = "access_log"
+    /// What is copied from the functions' logs.
+    case functionLog = "function_log"
 
     /// The flag, without value.
     public var flag: String { ConfigKey.flag(named: rawValue) }

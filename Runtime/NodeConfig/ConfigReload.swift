@@ -31,7 +31,7 @@ extension Config {
     /// `reread` copies the value of each.
     private static let reloadable: Set<ConfigKey> = [
         .logLevel, .logFormat, .accessLog, .idleTimeout, .trustedProxies, .proxyProtocol,
-        .massBounces, .repairInterval, .pullRate, .milterRules,
+        .massBounces, .repairInterval, .pullRate, .milterRules, .functionLog,
     ]
 
     /// Reads the file again, under the same variables and flags, and validates all of it.
@@ -46,6 +46,7 @@ extension Config {
         next.logLevel = new.logLevel
         next.logsJSON = new.logsJSON
         next.accessLog = new.accessLog
+        next.functionLog = new.functionLog
         next.idleMillis = new.idleMillis
         next.trustedProxies = new.trustedProxies
         next.proxyProtocol = new.proxyProtocol

@@ -9,6 +9,16 @@ public enum AccessLogTarget: Equatable, Sendable {
     case file(String)
 }
 
+/// What the node's log gets of the functions' logs.
+public enum FunctionLogScope: Sendable {
+    /// Nothing.
+    case off
+    /// Their failures, which contain nothing from a request.
+    case failures
+    /// Also their lines, which contain whatever their authors log, including addresses.
+    case all
+}
+
 /// An open log destination; a file is closed with the last reference.
 package final class LogOutput: Sendable {
     static let standard = LogOutput(descriptor: STDOUT_FILENO)

@@ -1,4 +1,5 @@
-// The log: constant messages and dotted metadata, never an address, a token or a key.
+// The log: constant messages and dotted metadata, never an address, a token or a key. The one
+// exception is what functions log, if the operator has set `function_log: all`.
 //
 // Error pages somebody, warning waits for today, notice is the life of the node, info is change.
 

@@ -37,6 +37,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case largeManageLinks = "large_manage_links"
     case failureOptions = "failure_options"
     case functionCallers = "function_callers"
+    case cacheLogs = "cache_logs"
     case largePages = "large_pages"
     case membershipOverTCP = "membership_over_tcp"
     case forwarders
@@ -85,6 +86,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .largeManageLinks: (5, "manage links for more than 48 opt-outs")
         case .failureOptions: (5, "`classes` and `use_previous` in function.yaml")
         case .functionCallers: (5, "`proof: function`, hashes and `classifyBounce` in functions")
+        case .cacheLogs: (5, "function logs of cache nodes")
         case .largePages: (5, "custom pages above 16 KiB")
         case .membershipOverTCP: (5, "membership over TCP")
         case .forwarders: (5, "forwarder announcements")

@@ -17,6 +17,7 @@ import Wire
         #expect(
             forPipelines == [
                 .functions, .publish, .activate, .rollback, .canary, .shadow, .promote, .probe,
+                .cacheLogs,
             ]
         )
         // Who only looks changes nothing, but for its own log-in.

@@ -131,36 +131,6 @@ extension JSONWriter {
         place(name, notice, isLinked: true, word)
     }
 
-    /// A line with its time, of any version that may answer: so none is lost by a deploy.
-    private mutating func write(_ line: LogLine, of digest: String) {
-        beginObject()
-        key("at")
-        time(millis: line.atMillis)
-        field("digest", digest)
-        field("number", line.number)
-        field("text", line.text)
-        endObject()
-    }
-
-    /// One way in which calls fail; what its places are called is known to whoever built it.
-    private mutating func write(_ fault: Fault, of digest: String) {
-        beginObject()
-        field("digest", digest)
-        field("cause", fault.failure.word)
-        key("places")
-        beginArray()
-        for place in fault.places { integer(UInt64(clamping: place)) }
-        endArray()
-        if let detail = fault.detail { field("detail", detail) }
-        field("count", fault.count)
-        key("first")
-        time(millis: fault.firstMillis)
-        key("last")
-        time(millis: fault.lastMillis)
-        field("request", fault.request)
-        endObject()
-    }
-
     /// A node's part of a version, as it told it.
     ///
     /// - Parameters:
@@ -246,14 +216,7 @@ extension JSONWriter {
         let asked = Set(versions.map(\.digest))
         versions += kept.filter { !asked.contains($0.digest) }
         if detail == .all, !versions.isEmpty {
-            key("lines")
-            beginArray()
-            for one in versions { for line in one.log.lines { write(line, of: one.digest) } }
-            endArray()
-            key("faults")
-            beginArray()
-            for one in versions { for fault in one.faults.all { write(fault, of: one.digest) } }
-            endArray()
+            linesAndFaults(versions.flatMap { $0.lineEntries + $0.failureEntries })
         }
         endObject()
     }

@@ -20,7 +20,7 @@ import Suppression
 final class GuestDoor {
     private unowned let node: NodeLoop
     private var machine: Holder
-    private var linked: [PeerLinkID: PeerIdentity] = [:]
+    private(set) var linked: [PeerLinkID: PeerIdentity] = [:]
     /// What each cache node last reported of its function versions; only for `fn status`.
     private var notices: [PeerLinkID: [ArtifactNotice]] = [:]
     /// The one that is carried out, and those that came of it.

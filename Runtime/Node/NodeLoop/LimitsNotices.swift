@@ -3,6 +3,10 @@
 extension Limits {
     /// Nanoseconds between two rounds: each looks at every API key and every connection.
     static let noticeRoundNanos: UInt64 = 500_000_000
+    /// How long a request for logs waits for cache nodes: several round trips between regions.
+    static let cacheLogNanos: UInt64 = 1_000_000_000
+    /// The least time between two lines in the node's log about the same failure of a function.
+    static let functionFailureLineNanos: UInt64 = 1_000_000_000
     /// Nanoseconds between two commits of the keys' last uses; a crash can lose that much.
     static let keyUseStoreNanos: UInt64 = 10_000_000_000
     /// Uses in one notice, 48 KiB, and uses that a node keeps of keys that it does not know yet.

@@ -720,6 +720,7 @@ final class NodeLoop: Turn {
         desk.tick()
         backups.tick(now: now)
         deploys.tick(now: now)
+        deploys.copyLogs(config.functionLog)
         state.tick(on: loop, peers, isSettled: !deploys.machine.isWaiting)
         founder.tick()
         do { try view.renew() } catch { log.warning("the state cannot be read", error) }

@@ -23,6 +23,7 @@ private final class DiskFinding: Sendable {
 /// Sends and receives the notices of one node.
 final class NoticeDriver {
     private unowned let node: NodeLoop
+    let cacheLogs: CacheLogDriver
     private let disks: DiskFinding = DiskFinding()
     /// The minute of each key's last use, including keys that this node has yet to receive.
     private var minutes: [UInt64: UInt32] = [:]
@@ -38,6 +39,7 @@ final class NoticeDriver {
 
     init(on node: NodeLoop) {
         self.node = node
+        cacheLogs = CacheLogDriver(on: node)
         if let stored = node.identity.keyUses,
             case .keyUses(let uses)? = try? PeerNotice(decoding: stored.span)
         {
@@ -64,12 +66,16 @@ final class NoticeDriver {
                 if hasRoom || minutes[key] != nil { note(key, usedIn: minute) }
             }
         case .profile(let profile)?: profiles[link] = profile
+        case .wantLog(let number, let name)?:
+            cacheLogs.send(logOf: name, number: number, over: link)
+        case .log(let number, let entries)?: cacheLogs.received(entries, number: number, over: link)
         case nil: break
         }
     }
 
     /// Once a tick; `server` has the connections to members, or to a cache node's upstream nodes.
     func tick(now: UInt64, over server: PeerServer?) {
+        cacheLogs.tick(now: now)
         guard now >= nextRoundNanos else { return }
         nextRoundNanos = now + Limits.noticeRoundNanos
         readMeters()

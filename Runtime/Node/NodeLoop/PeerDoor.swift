@@ -501,6 +501,10 @@ extension NodeLoop {
     /// Every peer that should be equal: not those that left or were ruled out.
     var cacheVersions: [CacheVersions] { hasGuests ? guests.versions : [] }
 
+    func requestCacheLogs(of function: String, for exchange: Exchange) {
+        notices.cacheLogs.request(function, from: hasGuests ? guests.linked : [:], for: exchange)
+    }
+
     var repairPeers: [KnownPeer] { knownPeers.filter { !$0.state.isGone } }
 }
 

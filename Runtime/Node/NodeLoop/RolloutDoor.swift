@@ -88,6 +88,7 @@ final class RolloutDoor: FunctionDeployments {
     /// What the counts of a version were when it was put on trial.
     private var baselines: [ArtifactDigest: TrialBaseline] = [:]
     private var unread = UnreadEvents()
+    private lazy var logCopier: FunctionLogCopier = FunctionLogCopier(log)
 
     init(_ start: FunctionStart, _ parts: NodeParts) {
         machine = Rollout(
@@ -466,6 +467,12 @@ final class RolloutDoor: FunctionDeployments {
     /// The versions of a function that are ready here, whether or not they serve.
     func ready(_ name: String) -> [FunctionVersion] {
         machine.notices.filter { $0.name == name }.compactMap { versions[$0.digest] }
+    }
+
+    /// Copies what is new in the versions' logs to the node's log.
+    func copyLogs(_ scope: FunctionLogScope) {
+        guard scope != .off else { return }
+        logCopier.post(versions.values + runtime.states.compactMap(\.version), scope: scope)
     }
 
     /// A version, and those that differ from it in their message alone.

@@ -109,6 +109,19 @@ extension AdminRoute: DescribedRoutes {
         case .functions, .publish, .activate, .rollback, .remove, .canary, .shadow, .promote, .ban,
             .probe, .deployers, .addDeployer, .endDeployer, .prefixes, .addPrefix, .endPrefix:
             rollout
+        case .cacheLogs:
+            Operation(
+                "Fetch a function's log from the cache nodes that are connected to this node.",
+                query: [Parameter("name", .text, "The function.", isRequired: true)],
+                answer: .object([
+                    "caches": .list(
+                        .object([
+                            "name": .text, "id": .text, "answered": .flag,
+                            "lines": .functionLines, "faults": .functionFaults,
+                        ])
+                    )
+                ])
+            )
         case .tenants, .addTenant, .endTenant, .streams, .addStream, .endStream, .topics,
             .addTopic, .endTopic, .keys, .addKey, .endKey, .secrets, .setSecret, .endSecret:
             register
@@ -525,6 +538,18 @@ extension Shape {
     fileprivate static let farewell = object([
         "name": text, "node_id": id, "state": words(["left", "evicted"]), "owed": count,
     ]).named("DepartedNode")
+    fileprivate static let functionLines: Shape = list(
+        object(["at": time, "digest": text, "number": count, "text": text])
+    )
+    fileprivate static let functionFaults: Shape = list(
+        object(
+            [
+                "digest": text, "cause": text, "places": list(count), "count": count,
+                "first": time, "last": time, "request": text,
+            ],
+            optional: ["detail": text]
+        )
+    )
     fileprivate static let function = object(
         [
             "name": text, "digest": text, "generation": count,
@@ -533,16 +558,7 @@ extension Shape {
         optional: [
             "error": text, "calls": count, "overruled": count, "failures": anyObject,
             "log": list(text), "routes": list(text), "image": text,
-            "lines": list(object(["at": time, "digest": text, "number": count, "text": text])),
-            "faults": list(
-                object(
-                    [
-                        "digest": text, "cause": text, "places": list(count), "count": count,
-                        "first": time, "last": time, "request": text,
-                    ],
-                    optional: ["detail": text]
-                )
-            ),
+            "lines": functionLines, "faults": functionFaults,
         ]
     ).named("FunctionStatus")
     fileprivate static let member = object([

@@ -331,6 +331,29 @@ public struct FunctionListing: Sendable {
     public let json: String
 }
 
+/// What a cache node has logged for one function.
+public struct CacheLogRow: Sendable {
+    /// The cache node; several may have one name.
+    public let node: String
+    /// Differs between cache nodes, and between the runs of one.
+    public let id: String
+    /// Whether it sent its log in time.
+    public let isAnswered: Bool
+    /// The last lines.
+    public let log: [LogRow]
+    /// Ways in which calls fail.
+    public let faults: [FaultRow]
+
+    init?(_ json: JSONValue) {
+        guard let name = json["name"]?.string, let id = json["id"]?.string else { return nil }
+        node = name
+        self.id = id
+        isAnswered = json["answered"]?.bool ?? false
+        log = json["lines"]?.array?.compactMap(LogRow.init) ?? []
+        faults = json["faults"]?.array?.compactMap(FaultRow.init) ?? []
+    }
+}
+
 /// Somebody whose signature makes an artifact worth running.
 public struct DeployerRow: Sendable {
     /// The public key in hexadecimal digits.
@@ -488,6 +511,12 @@ extension QuellClient {
             banned: json["banned"]?.array?.compactMap(BannedFunction.init) ?? [],
             json: json.text
         )
+    }
+
+    /// A function's log on each cache node that is connected to this node.
+    public func cacheLogs(of function: String) throws(ClientError) -> Listing<CacheLogRow> {
+        let request: Request = Request(.get, "/v1/functions/logs", query: [("name", function)])
+        return try listing(try ask(request), "caches", CacheLogRow.init)
     }
 
     /// Whose signature counts.

@@ -35,10 +35,14 @@ public enum PeerNotice: Equatable, Sendable {
     case keyUses([UInt64: UInt32])
     /// The sender's own configuration.
     case profile(NodeProfile)
+    /// Asks a cache node for the log of a function.
+    case wantLog(number: UInt64, function: String)
+    /// The answer to the request with this number.
+    case log(number: UInt64, [FunctionLogEntry])
 
     /// Whether a frame is one of these messages.
     public static func isNotice(_ frame: Span<UInt8>) -> Bool {
-        frame.count >= 2 && frame[0] == Message.version && (frame[1] == 88 || frame[1] == 89)
+        frame.count >= 2 && frame[0] == Message.version && (88...91).contains(frame[1])
     }
 
     /// The whole frame.
@@ -60,6 +64,14 @@ public enum PeerNotice: Equatable, Sendable {
             if profile.mayFoundAgain { flags |= 4 }
             if profile.isUDPBlocked { flags |= 8 }
             out.append(flags)
+        case .wantLog(let number, let function):
+            out.append(90)
+            out.append(bigEndian: number)
+            out.append(field: Array(function.utf8))
+        case .log(let number, let entries):
+            out.append(91)
+            out.append(bigEndian: number)
+            for entry in entries { entry.encode(into: &out) }
         }
         return out
     }
@@ -75,6 +87,20 @@ public enum PeerNotice: Equatable, Sendable {
                 minutes[key] = try cursor.u32(bytes)
             }
             self = .keyUses(minutes)
+            return
+        }
+        if bytes[1] == 90 {
+            self = .wantLog(number: try cursor.u64(bytes), function: try cursor.name(bytes))
+            return
+        }
+        if bytes[1] == 91 {
+            let number: UInt64 = try cursor.u64(bytes)
+            var entries: [FunctionLogEntry] = []
+            while cursor.offset < bytes.count {
+                guard entries.count < FunctionLogEntry.mostCount else { throw .malformed }
+                entries.append(try FunctionLogEntry(bytes, at: &cursor))
+            }
+            self = .log(number: number, entries)
             return
         }
         let name: String = try cursor.name(bytes)

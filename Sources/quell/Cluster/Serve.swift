@@ -265,6 +265,11 @@ struct Serve: ParsableCommand {
         help: "Where to log each HTTP request: off, stdout or a file. (default: off)"
     )
     var accessLog: String?
+    @Option(
+        name: .long,
+        help: "What to copy from functions' logs: off, failures or all. (default: off)"
+    )
+    var functionLog: String?
 
     // The names before release 0.3.0; see `ConfigKey.alias`.
     @Option(name: .long, help: .hidden) var mailListen: String?
@@ -324,6 +329,7 @@ struct Serve: ParsableCommand {
             (.pullRate, pullRate), (.policy, writePolicy), (.publicURL, publicURL),
             (.functions, functions),
             (.functionsFolder, functionsDir), (.stateMemory, stateMemory), (.logLevel, logLevel),
+            (.functionLog, functionLog),
             (.logFormat, logFormat), (.accessLog, accessLog), (.httpListen, httpListen),
             (.respListen, respListen), (.peerListen, peerListen), (.metricsListen, metricsListen),
             (.acmeListen, acmeListen), (.acmeFolder, acmeDir), (.tlsCert, tlsCert),

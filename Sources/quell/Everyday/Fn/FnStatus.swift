@@ -222,6 +222,23 @@ struct FnLogs: ParsableCommand {
         let source: String
     }
 
+    /// What one node has of the function's log.
+    private struct Log {
+        let node: String
+        let rows: [LogRow]
+        let faults: [FaultRow]
+    }
+
+    /// The result of asking all nodes once.
+    private struct Round {
+        /// By the node's name; for a cache node, by its ID.
+        var logs: [String: Log] = [:]
+        /// The members that have the function; nil if no node knows it.
+        var runners: Set<String>?
+        /// The cache nodes that have the function.
+        var caches: Set<String> = []
+    }
+
     @Argument(help: "Name of the function.")
     var name: String
     @Flag(name: .long, help: "Keep printing new lines, across deploys and restarts.")
@@ -229,51 +246,76 @@ struct FnLogs: ParsableCommand {
     @OptionGroup var look: FnLook
 
     func run() throws {
-        var shown: [String: Set<Line>] = [:]
-        let start = try lines()
-        var found = start.found
-        guard !found.isEmpty else {
+        var round: Round = try poll()
+        guard !round.logs.isEmpty else {
             throw Failure(.unreachable, "no node can be reached; is one running?")
         }
-        guard let runners = start.runners else { throw Failure(unknown: name) }
-        for node in runners.subtracting(found.keys).sorted() {
+        guard let runners = round.runners else { throw Failure(unknown: name) }
+        let heard: [String] = round.logs.values.map(\.node)
+        for node in runners.subtracting(heard).sorted() {
             note(
                 "note: no logs from \(node), which is unreachable or not listed in QUELL_ADMIN_URL"
             )
         }
-        let first = sorted(found.flatMap(\.value))
+        for node in round.caches.subtracting(heard).sorted() {
+            note(
+                "note: no logs from the cache node \(node): it did not respond, or the cluster "
+                    + "waits for `quell upgrade finalize`"
+            )
+        }
         guard follow else {
+            let all: [Line] = sorted(round.logs.values.flatMap(lines))
             if look.json {
-                let rows = first.map(json)
-                print(JSONText.object([("name", .text(name)), ("lines", .list(rows))]))
+                print(JSONText.object([("name", .text(name)), ("lines", .list(all.map(json)))]))
             } else {
-                for line in first { print(text(line)) }
+                for line in all { print(text(line)) }
             }
             return
         }
+        // A node that cannot be reached keeps the entry of its last response.
+        var shown: [String: Log] = round.logs
+        var fresh: [Line] = round.logs.values.flatMap(lines)
         while true {
-            let fresh = found.flatMap { node, lines in
-                lines.filter { shown[node]?.contains($0) != true }
-            }
             for line in sorted(fresh) { print(look.json ? json(line) : text(line)) }
             fflush(nil)
-            // Of a node that cannot be reached now, what it said last is still known.
-            for (node, lines) in found { shown[node] = Set(lines) }
             Thread.sleep(forTimeInterval: FnLogs.pauseSeconds)
-            found = try lines().found
+            round = try poll()
+            fresh = []
+            for (key, log) in round.logs {
+                let before: Log? = shown.updateValue(log, forKey: key)
+                let known: Set<Line> = Set(before.map(lines) ?? [])
+                fresh += lines(log).filter { !known.contains($0) }
+                let count: Int64 = droppedCount(between: before?.rows ?? [], and: log.rows)
+                guard count > 0 else { continue }
+                note("note: dropped \(count) \(count == 1 ? "line" : "lines") from \(log.node)")
+            }
         }
     }
 
-    /// What each node that can be reached says, and which nodes have the function; nil where none
-    /// knows it.
-    private func lines() throws -> (found: [String: [Line]], runners: Set<String>?) {
+    /// How many lines a node discarded between two responses; each version numbers its lines.
+    private func droppedCount(between old: [LogRow], and new: [LogRow]) -> Int64 {
+        Dictionary(grouping: new, by: \.digest).reduce(0) { count, version in
+            guard let first = version.value.first else { return count }
+            let last: LogRow? = old.last { $0.digest == version.key }
+            // After a restart, the numbers begin at 1 again.
+            let isRestarted: Bool =
+                last.map { first.number <= $0.number && first.at > $0.at } ?? true
+            return count + max(0, first.number - 1 - (isRestarted ? 0 : last?.number ?? 0))
+        }
+    }
+
+    /// Asks each node that can be reached, and through them their cache nodes.
+    private func poll() throws -> Round {
         let doors = try look.target.adminDoors()
-        var found: [String: [Line]] = [:]
-        var runners: Set<String>?
+        var round: Round = Round()
+        var caches: [String: CacheLogRow] = [:]
+        var members: Set<String> = []
         for address in doors.addresses {
+            let client: QuellClient
             let listing: FunctionListing
             do throws(ClientError) {
-                listing = try QuellClient(address: address, key: doors.key).functions()
+                client = try QuellClient(address: address, key: doors.key)
+                listing = try client.functions()
             } catch {
                 switch error {
                 case .unreachable, .refused(status: 503, _, _): continue
@@ -281,21 +323,44 @@ struct FnLogs: ParsableCommand {
                 }
             }
             try listing.checkSight(of: name)
+            let versions: [VersionRow] = listing.versions.filter { $0.name == name }
             if listing.knows(name) {
-                let places = listing.versions.filter { $0.name == name }.flatMap(\.places)
-                runners = (runners ?? []).union(places.map(\.node))
+                round.runners = (round.runners ?? []).union(versions.flatMap(\.places).map(\.node))
             }
-            let node = listing.node
-            let function = listing.functions.first { $0.name == name }
-            found[node] =
-                (function?.faults ?? []).map {
-                    Line(node: node, at: $0.last, text: words($0), source: $0.digest)
-                }
-                + (function?.log ?? []).map {
-                    Line(node: node, at: $0.at, text: $0.text, source: "\($0.digest) \($0.number)")
-                }
+            let own: FunctionRow? = listing.functions.first { $0.name == name }
+            round.logs[listing.node] = Log(
+                node: listing.node,
+                rows: own?.log ?? [],
+                faults: own?.faults ?? []
+            )
+            let connected: [String] = versions.flatMap(\.caches).map(\.node)
+            round.caches.formUnion(connected)
+            // The node itself comes first, and may be a cache node.
+            let skipped: Int = connected.isEmpty ? 1 : 0
+            members.formUnion(versions.flatMap { $0.places.dropFirst(skipped) }.map(\.node))
+            // A node of an earlier release lacks the route; `run` names the missing cache nodes.
+            guard !connected.isEmpty, let found = try? client.cacheLogs(of: name) else { continue }
+            for row in found.rows where row.isAnswered { caches[row.id] = row }
         }
-        return (found, runners)
+        let listed: Set<String> = Set(round.logs.keys).subtracting(members)
+        for (node, rows) in Dictionary(grouping: caches.values, by: \.node) {
+            if listed.contains(node) {
+                // It was asked directly. Of several with this name, that one's ID is not known.
+                guard rows.count > 1 else { continue }
+                round.logs[node] = nil
+            }
+            for row in rows {
+                round.logs[row.id] = Log(node: node, rows: row.log, faults: row.faults)
+            }
+        }
+        return round
+    }
+
+    private func lines(_ log: Log) -> [Line] {
+        log.faults.map { Line(node: log.node, at: $0.last, text: words($0), source: $0.digest) }
+            + log.rows.map {
+                Line(node: log.node, at: $0.at, text: $0.text, source: "\($0.digest) \($0.number)")
+            }
     }
 
     private func sorted(_ lines: [Line]) -> [Line] {

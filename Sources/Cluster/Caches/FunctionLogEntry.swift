@@ -1,0 +1,88 @@
+// A line or a failure in a function's log, as a cache node sends it (Docs/formats.md, notice 91).
+
+import Suppression
+
+/// One entry of a function version's log.
+public struct FunctionLogEntry: Equatable, Sendable {
+    /// One way in which calls have failed.
+    public struct Failure: Hashable, Sendable {
+        /// The word for it, such as `trap`.
+        public let cause: String
+        /// A script's exception with its file and line, or the exceeded limit; empty for neither.
+        public let detail: String
+        /// The call stack, as byte offsets in the module.
+        public let places: [UInt32]
+        /// When it first happened, in milliseconds since 1970.
+        public let firstMillis: UInt64
+
+        /// Puts a failure together.
+        public init(cause: String, detail: String, places: [UInt32], firstMillis: UInt64) {
+            self.cause = cause
+            self.detail = detail
+            self.places = places
+            self.firstMillis = firstMillis
+        }
+    }
+
+    /// Entries of one notice: the full logs of three versions, and at most 550 KB.
+    public static let mostCount: Int = 256
+    /// Bytes of each text on the wire: the longest line is a note of 1 KiB behind its level.
+    private static let textBytes: Int = 1_040
+
+    /// The version, in hexadecimal digits.
+    public let digest: String
+    /// When it was logged, or last happened, in milliseconds since 1970.
+    public let atMillis: UInt64
+    /// A line's number within its version, or how often a failure has happened.
+    public let number: UInt64
+    /// The line, or a description of the first request that failed.
+    public let text: String
+    /// Nil for a line.
+    public let failure: Failure?
+
+    /// Puts an entry together.
+    public init(digest: String, atMillis: UInt64, number: UInt64, text: String, failure: Failure?) {
+        self.digest = digest
+        self.atMillis = atMillis
+        self.number = number
+        self.text = text
+        self.failure = failure
+    }
+
+    func encode(into out: inout [UInt8]) {
+        func append(_ text: String) { out.append(field: Array(text.utf8.prefix(Self.textBytes))) }
+        append(digest)
+        out.append(bigEndian: atMillis)
+        out.append(bigEndian: number)
+        append(text)
+        out.append(failure == nil ? 0 : 1)
+        guard let failure else { return }
+        append(failure.cause)
+        append(failure.detail)
+        out.append(bigEndian: failure.firstMillis)
+        out.append(UInt8(clamping: failure.places.count))
+        for place in failure.places.prefix(Int(UInt8.max)) { out.append(bigEndian: place) }
+    }
+
+    init(_ bytes: Span<UInt8>, at cursor: inout ByteCursor) throws(DecodeError) {
+        digest = try cursor.name(bytes)
+        atMillis = try cursor.u64(bytes, below: Limits.wallMillisEnd)
+        number = try cursor.sequence(bytes)
+        text = String(decoding: try cursor.field(bytes, limit: Self.textBytes), as: UTF8.self)
+        guard try cursor.flag(bytes) else {
+            failure = nil
+            return
+        }
+        let cause: String = try cursor.name(bytes)
+        let detail: [UInt8] = try cursor.field(bytes, limit: Self.textBytes)
+        let firstMillis: UInt64 = try cursor.u64(bytes, below: Limits.wallMillisEnd)
+        var places: [UInt32] = []
+        for _ in 0..<(try cursor.u8(bytes)) { places.append(try cursor.u32(bytes)) }
+        failure = Failure(
+            cause: cause,
+            detail: String(decoding: detail, as: UTF8.self),
+            places: places,
+            firstMillis: firstMillis
+        )
+    }
+}

@@ -1,0 +1,118 @@
+"""Where a function's log can be read: `fn logs` with cache nodes, and the node's own log."""
+
+import json
+import re
+
+import pytest
+
+from cluster import BINARY, Cluster, background, eventually, quell
+from configured import Configured
+from fn import CACHE, admin, get
+from scripts import deploy, needs_engine, project, run
+
+pytestmark = needs_engine
+TALKER = """export default { fetch(request, env, { path }) {
+  if (path.startsWith("throw")) throw new RangeError(path);
+  if (path === "burst") for (let at = 1; at <= 100; at++) console.log(`burst ${at}`);
+  else console.warn(decodeURIComponent(path));
+  return new Response("ok");
+} };"""
+LIMITS = "limits: {host_calls: 128, log_bytes: 16384, deadline_ms: 50}"
+
+
+@pytest.fixture(scope="module")
+def pair(tmp_path_factory):
+    """A voter and a cache node, which both run the function."""
+    folder = tmp_path_factory.mktemp("logs")
+    with Cluster(folder / "dev", "--loops", "1", caches=1) as cluster:
+        deploy(cluster, project(folder, "talker", TALKER, LIMITS))
+        eventually(lambda: get(cluster.caches[0], "/f/talker/ready").status == 200,
+                   "the cache node serves it", seconds=60)
+        yield cluster
+
+
+def logs(cluster, *nodes):
+    """The rows of `fn logs`, by a command that knows only these nodes."""
+    env = {"QUELL_ADMIN_URL": ",".join(node.admin for node in nodes),
+           "QUELL_ADMIN_KEY": cluster.admin_key}
+    rows = json.loads(run("logs", "talker", "--json", env=env))["lines"]
+    return [(row["node"], row["line"]) for row in rows]
+
+
+def test_a_cache_node_is_included(pair):
+    """Through its upstream node; and only once if the command also asks it directly."""
+    cache = pair.caches[0]
+    get(cache, "/f/talker/edge")
+    get(cache, "/f/talker/throw-ada@example.com")
+    for nodes in ([pair.node], [pair.node, cache]):
+        rows = logs(pair, *nodes)
+        assert rows.count((cache.name, "warning edge")) == 1, rows
+        faults = [(node, line) for node, line in rows if line.startswith("fault ")]
+        assert len(faults) == 1 and faults[0][0] == cache.name, rows
+        assert faults[0][1].startswith("fault RangeError at src/index.ts:2; once")
+    assert "ada@" not in str(rows)
+    assert "edge" not in pair.node.log_end() + cache.log_end()
+    assert admin(pair, pair.node, "GET", "/v1/functions/logs?name=Not%20one").status == 400
+
+
+def test_following_accounts_for_every_line(pair, tmp_path):
+    """Each line of a burst is printed once or counted as dropped, on both kinds of node."""
+    said, noted = tmp_path / "said", tmp_path / "noted"
+    with said.open("w") as out, noted.open("w") as err, background(
+            [BINARY, "fn", "logs", "talker", "--follow", "--cluster", pair.file],
+            stdout=out, stderr=err):
+        for node in (pair.node, pair.caches[0]):
+            def follows(word, node=node):
+                get(node, f"/f/talker/{word}-{node.name}")
+                eventually(lambda: f"\twarning {word}-{node.name}\n" in said.read_text(), word)
+
+            follows("before")
+            for _ in range(3):
+                assert get(node, "/f/talker/burst").status == 200
+            follows("after")
+            printed = re.findall(rf"^{node.name}\t.*\tnote burst \d+$", said.read_text(), re.M)
+            dropped = re.findall(rf"dropped (\d+) lines? from {node.name}\n", noted.read_text())
+            assert len(printed) + sum(map(int, dropped)) == 300, (len(printed), dropped)
+
+
+def test_the_nodes_log(tmp_path):
+    """Only `all` lets text from a request into it, and that text cannot forge a line."""
+    with Configured(tmp_path, function_log="failures") as node:
+        node.add_tenant()
+        key = tmp_path / "signing.key"
+        assert quell("deployer", "add", key, "--make", env=node.env).returncode == 0
+        run("deploy", project(tmp_path, "talker", TALKER, LIMITS),
+            env={**node.env, "QUELL_DEPLOYER_KEY": str(key)})
+        node.until(lambda: node.call("/f/talker/ada@example.com%0Anext").status == 200, "it serves")
+        node.call("/f/talker/throw-ada@example.com")
+        failure = node.until(lambda: node.logged("a function failed"), "the failure")[0]
+        assert (failure["function"], failure["count"], failure["detail"]) == (
+            "talker", "1", "RangeError at src/index.ts:2")
+        assert "ada@" not in node.log.read_text()
+
+        assert node.reload(function_log="all")["keys"] == "function_log"
+        line = node.until(lambda: node.logged("a function logged"), "the line")[0]
+        assert (line["level"], line["line"]) == ("warning", "warning ada@example.com\\nnext")
+        assert node.call("/f/talker/burst").status == 200
+        node.until(lambda: "burst 100" in node.log.read_text(), "the burst")
+        dropped = sum(int(row["count"]) for row in node.logged("lines were dropped"))
+        assert node.log.read_text().count("note burst ") + dropped == 100
+        assert len(node.logged("a function failed")) == 1
+
+
+def test_a_cache_node_waits_for_the_upgrade(fresh, tmp_path):
+    """Before it is finalized, the command names the cache node whose log it lacks."""
+    cluster = fresh(caches=1, release=4)
+    for node in (cluster.node, cluster.caches[0]):
+        node.stop()
+        node.run()
+    deploy(cluster, project(tmp_path, "talker", TALKER, LIMITS))
+    eventually(lambda: get(cluster.caches[0], "/f/talker/edge").status == 200, "it serves", 60)
+    done = quell("fn", "logs", "talker", "--cluster", cluster.file)
+    assert "edge" not in done.stdout and "quell upgrade finalize" in done.stderr, done
+    large = project(tmp_path, "unsubscribe", TALKER, "limits: {response_bytes: 20000}")
+    done = quell("fn", "deploy", large, "--cluster", cluster.file, env=CACHE, timeout=120)
+    assert done.returncode != 0 and "quell upgrade finalize" in done.stderr, done
+    cluster.finalize()
+    eventually(lambda: (cluster.caches[0].name, "warning edge") in logs(cluster, cluster.node),
+               "the cache node's line")
