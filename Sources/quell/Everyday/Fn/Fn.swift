@@ -153,7 +153,8 @@ struct FnBegin: ParsableCommand {
     @Option(
         name: .long,
         help: """
-            Shipped function to copy. TypeScript: crm, quiet-hours, role-accounts or survey. \
+            Shipped function to copy. TypeScript: \
+            \(ScriptTemplates.examples.joined(separator: ", ")). \
             Swift: cap, check, preferences, unsubscribe or webhook.
             """
     )
