@@ -201,7 +201,7 @@ package final class AdminService: HTTPService {
             .topics, .traffic, .chart, .counts, .suppress, .consent, .preferences, .setPreferences:
             throw Refused.noAdminPath
         case .facts: try facts(call, into: &answer)
-        case .forwarders, .endForwarders:
+        case .forwarders, .endForwarders, .optOutTotals:
             return try relay(route, call, for: .admin(admin), exchange)
         case .tellHead: return try tellHead(call, by: admin, exchange)
         case .trail: try trail(call, into: &answer)
@@ -224,12 +224,12 @@ package final class AdminService: HTTPService {
         case .addDeployer: return try addDeployer(call, by: admin, exchange)
         case .endDeployer: return try endDeployer(call, by: admin, exchange)
         case .tenants: tenants(into: &answer)
-        case .addTenant: return try addTenant(call, by: admin, exchange)
-        case .endTenant: return try endTenant(call, by: admin, exchange)
-        case .addStream: return try addStream(call, by: admin, exchange)
-        case .endStream: return try endStream(call, by: admin, exchange)
-        case .addTopic: return try addTopic(call, by: admin, exchange)
-        case .endTopic: return try endTopic(call, by: admin, exchange)
+        case .addTenant: return try changeItem(Self.addTenant, call, by: admin, exchange)
+        case .endTenant: return try changeItem(Self.endTenant, call, by: admin, exchange)
+        case .addStream: return try changeItem(Self.addStream, call, by: admin, exchange)
+        case .endStream: return try changeItem(Self.endStream, call, by: admin, exchange)
+        case .addTopic: return try changeItem(Self.addTopic, call, by: admin, exchange)
+        case .endTopic: return try changeItem(Self.endTopic, call, by: admin, exchange)
         case .domainRules: try domainRules(call, into: &answer)
         case .enableDomainRules:
             return try enableDomainRules(call, by: admin, exchange, into: &answer)

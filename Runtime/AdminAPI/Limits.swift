@@ -33,8 +33,9 @@ package enum Limits {
     /// Nanoseconds that a change of keys waits for a fresh proof, or for nodes to read their file:
     /// a few readings, and with the write's own 2 s below a client's deadline.
     static let keyChangeNanos: UInt64 = 2_500_000_000
-    /// Such changes that may wait at once; people make them, one after the other.
-    static let keyChangesCount = 16
+    /// Such changes that may wait at once; people make few, but scripts add existing topics again,
+    /// many at a time.
+    static let keyChangesCount = 256
     /// Registers that one request signs: 20 ms of the node loop, and one message to each peer.
     static let signedAtOnceCount = 256
     /// Link secrets in a cluster's life: a link of an unknown key is tried with each, 30 us a time.

@@ -35,8 +35,9 @@ extension AdminService {
             )
         case .team(let own, _): key = own
         case .admin(let admin):
-            // A deleted tenant's recipients can still ask for their data or for its erasure.
-            var isDataRequest: Bool = route == .suppressions || route == .history
+            // A deleted tenant's recipients can still ask for their data or its erasure, or consent.
+            var isDataRequest: Bool = [.suppressions, .history, .consent, .optOutTotals]
+                .contains(route)
             if route == .suppress {
                 isDataRequest = try call.json()["reason"]?.string == Reason.erasure.name
             }

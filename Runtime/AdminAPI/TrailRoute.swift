@@ -28,7 +28,8 @@ extension AdminService {
                 if act.millis > 0 { json.time(millis: act.millis) } else { json.null() }
                 json.field("setting", register.printableName)
                 json.field("generation", String(register.generation))
-                json.field("ended", register.final)
+                // A deletion's own register is final when the item is restored.
+                json.field("ended", register.final != register.isDeletion)
                 if let done = RecipientAct(register), let dot = act.dot {
                     json.field("by", catalog.actorName(done.actor)?.words)
                     json.field("what", words(of: done, dot))
@@ -124,11 +125,12 @@ extension AdminService {
         let words: String? = subject(of: register, authors)
         guard let tenant = tenantName(of: register) else { return words }
         let parts: [Substring] = register.printableName.split(separator: "/")
+        let action: String = register.isDeletion && register.final ? "restoration of " : ""
         switch parts[0] {
-        case "tenant": return "tenant " + tenant
+        case "tenant": return action + "tenant " + tenant
         case "key", "erased": return words
         case "secret": return "secret \(parts[parts.count - 1]) of \(tenant)"
-        default: return "\(words ?? String(parts[0])) of \(tenant)"
+        default: return action + "\(words ?? String(parts[0])) of \(tenant)"
         }
     }
 
@@ -163,6 +165,10 @@ extension AdminService {
         case .ban(_, let name)?: return "a version of " + name
         case .stream(_, _, let name, _)?: return "stream " + name
         case .topic(_, _, _, let name)?: return "topic " + name
+        case .deletion(let item, _)?:
+            let names = catalog.tenant(item.tenant)?.words(of: item.scope)
+            let name: [UInt8]? = item.scope.topic == .any ? names?.stream : names?.topic
+            return name.map { "\(parts[0]) \(String(decoding: $0, as: UTF8.self))" }
         case .action(_, let words)?: return words
         case .format(let number)?: return "format \(number)"
         case .ledger(let number, let head, _)?: return "seal \(number): \(hexText(head))"

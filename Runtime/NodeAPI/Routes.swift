@@ -155,7 +155,7 @@ package enum AdminRoute: RouteTable {
     case cacheLogs
     case prefixes, addPrefix, endPrefix
     case deployers, addDeployer, endDeployer
-    case tenants, addTenant, endTenant
+    case tenants, addTenant, endTenant, optOutTotals
     case streams, addStream, endStream
     case topics, addTopic, endTopic
     case domainRules, enableDomainRules
@@ -230,6 +230,7 @@ package enum AdminRoute: RouteTable {
         case .tenants: Route("/v1/tenants", .get, .admin)
         case .addTenant: Route("/v1/tenants", .post, .admin)
         case .endTenant: Route("/v1/tenants", .delete, .admin)
+        case .optOutTotals: Route("/v1/tenants/opt-outs", .get, .admin)
         case .streams: Route("/v1/streams", .get, .viewing)
         case .addStream: Route("/v1/streams", .post, .admin)
         case .endStream: Route("/v1/streams", .delete, .admin)

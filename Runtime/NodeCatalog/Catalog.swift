@@ -101,6 +101,7 @@ struct TenantParts: Sendable {
     let id: TenantID
     let name: [UInt8]
     let isDeleted: Bool
+    let deletions: Deletions
     let digester: Digester
     var ring: TokenKeyRing
     var streams: NameTable<KnownStream> = NameTable()
@@ -118,6 +119,8 @@ package final class KnownTenant: Sendable {
     package let id: TenantID
     package let name: [UInt8]
     package let isDeleted: Bool
+    /// Of the tenant, its streams and its topics.
+    package let deletions: Deletions
     package let digester: Digester
     package let ring: TokenKeyRing
     package let streams: NameTable<KnownStream>
@@ -134,6 +137,7 @@ package final class KnownTenant: Sendable {
         id = parts.id
         name = parts.name
         isDeleted = parts.isDeleted
+        deletions = parts.deletions
         digester = parts.digester
         ring = parts.ring
         streams = parts.streams
@@ -497,6 +501,7 @@ package struct CatalogBuilder {
     var prefixes: [String] = []
     var linkRoutes: [FunctionRoute] = []
     var bans: [KnownBan] = []
+    private var deletions: Deletions = Deletions()
     private var sealedLinkSecrets: [Register] = []
     private var sealedReceiptKeys: [Register] = []
     private var byRank: [[(register: Register, setting: Setting)]] = Array(
@@ -535,12 +540,13 @@ package struct CatalogBuilder {
             guard let known = try Setting(register) else { return }
             setting = known
         } catch { return reject(register) }
+        deletions.learn(setting, final: register.final)
         switch setting {
         case .linkSecret: sealedLinkSecrets.append(register)
         case .receiptKey: sealedReceiptKeys.append(register)
         case .keyLimits(let tenant, let name, let limits):
             keyLimits[tenant, default: [:]][name] = limits
-        case .recoveryClaim: break
+        case .recoveryClaim, .deletion: break
         case .voters(let set): voters = set
         case .format(let number): format = number
         case .admin(let publicKey, let hash, let name):
@@ -611,7 +617,8 @@ package struct CatalogBuilder {
             tenants[id] = TenantParts(
                 id: id,
                 name: Array(name.utf8),
-                isDeleted: register.final,
+                isDeleted: isDeleted(TenantItem(id)),
+                deletions: deletions,
                 digester: Digester(pepper),
                 ring: TokenKeyRing(
                     tenant: id,
@@ -619,17 +626,21 @@ package struct CatalogBuilder {
                     later: linkSecrets.dropFirst().map(\.secret)
                 )
             )
-        case .keyLimits, .receiptKey, .recoveryClaim: break
+        case .keyLimits, .receiptKey, .recoveryClaim, .deletion: break
         case .stream(let tenant, let id, let name, let streamClass):
             let entry = KnownStream(
                 id: id,
                 name: Array(name.utf8),
                 streamClass: streamClass,
-                isDeleted: register.final
+                isDeleted: isDeleted(TenantItem(tenant, id))
             )
             tenants[tenant]?.streams.set(entry, name: entry.name)
         case .topic(let tenant, let stream, let id, let name):
-            let entry = KnownTopic(id: id, name: Array(name.utf8), isDeleted: register.final)
+            let entry = KnownTopic(
+                id: id,
+                name: Array(name.utf8),
+                isDeleted: isDeleted(TenantItem(tenant, stream, id))
+            )
             guard let parent = tenants[tenant]?.streams.first(where: { $0.id == stream })
             else { return }
             tenants[tenant]?.streams.update(parent.name) {
@@ -671,6 +682,8 @@ package struct CatalogBuilder {
             break
         }
     }
+
+    private func isDeleted(_ item: TenantItem) -> Bool { deletions.state(of: item) != .present }
 
     private mutating func reject(_ register: Register) {
         unusable.append(String(decoding: register.name, as: UTF8.self))

@@ -33,6 +33,7 @@ package enum SettingOwner: ShardKey {
         case .action: return nil
         case .key(let id, let name, _, _, _), .keyLimits(let id, let name, _):
             self = .key(id, name: Array(name.utf8))
+        case .deletion(let item, _): self = .tenant(item.tenant)
         case .secret(let id, _, _): self = id == .everybody ? .cluster : .tenant(id)
         case .tenant(let id, _, _), .stream(let id, _, _, _), .topic(let id, _, _, _),
             .tokenKey(let id, _, _, _), .tenantValue(let id, _), .domainRules(let id, _),

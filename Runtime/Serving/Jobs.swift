@@ -65,7 +65,7 @@ final class JobQueue {
             walk.lookAgain()
             guard walk.isForgotten(atNanos: now) else { continue }
             jobs[walk.exchange] = nil
-            worker.completeHTTP(walk.exchange) {
+            worker.respond(to: walk.caller) {
                 $0.unavailable("This node is too busy; try again later.")
             }
         }
@@ -75,8 +75,7 @@ final class JobQueue {
     func begin(_ job: StateJob, into answer: inout HTTPAnswer) -> Disposition {
         let exchange = job.exchange
         guard hasRoom(for: job.tenant, into: &answer) else { return .answered }
-        let caller = Caller(door: .http, exchange: exchange, asksForNodes: job is ReportJob)
-        guard worker.node.post(.checkpoint(loop: worker.index, caller)) else {
+        guard worker.node.post(.checkpoint(loop: worker.index, job.caller)) else {
             answer.unavailable("This node is too busy; try again later.")
             return .answered
         }
@@ -227,6 +226,9 @@ class StateJob: Job {
     var isWaiting = true
     var lastTurn: UInt64 = 0
     let tenant: TenantID
+    /// The listener that the request came to.
+    var door: Call.Door = .http
+    var caller: Caller { Caller(door: door, exchange: exchange, asksForNodes: self is ReportJob) }
     /// Nothing is read before the state shows this; nil until the node loop has said.
     var through: UInt64? { didSet { isWaiting = false } }
     private var waitsForState = true
@@ -245,21 +247,24 @@ class StateJob: Job {
             return false
         }
         do {
-            guard let tenant = worker.catalog.tenant(tenant) else {
-                worker.abortHTTP(exchange, hasBegun: hasBegun)
-                return true
-            }
+            guard let tenant = worker.catalog.tenant(tenant) else { return abort(on: worker) }
             waitsForState = try waitsForState && !worker.view.shows(through)
             if waitsForState {
                 isWaiting = true
                 return false
             }
             return try read(tenant, on: worker)
-        } catch {
+        } catch { return abort(on: worker) }
+    }
+
+    private func abort(on worker: WorkerContext) -> Bool {
+        if door == .admin {
+            worker.respond(to: caller) { $0.unavailable("This node cannot read its records.") }
+        } else {
             // A stream that ends without its last chunk is an error to every client.
             worker.abortHTTP(exchange, hasBegun: hasBegun)
-            return true
         }
+        return true
     }
 
     /// The node loop had no room for the question, or its answer had none here.

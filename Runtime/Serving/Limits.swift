@@ -88,6 +88,8 @@ enum Limits {
     static let linksPerTurnCount = 128
     /// Marks of an export read in one turn: about 0.5 ms, and 64 KiB of answer.
     static let exportPerTurnCount = 256
+    /// Records that one request for opt-out totals reads: 1,024 turns, well within a client's 10 s.
+    static let totalsPageCount: Int = 262_144
     /// Milliseconds between looks of a cache node's loop for late answers: less than half of what
     /// it waits before it asks the other holder.
     static let cacheTickMillis: UInt64 = 20

@@ -41,6 +41,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case largePages = "large_pages"
     case membershipOverTCP = "membership_over_tcp"
     case forwarders
+    case restoring
     case observations
 
     /// The first format, and version of the peer protocol, that has the feature.
@@ -90,6 +91,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .largePages: (5, "custom pages above 16 KiB")
         case .membershipOverTCP: (5, "membership over TCP")
         case .forwarders: (5, "forwarder announcements")
+        case .restoring: (5, "restoring deleted tenants, streams and topics")
         case .observations: (5, "observe mode")
         }
     }

@@ -11,6 +11,9 @@ public enum Limits {
     /// Changes that one write may stage: a run of pipelined RESP `SADD` shares one ticket, and the
     /// server ends a run at 1,024 words. Functions and undo tokens are bounded to 8 far below.
     public static let changesPerWriteCount = 1_024
+    /// Deletions of one item beyond which a repeated deletion adds no setting: a script may repeat
+    /// one for ever, and people retry a few times.
+    static let deletionsCount: Int = 16
     /// Changes handed to the log and not yet known to be committed.
     public static let pendingChangesCount = 16_384
     /// Voter slots; DESIGN 2 allows 1, 3 or 5.

@@ -5,6 +5,7 @@
 //     tenant/T                             name | sealed pepper
 //     stream/T/S                           name | class u8
 //     topic/T/S/P                          name
+//     one of these, then /deletion/ID      tenant u64 | stream u32 | topic u32 | id u64
 //     key/T/NAME                           hash 32 B | scopes u16 | what it deploys
 //     key-limits/T/NAME                    name | as in KeyLimits.swift
 //     domains/T, pages/T and others        as in TenantValue.swift
@@ -34,6 +35,7 @@
 //
 // T, S, P, K are ids in hex. Secrets lie here only sealed (DESIGN 8). `final` on a register means
 // deleted or revoked, for ever; the value stays, because old links and old marks still point at it.
+// Deletions that can be undone have their own registers (Deletions.swift).
 
 public import Suppression
 
@@ -100,6 +102,8 @@ public enum Setting: Equatable, Sendable {
     case stream(TenantID, StreamID, name: String, streamClass: StreamClass)
     /// A list inside a stream.
     case topic(TenantID, StreamID, TopicID, name: String)
+    /// One deletion of a tenant, stream or topic; final once it is undone. Since format 5.
+    case deletion(TenantItem, id: UInt64)
     /// An API key by the hash of its text.
     case key(
         TenantID,
@@ -172,6 +176,7 @@ public enum Setting: Equatable, Sendable {
             case .topic(let tenant, let stream, let topic, _):
                 "topic/" + hexText(tenant.raw) + "/" + hexText(stream.raw) + "/"
                     + hexText(topic.raw)
+            case .deletion(let item, let id): item.registerName + "/deletion/" + hexText(id)
             case .key(let tenant, let name, _, _, _): "key/" + hexText(tenant.raw) + "/" + name
             case .keyLimits(let tenant, let name, _):
                 "key-limits/" + hexText(tenant.raw) + "/" + name
@@ -225,6 +230,11 @@ public enum Setting: Equatable, Sendable {
             out.append(bigEndian: stream.raw)
             out.append(bigEndian: topic.raw)
             out.append(field: Array(name.utf8))
+        case .deletion(let item, let id):
+            out.append(bigEndian: item.tenant.raw)
+            out.append(bigEndian: item.scope.stream.raw)
+            out.append(bigEndian: item.scope.topic.raw)
+            out.append(bigEndian: id)
         case .key(let tenant, let name, let hash, let scopes, let right):
             out.append(bigEndian: tenant.raw)
             out.append(field: Array(name.utf8))
@@ -318,6 +328,12 @@ public enum Setting: Equatable, Sendable {
         var cursor = ByteCursor()
         let bytes = register.value.span
         switch String(decoding: kind, as: UTF8.self) {
+        case "tenant" where register.isDeletion, "stream" where register.isDeletion,
+            "topic" where register.isDeletion:
+            let tenant = TenantID(raw: try cursor.u64(bytes))
+            let stream = StreamID(raw: try cursor.u32(bytes))
+            let item = TenantItem(tenant, stream, TopicID(raw: try cursor.u32(bytes)))
+            self = .deletion(item, id: try cursor.u64(bytes))
         case "tenant":
             let tenant = TenantID(raw: try cursor.u64(bytes))
             self = .tenant(

@@ -11,7 +11,7 @@ import Wire
 /// One line of the diff.
 struct Difference {
     enum Action: String {
-        case add, change, remove, delete
+        case add, restore, change, remove, delete
     }
 
     let action: Action
@@ -22,6 +22,8 @@ struct Difference {
     var old: JSONValue = .null
     var new: JSONValue = .null
     var warning: String?
+    /// The active suppressions of an item that is deleted; nil if the node cannot count them.
+    var optOutsCount: Int64?
 
     /// Such as `stream acme/news`, or `tenant acme: pages.color`.
     var subject: String {
@@ -31,7 +33,10 @@ struct Difference {
     }
 
     var line: String {
-        let signs: [Action: String] = [.add: "+", .change: "~", .remove: "-", .delete: "-"]
+        let signs: [Action: String] = [
+            .add: "+", .restore: "+", .change: "~", .remove: "-", .delete: "-",
+        ]
+        let notes: [String?] = [action == .restore ? "restored" : nil, warning, optOutsText]
         let values: [String] = [old, new].filter { !$0.isNull }.map { value in
             let text: String = YAMLText.scalar(value)
             guard text.count > Limits.shownCharacters else { return text }
@@ -40,7 +45,14 @@ struct Difference {
         let shown: String = values.joined(separator: " -> ")
         return "\(signs[action] ?? "") \(subject)"
             + (values.isEmpty ? "" : setting == nil ? " (\(shown))" : " = \(shown)")
-            + (warning.map { "  [\($0)]" } ?? "")
+            + notes.compactMap { $0.map { "  [\($0)]" } }.joined()
+    }
+
+    /// Such as `100 opt-outs`; nil unless it is a deletion.
+    var optOutsText: String? {
+        guard action == .delete else { return nil }
+        return optOutsCount.map { $0 == 1 ? "1 opt-out" : "\($0) opt-outs" }
+            ?? "opt-outs not counted by this release"
     }
 
     var json: String {
@@ -49,6 +61,7 @@ struct Difference {
             ("action", .string(action.rawValue)), ("tenant", text(names.first)),
             ("stream", text(names.dropFirst().first)), ("topic", text(names.dropFirst(2).first)),
             ("setting", text(setting)), ("old", old), ("new", new), ("warning", text(warning)),
+            ("opt_outs", optOutsCount.map { .integer($0) } ?? .null),
         ]
         return JSONValue.object(members.map { JSONMember(name: $0, value: $1) }).text
     }
@@ -65,14 +78,16 @@ struct SettingsStep {
 
     let names: [String]
     let work: Work
-    let differences: [Difference]
+    var differences: [Difference]
 }
 
 /// What `quell settings apply` will do.
 package struct SettingsPlan {
     private let prunes: Bool
-    private var changes: [SettingsStep] = []
-    private var deletions: [SettingsStep] = []
+    private(set) var changes: [SettingsStep] = []
+    var deletions: [SettingsStep] = []
+    /// The tenants, streams and topics among `kept`.
+    private(set) var keptItems: [Difference] = []
     /// What the cluster has and the file lacks, and that stays because `prunes` is false.
     package private(set) var kept: [String] = []
 
@@ -82,8 +97,10 @@ package struct SettingsPlan {
     package var lines: [String] { steps.flatMap(\.differences).map(\.line) }
     /// The same as JSON objects.
     package var json: [String] { steps.flatMap(\.differences).map(\.json) }
-    /// Tenants, streams and topics that will be deleted permanently.
+    /// Tenants, streams and topics that will be deleted.
     package var deleted: [String] { deletions.flatMap(\.differences).map(\.subject) }
+    /// Whether those deletions cannot be undone.
+    package var deletesPermanently: Bool { deletions.contains { $0.differences[0].warning != nil } }
     /// Retention periods that become shorter, and so delete history permanently.
     package var shortened: [String] { warned(isPermanent: false) }
     /// Settings that will be turned on, and cannot be turned off again.
@@ -126,11 +143,12 @@ package struct SettingsPlan {
         let named: Set<String> = Set(wanted.map(\.name))
         for item in stored where !item.isDeleted && !named.contains(item.name) {
             let names: [String] = parents + [item.name]
-            let gone = Difference(action: .delete, names: names, warning: "permanent")
+            let gone = Difference(action: .delete, names: names)
             if prunes {
                 deletions.append(SettingsStep(names: names, work: .delete, differences: [gone]))
             } else {
                 kept.append(gone.subject)
+                keptItems.append(gone)
             }
         }
     }
@@ -148,9 +166,9 @@ package struct SettingsPlan {
             let work: SettingsStep.Work = .create(streamClass: streamClass)
             return changes.append(SettingsStep(names: names, work: work, differences: [added]))
         }
-        guard !old.isDeleted else {
+        guard !old.isDeleted || old.isRestorable else {
             throw item.source.fault(
-                "\(added.subject) was deleted, and its name cannot be used again"
+                "\(added.subject) was deleted permanently, and its name cannot be used again"
             )
         }
         guard item.streamClass == nil || item.streamClass == old.streamClass else {
@@ -159,6 +177,10 @@ package struct SettingsPlan {
                     + "add a stream with another name"
             )
         }
+        guard old.isDeleted else { return }
+        let work: SettingsStep.Work = .create(streamClass: old.streamClass ?? "marketing")
+        let restored = Difference(action: .restore, names: names)
+        changes.append(SettingsStep(names: names, work: work, differences: [restored]))
     }
 
     private mutating func compare(

@@ -21,6 +21,7 @@ enum Level: Int, Sendable {
 struct StoredItem {
     let name: String
     var isDeleted: Bool = false
+    var isRestorable: Bool = false
     /// Of a stream.
     var streamClass: String?
     /// By route, as the route returns them.
@@ -33,24 +34,24 @@ package struct StoredSettings {
     let tenants: [StoredItem]
 
     /// Reads them from a node that has every acknowledged change.
-    package init(from client: QuellClient, tenant only: String?) throws(ClientError) {
+    ///
+    /// The settings of a deleted item are read only if `wanted` would restore it.
+    package init(
+        from client: QuellClient,
+        tenant only: String?,
+        for wanted: WantedSettings? = nil
+    ) throws(ClientError) {
         try client.awaitCurrentSettings()
+        let byName = Dictionary((wanted?.tenants ?? []).map { ($0.name, $0) }) { first, _ in first }
         var tenants: [StoredItem] = []
         for row in try client.tenants().rows where only == nil || row.name == only {
-            var tenant = StoredItem(name: row.name, isDeleted: row.isDeleted)
-            if !row.isDeleted {
-                let topics: [TopicRow] = try client.topics(tenant: row.name).rows
-                tenant.children = try client.streams(tenant: row.name).rows.map { stream in
-                    StoredItem(
-                        name: stream.name,
-                        isDeleted: stream.isDeleted,
-                        streamClass: stream.streamClass,
-                        children: topics.filter { $0.stream == stream.name }
-                            .map { StoredItem(name: $0.name, isDeleted: $0.isDeleted) }
-                    )
-                }
-            }
-            try tenant.readSettings(.tenant, below: [], from: client)
+            var tenant = StoredItem(
+                name: row.name,
+                isDeleted: row.isDeleted,
+                isRestorable: row.isRestorable
+            )
+            if tenant.isNeeded(for: byName[row.name]) { try tenant.readStreams(from: client) }
+            try tenant.readSettings(.tenant, below: [], for: byName[row.name], from: client)
             tenants.append(tenant)
         }
         self.tenants = tenants.sorted { $0.name < $1.name }
@@ -73,17 +74,44 @@ package struct StoredSettings {
 }
 
 extension StoredItem {
+    fileprivate func isNeeded(for wanted: WantedItem?) -> Bool {
+        !isDeleted || isRestorable && wanted != nil
+    }
+
+    /// Reads the streams and topics of a tenant.
+    fileprivate mutating func readStreams(from client: QuellClient) throws(ClientError) {
+        let topics: [TopicRow] = try client.topics(tenant: name, orDeleted: isDeleted).rows
+        children = try client.streams(tenant: name, orDeleted: isDeleted).rows.map { stream in
+            StoredItem(
+                name: stream.name,
+                isDeleted: stream.isDeleted,
+                isRestorable: stream.isRestorable,
+                streamClass: stream.streamClass,
+                children: topics.filter { $0.stream == stream.name }.map {
+                    StoredItem(name: $0.name, isDeleted: $0.isDeleted, isRestorable: $0.isRestorable)
+                }
+            )
+        }
+    }
+
     fileprivate mutating func readSettings(
         _ level: Level,
         below parents: [String],
+        inDeleted: Bool = false,
+        for wanted: WantedItem?,
         from client: QuellClient
     ) throws(ClientError) {
-        guard !isDeleted else { return }
+        guard isNeeded(for: wanted) else { return }
         let names: [String] = parents + [name]
-        for group in level.groups { settings[group.route] = try group.stored(of: names, client) }
+        let orDeleted: Bool = inDeleted || isDeleted
+        for group in level.groups {
+            settings[group.route] = try group.stored(of: names, client, orDeleted: orDeleted)
+        }
         guard let below = level.below else { return }
         for at in children.indices {
-            try children[at].readSettings(below, below: names, from: client)
+            let child: WantedItem? = wanted?.children.first { $0.name == children[at].name }
+            try children[at]
+                .readSettings(below, below: names, inDeleted: orDeleted, for: child, from: client)
         }
     }
 
@@ -122,8 +150,14 @@ extension StoredItem {
 
 extension SettingGroup {
     /// The settings that are not at their default, in a fixed order.
-    func stored(of names: [String], _ client: QuellClient) throws(ClientError) -> [JSONMember] {
-        guard let json = try client.settings(at: route, of: names) else { return [] }
+    func stored(
+        of names: [String],
+        _ client: QuellClient,
+        orDeleted: Bool = false
+    ) throws(ClientError) -> [JSONMember] {
+        guard let json = try client.settings(at: route, of: names, orDeleted: orDeleted) else {
+            return []
+        }
         guard let members = (form.member.map { json[$0] } ?? json)?.canonical.members else {
             throw .malformedAnswer("\(route) did not return settings; is it a Quell node?")
         }

@@ -109,6 +109,8 @@ extension AdminService {
             case .stream(let id, _, let name, let kind)?:
                 "stream \(name) of \(tenant(id)): \(kind.name)"
             case .topic(let id, _, _, let name)?: "topic \(name) of \(tenant(id))"
+            case .deletion(let item, _)?:
+                "deletion \(register.printableName) in \(tenant(item.tenant))"
             case .key(let id, let name, _, let scopes, _)?:
                 "key \(name) of \(tenant(id)): \(scopes.words.joined(separator: ","))"
             case .secret(let id, let name, _)?: "secret \(name) of \(tenant(id))"

@@ -73,7 +73,7 @@ extension AdminService {
         attempt: @escaping (AdminService) throws -> Void
     ) throws(Refused) -> Disposition {
         guard pendingKeyChanges.count < Limits.keyChangesCount else {
-            throw Refused(.unavailable, "Other key changes are waiting; try again.")
+            throw Refused(.unavailable, "Other changes of settings are waiting; try again.")
         }
         pendingKeyChanges.append(
             PendingKeyChange(

@@ -1,8 +1,8 @@
 // Tenants, streams, topics and API keys, as an admin lists, adds and ends them.
 //
 // Names become ids by hashing (DESIGN 8), so adding the same name on two nodes is the same act.
-// Adding what is there already writes it again and answers with it; what was ended stays ended,
-// because its id must never mean something else.
+// Adding what is there already writes it again and answers with it. Adding what was deleted
+// restores it (ItemChanges.swift), so an id never means something else.
 
 import Address
 import Cluster
@@ -20,62 +20,49 @@ extension AdminService {
             json.field("name", text(tenant.name))
             json.field("id", hexText(tenant.id.raw))
             json.field("deleted", tenant.isDeleted)
+            json.field("restorable", self.state(of: TenantItem(tenant.id)) == .restorable)
             json.field("erased", self.history.hasErased(tenant))
         }
     }
 
-    func endTenant(
-        _ call: Call,
-        by admin: AdminKey,
-        _ exchange: Exchange
-    ) throws -> Disposition {
-        let tenant = try tenant(named: parameter(call, "tenant"), orDeleted: true)
-        let name = Setting.tenant(tenant.id, name: text(tenant.name), sealedPepper: []).registerName
-        guard let setting = catalog.registers[name]?.setting else {
-            throw Refused(.notFound, "There is no such replicated setting.")
-        }
-        var settings: [(Setting, final: Bool)] = [(setting, final: true)]
-        settings += try erasure(of: tenant, in: call)
-        return try set(settings, by: admin, exchange, deleted(text(tenant.name)))
+    func endTenant(_ request: ItemRequest) throws -> Disposition {
+        let tenant = try tenant(named: parameter(request.call, "tenant"), orDeleted: true)
+        let erases: Bool = try asksForErasure(request.call)
+        return try delete(setting(of: tenant), named: text(tenant.name), erases: erases, request)
     }
 
-    func addTenant(
-        _ call: Call,
-        by admin: AdminKey,
-        _ exchange: Exchange
-    ) throws -> Disposition {
-        let name = try call.json().required("name")
+    func addTenant(_ request: ItemRequest) throws -> Disposition {
+        let name = try request.call.json().required("name")
         let id = try named { () throws(AddressError) in try Names.tenantID(name) }
-        let reply = AdminAnswer.object { json in
+        func fields(_ json: inout JSONWriter) {
             json.field("name", name)
             json.field("id", hexText(id.raw))
         }
-        if let known = catalog.tenant(id) {
-            try refuseOther(text(known.name) == name, known.isDeleted, "tenant")
-            return try confirm(registers(of: id), by: admin, exchange, reply)
-        }
-        guard catalog.tenantsCount(.active) < tenantsLimit else {
+        let known: KnownTenant? = catalog.tenant(id)
+        let needsRoom: Bool = known == nil || state(of: TenantItem(id)) == .restorable
+        guard !needsRoom || catalog.tenantsCount(.active) < tenantsLimit else {
             throw Refused(
                 .conflict,
                 "A cluster can have at most \(tenantsLimit) tenants; delete one that is unused."
             )
         }
+        if let known {
+            try refuseOther(text(known.name) == name, "tenant")
+            return try add(setting(of: known), with: linkKeys(of: id), request, fields: fields)
+        }
         let secret = try clusterSecret()
         let tenantName = Setting.tenant(id, name: name, sealedPepper: []).registerName
         let pepper = secret.seal(secret.pepper(of: id), for: .pepper, register: tenantName)
-        return try set(
-            [
-                (.tenant(id, name: name, sealedPepper: pepper), final: false),
-                (freshLinkKey(of: id, secret), final: false),
-            ],
-            by: admin,
-            exchange,
-            reply
+        return try add(
+            .tenant(id, name: name, sealedPepper: pepper),
+            with: [(freshLinkKey(of: id, secret), final: false)],
+            request,
+            fields: fields
         )
     }
 
     func streams(_ call: Call, into answer: inout HTTPAnswer) throws {
-        let tenant = try tenant(named: parameter(call, "tenant"))
+        let tenant = try tenant(readBy: call)
         let streams = tenant.streams.all.sorted { $0.name.lexicographicallyPrecedes($1.name) }
         list("streams", streams, into: &answer) { stream, json in
             json.field("tenant", text(tenant.name))
@@ -83,15 +70,12 @@ extension AdminService {
             json.field("id", String(stream.id.raw, radix: 16))
             json.field("class", stream.streamClass.name)
             json.field("deleted", stream.isDeleted)
+            json.field("restorable", self.state(of: TenantItem(tenant.id, stream.id)) == .restorable)
         }
     }
 
-    func addStream(
-        _ call: Call,
-        by admin: AdminKey,
-        _ exchange: Exchange
-    ) throws -> Disposition {
-        let body = try call.json()
+    func addStream(_ request: ItemRequest) throws -> Disposition {
+        let body = try request.call.json()
         let tenant = try tenant(named: body.required("tenant"))
         let name = try body.required("name")
         let classes = ["marketing": StreamClass.marketing, "transactional": .transactional]
@@ -101,43 +85,36 @@ extension AdminService {
         let id = try named { () throws(AddressError) in
             try Names.streamID(of: tenant.id, name)
         }
-        let reply = AdminAnswer.object { json in
+        if let known = tenant.streams.first(where: { $0.id == id }) {
+            if state(of: TenantItem(tenant.id, id)) == .restorable, known.streamClass != streamClass
+            {
+                throw Refused(
+                    .conflict,
+                    "A deleted stream has this name. To restore it, pass its class, "
+                        + "\(known.streamClass.name)."
+                )
+            }
+            try refuseOther(text(known.name) == name && known.streamClass == streamClass, "stream")
+        }
+        let setting = Setting.stream(tenant.id, id, name: name, streamClass: streamClass)
+        return try add(setting, request) { json in
             json.field("tenant", text(tenant.name))
             json.field("name", name)
             json.field("id", String(id.raw, radix: 16))
             json.field("class", streamClass.name)
         }
-        if let known = tenant.streams.first(where: { $0.id == id }) {
-            let isSame = text(known.name) == name && known.streamClass == streamClass
-            try refuseOther(isSame, known.isDeleted, "stream")
-        }
-        let setting = Setting.stream(tenant.id, id, name: name, streamClass: streamClass)
-        return try set([(setting, final: false)], by: admin, exchange, reply)
     }
 
-    func endStream(
-        _ call: Call,
-        by admin: AdminKey,
-        _ exchange: Exchange
-    ) throws -> Disposition {
-        let tenant = try tenant(named: parameter(call, "tenant"))
-        let stream = try stream(named: parameter(call, "stream"), of: tenant, orDeleted: true)
-        let setting = Setting.stream(
-            tenant.id,
-            stream.id,
-            name: "",
-            streamClass: .marketing
-        )
-        return try finish(
-            setting.registerName,
-            by: admin,
-            exchange,
-            deleted(text(stream.name))
-        )
+    func endStream(_ request: ItemRequest) throws -> Disposition {
+        let tenant = try tenant(named: parameter(request.call, "tenant"))
+        let name = try parameter(request.call, "stream")
+        let known = try stream(named: name, of: tenant, orDeleted: true)
+        let own = Setting.stream(tenant.id, known.id, name: name, streamClass: known.streamClass)
+        return try delete(own, named: name, request)
     }
 
     func topics(_ call: Call, into answer: inout HTTPAnswer) throws {
-        let tenant = try tenant(named: parameter(call, "tenant"))
+        let tenant = try tenant(readBy: call)
         let pairs = tenant.streams.all
             .flatMap { stream in stream.topics.all.map { (stream, $0) } }
             .sorted { (text($0.0.name), text($0.1.name)) < (text($1.0.name), text($1.1.name)) }
@@ -147,51 +124,43 @@ extension AdminService {
             json.field("name", text(pair.1.name))
             json.field("id", String(pair.1.id.raw, radix: 16))
             json.field("deleted", pair.1.isDeleted)
+            let item = TenantItem(tenant.id, pair.0.id, pair.1.id)
+            json.field("restorable", self.state(of: item) == .restorable)
         }
     }
 
-    func addTopic(
-        _ call: Call,
-        by admin: AdminKey,
-        _ exchange: Exchange
-    ) throws -> Disposition {
-        let body = try call.json()
+    func addTopic(_ request: ItemRequest) throws -> Disposition {
+        let body = try request.call.json()
         let tenant = try tenant(named: body.required("tenant"))
         let stream = try stream(named: body.required("stream"), of: tenant)
         let name = try body.required("name")
         let id = try named { () throws(AddressError) in
             try Names.topicID(of: tenant.id, in: stream.id, name)
         }
-        let reply = AdminAnswer.object { json in
+        if let known = stream.topics.first(where: { $0.id == id }) {
+            try refuseOther(text(known.name) == name, "topic")
+        }
+        return try add(.topic(tenant.id, stream.id, id, name: name), request) { json in
             json.field("tenant", text(tenant.name))
             json.field("stream", text(stream.name))
             json.field("name", name)
             json.field("id", String(id.raw, radix: 16))
         }
-        if let known = stream.topics.first(where: { $0.id == id }) {
-            try refuseOther(text(known.name) == name, known.isDeleted, "topic")
-        }
-        let setting = Setting.topic(tenant.id, stream.id, id, name: name)
-        return try set([(setting, final: false)], by: admin, exchange, reply)
     }
 
-    func endTopic(
-        _ call: Call,
-        by admin: AdminKey,
-        _ exchange: Exchange
-    ) throws -> Disposition {
-        let tenant = try tenant(named: parameter(call, "tenant"))
-        let stream = try stream(named: parameter(call, "stream"), of: tenant)
-        let wanted = try parameter(call, "topic")
-        guard let topic = stream.topics.find(Array(wanted.utf8).span) else {
+    func endTopic(_ request: ItemRequest) throws -> Disposition {
+        let tenant = try tenant(named: parameter(request.call, "tenant"))
+        let stream = try stream(named: parameter(request.call, "stream"), of: tenant)
+        let name = try parameter(request.call, "topic")
+        guard let topic = stream.topics.find(Array(name.utf8).span) else {
             throw Refused(.notFound, "Unknown topic of this stream.")
         }
-        let setting = Setting.topic(tenant.id, stream.id, topic.id, name: "")
-        return try finish(setting.registerName, by: admin, exchange, deleted(wanted))
+        return try delete(.topic(tenant.id, stream.id, topic.id, name: name), named: name, request)
     }
 
     func keys(_ call: Call, into answer: inout HTTPAnswer) throws {
-        let tenant = try tenant(named: parameter(call, "tenant"))
+        // An admin can revoke keys before a restoration makes them work again.
+        let tenant = try tenant(named: parameter(call, "tenant"), orDeleted: true)
         let keys = catalog.keys { $0.tenant == tenant.id }
         list("keys", keys, into: &answer) { key, json in
             json.field("tenant", text(tenant.name))
@@ -210,7 +179,7 @@ extension AdminService {
         by admin: AdminKey,
         _ exchange: Exchange
     ) throws -> Disposition {
-        let tenant = try tenant(named: parameter(call, "tenant"))
+        let tenant = try tenant(named: parameter(call, "tenant"), orDeleted: true)
         let name = try parameter(call, "name")
         let setting = Setting.key(tenant.id, name: name, hash: [], scopes: [])
         return try finish(setting.registerName, by: admin, exchange, deleted(name))
@@ -322,6 +291,11 @@ extension AdminService {
         return found
     }
 
+    /// The tenant whose settings a request reads.
+    func tenant(readBy call: Call) throws -> KnownTenant {
+        try tenant(named: parameter(call, "tenant"), orDeleted: call.includesDeleted())
+    }
+
     func stream(
         named name: String,
         of tenant: KnownTenant,
@@ -350,13 +324,7 @@ extension AdminService {
 
     /// Adding what is there already writes it again, so that the answer says that a majority has
     /// it; anything else under its name is refused.
-    private func refuseOther(_ isSame: Bool, _ isDeleted: Bool, _ kind: String) throws(Refused) {
-        if isDeleted {
-            throw Refused(
-                .conflict,
-                "A \(kind) of this name was deleted; names are not reused."
-            )
-        }
+    private func refuseOther(_ isSame: Bool, _ kind: String) throws(Refused) {
         guard isSame else {
             throw Refused(
                 .conflict,
@@ -365,13 +333,21 @@ extension AdminService {
         }
     }
 
-    /// A tenant's own register and those of its token keys.
-    private func registers(of id: TenantID) -> [[UInt8]] {
-        let own = Setting.tenant(id, name: "", sealedPepper: []).registerName
-        let key = Setting.tokenKey(id, id: 0, createdSeconds: 0, sealedMaster: []).registerName
-        // The id of a key is its last eight digits.
-        return catalog.registers(of: .tenant(id)).map(\.name)
-            .filter { $0 == own || $0.starts(with: key.dropLast(8)) }
+    /// The setting that has created a tenant.
+    private func setting(of tenant: KnownTenant) throws(Refused) -> Setting {
+        let name = Setting.tenant(tenant.id, name: "", sealedPepper: []).registerName
+        guard let setting = catalog.registers[name]?.setting else {
+            throw Refused(.notFound, "There is no such replicated setting.")
+        }
+        return setting
+    }
+
+    /// A tenant's link keys as they are stored.
+    private func linkKeys(of id: TenantID) -> [(Setting, final: Bool)] {
+        catalog.registers(of: .tenant(id)).compactMap { register in
+            guard let setting = register.setting, case .tokenKey = setting else { return nil }
+            return (setting, final: register.final)
+        }
     }
 
     private func deleted(_ name: String) -> AdminAnswer {

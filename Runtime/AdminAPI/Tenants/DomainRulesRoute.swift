@@ -10,7 +10,7 @@ import Wire
 
 extension AdminService {
     func domainRules(_ call: Call, into answer: inout HTTPAnswer) throws {
-        let isOn: Bool = try tenant(named: parameter(call, "tenant")).domainRules == .on
+        let isOn: Bool = try tenant(readBy: call).domainRules == .on
         AdminAnswer.object { $0.field("domain_rules", isOn) }.write(into: &answer)
     }
 

@@ -12,15 +12,15 @@ import Suppression
 import Wire
 
 extension AdminService {
-    /// The setting that erases the tenant if the request asks for that; otherwise none.
-    func erasure(of tenant: KnownTenant, in call: Call) throws -> [(Setting, final: Bool)] {
+    /// Whether a request to delete a tenant also asks to erase its data.
+    func asksForErasure(_ call: Call) throws -> Bool {
         try call.refuseRepeated("erase")
         switch call.parameter("erase").map({ String(decoding: $0, as: UTF8.self) }) ?? "false" {
-        case "false": return []
+        case "false": return false
         case "true": break
         default: throw Refused(.badRequest, "`erase` must be `true` or `false`.")
         }
         try catalog.require(.tenantErasure)
-        return [(.erased(tenant.id), final: true)]
+        return true
     }
 }

@@ -10,11 +10,13 @@ import Wire
 
 extension AdminService {
     func show(_ setting: any TenantSetting, _ call: Call, into answer: inout HTTPAnswer) throws {
-        let tenant: KnownTenant = try tenant(named: parameter(call, "tenant"))
+        let tenant: KnownTenant = try tenant(readBy: call)
         var place: Scope = .tenant
         if setting.isScoped {
             let topic: String? = call.parameter("topic").map { String(decoding: $0, as: UTF8.self) }
-            place = try scope(stream: parameter(call, "stream"), topic: topic, of: tenant)
+            let name: String = try parameter(call, "stream")
+            let orDeleted: Bool = try call.includesDeleted()
+            place = try scope(stream: name, topic: topic, of: tenant, orDeleted: orDeleted)
         }
         let json: JSONValue = try setting.json(of: tenant.settings, in: place)
         AdminAnswer.json(Array(json.text.utf8)).write(into: &answer)
@@ -44,11 +46,16 @@ extension AdminService {
         return try set(writes, by: admin, exchange, .json(Array(response.text.utf8)))
     }
 
-    private func scope(stream name: String, topic: String?, of tenant: KnownTenant) throws -> Scope
-    {
-        let stream: KnownStream = try stream(named: name, of: tenant)
+    private func scope(
+        stream name: String,
+        topic: String?,
+        of tenant: KnownTenant,
+        orDeleted: Bool = false
+    ) throws -> Scope {
+        let stream: KnownStream = try stream(named: name, of: tenant, orDeleted: orDeleted)
         guard let topic, topic != "*" else { return Scope(stream: stream.id, topic: .any) }
-        guard let found = stream.topics.find(Array(topic.utf8).span), !found.isDeleted else {
+        guard let found = stream.topics.find(Array(topic.utf8).span), orDeleted || !found.isDeleted
+        else {
             throw Refused(.notFound, "Unknown topic of this stream; `quell topic list` shows them.")
         }
         return Scope(stream: stream.id, topic: found.id)

@@ -607,7 +607,7 @@ final class NodeLoop: Turn {
         guard let register = change.register else { return }
         adopt(register)
         sweeper.shown(register, sequence: sequence)
-        if register.final { backups.revoked() }
+        if register.final || register.isDeletion { backups.revoked() }
     }
 
     /// What is believed has changed, or the keys that open it.

@@ -22,6 +22,7 @@ extension AdminRoute: DescribedRoutes {
         case .forwarders: .forwarders
         case .endForwarders: .endForwarders
         case .check, .suppressions, .suppress, .consent, .history: person(method)
+        case .optOutTotals: .optOutTotals
         case .facts: .facts
         case .tellHead: .tellHead
         case .trail: .trail
@@ -386,11 +387,14 @@ extension AdminRoute: DescribedRoutes {
         let stream = Parameter("stream", .text, "The stream's name.", isRequired: true)
         return switch self {
         case .tenants:
-            .rows("tenants", ["name": .text, "id": .text, "deleted": .flag, "erased": .flag])
+            .rows(
+                "tenants",
+                ["name": .text, "id": .text, "deleted": .flag, "restorable": .flag, "erased": .flag]
+            )
         case .addTenant:
-            .adding(.object(["name": .name]), .object(["name": .text, "id": .text]))
+            .addingItem(.object(["name": .name]), ["name": .text, "id": .text])
         case .endTenant:
-            .ending([
+            .endingItem([
                 tenant,
                 Parameter(
                     "erase",
@@ -402,36 +406,39 @@ extension AdminRoute: DescribedRoutes {
             .rows(
                 "streams",
                 of: tenant,
+                also: [.includeDeleted],
                 [
                     "tenant": .text, "name": .text, "id": .text,
                     "class": .words(["marketing", "transactional"]), "deleted": .flag,
+                    "restorable": .flag,
                 ]
             )
         case .addStream:
-            .adding(
+            .addingItem(
                 .object(
                     ["tenant": .text, "name": .name],
                     optional: ["class": Shape.words(["marketing", "transactional"]).orNull]
                 ),
-                .object(["tenant": .text, "name": .text, "id": .text, "class": .text])
+                ["tenant": .text, "name": .text, "id": .text, "class": .text]
             )
-        case .endStream: .ending([tenant, stream])
+        case .endStream: .endingItem([tenant, stream])
         case .topics:
             .rows(
                 "topics",
                 of: tenant,
+                also: [.includeDeleted],
                 [
                     "tenant": .text, "stream": .text, "name": .text, "id": .text,
-                    "deleted": .flag,
+                    "deleted": .flag, "restorable": .flag,
                 ]
             )
         case .addTopic:
-            .adding(
+            .addingItem(
                 .object(["tenant": .text, "stream": .text, "name": .name]),
-                .object(["tenant": .text, "stream": .text, "name": .text, "id": .text])
+                ["tenant": .text, "stream": .text, "name": .text, "id": .text]
             )
         case .endTopic:
-            .ending([
+            .endingItem([
                 tenant, stream, Parameter("topic", .text, "The topic's name.", isRequired: true),
             ])
         case .addKey:
@@ -500,17 +507,54 @@ extension Operation {
     fileprivate static func rows(
         _ name: String,
         of tenant: Parameter? = nil,
+        also more: [Parameter] = [],
         _ row: KeyValuePairs<String, Shape>,
         optional: KeyValuePairs<String, Shape> = [:]
     ) -> Operation {
         let answer = Shape.object([name: .list(.object(row, optional: optional))])
         guard let tenant else { return Operation("List the \(name).", answer: answer) }
-        return Operation("List a tenant's \(name).", query: [tenant], answer: answer, .notFound)
+        let query: [Parameter] = [tenant] + more
+        return Operation("List a tenant's \(name).", query: query, answer: answer, .notFound)
     }
 
     fileprivate static func adding(_ body: Shape, _ answer: Shape) -> Operation {
         Operation("Create the resource.", json: body, answer: answer, .notFound, .conflict)
     }
+
+    fileprivate static func addingItem(
+        _ body: Shape,
+        _ answer: KeyValuePairs<String, Shape>
+    ) -> Operation {
+        Operation(
+            "Create the resource, or restore a deleted one of this name.",
+            json: body,
+            answer: .object(answer, optional: ["restored": .flag]),
+            .notFound,
+            .conflict
+        )
+    }
+
+    fileprivate static func endingItem(_ query: [Parameter]) -> Operation {
+        Operation(
+            "Delete the resource. Its suppressions and links remain.",
+            query: query,
+            answer: .object(["name": .text, "deleted": .flag], optional: ["restorable": .flag]),
+            .notFound,
+            .conflict
+        )
+    }
+
+    fileprivate static let optOutTotals: Operation = Operation(
+        "Count a tenant's active suppressions by stream and topic, one page of records at a time.",
+        query: [.ofTenant, Parameter("after", .text, "The `next` value of the previous page.")],
+        answer: .object([
+            "opt_outs": .list(
+                .object(["stream": Shape.text.orNull, "topic": Shape.text.orNull, "count": .count])
+            ),
+            "next": Shape.text.orNull,
+        ]),
+        .notFound
+    )
 
     fileprivate static func ending(_ query: [Parameter]) -> Operation {
         Operation(

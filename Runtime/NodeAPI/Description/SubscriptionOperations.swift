@@ -62,7 +62,7 @@ extension Operation {
 
     static let domainRules = Operation(
         "Get whether a tenant has domain rules.",
-        query: [.ofTenant],
+        query: [.ofTenant, .includeDeleted],
         answer: .object(["domain_rules": .flag]),
         .notFound
     )
@@ -78,6 +78,11 @@ extension Operation {
 
 extension Parameter {
     package static let ofTenant = Parameter("tenant", .name, "The tenant.", isRequired: true)
+    package static let includeDeleted: Parameter = Parameter(
+        "include",
+        .words(["deleted"]),
+        "Also answer for a deleted tenant, stream or topic."
+    )
     static let include = Parameter("include", .words(["exceptions"]), "Add rows for exceptions.")
     static let subject: [Parameter] = [
         Parameter("address", .address, "The recipient. Pass either this or `domain`."),

@@ -18,7 +18,7 @@ struct DomainsSetting: TenantSetting {
     var getOperation: Operation {
         Operation(
             "Get a tenant's own link URL and mail domain; null means the node's.",
-            query: [.ofTenant],
+            query: [.ofTenant, .includeDeleted],
             answer: DomainsSetting.shape,
             .notFound
         )

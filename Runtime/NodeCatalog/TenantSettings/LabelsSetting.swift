@@ -18,6 +18,7 @@ struct LabelsSetting: TenantSetting {
             query: [
                 .ofTenant, Parameter("stream", .name, "The stream.", isRequired: true),
                 Parameter("topic", .text, "The topic. If omitted, the stream itself."),
+                .includeDeleted,
             ],
             answer: .object(["labels": .anyObject]),
             .notFound

@@ -14,7 +14,7 @@ struct PagesSetting: TenantSetting {
     var getOperation: Operation {
         Operation(
             "Get the branding of a tenant's recipient pages.",
-            query: [.ofTenant],
+            query: [.ofTenant, .includeDeleted],
             answer: .object(["pages": .anyObject]),
             .notFound
         )

@@ -15,7 +15,7 @@ struct RetentionSetting: TenantSetting {
     var getOperation: Operation {
         Operation(
             "Get a tenant's history retention periods, in days per reason.",
-            query: [.ofTenant],
+            query: [.ofTenant, .includeDeleted],
             answer: .object(["days": .anyObject]),
             .notFound
         )

@@ -16,7 +16,7 @@ struct SoftBouncesSetting: TenantSetting {
     var getOperation: Operation {
         Operation(
             "Get a tenant's rule for repeated soft bounces. A count of 0 means off.",
-            query: [.ofTenant],
+            query: [.ofTenant, .includeDeleted],
             answer: SoftBouncesSetting.shape,
             .notFound
         )

@@ -170,7 +170,7 @@ struct MailPlace {
         }
         let parts = name.split(separator: UInt8(ascii: "@"), omittingEmptySubsequences: false)
         let meant = parts.count == 2 ? catalog.tenant(named: Array(parts[0])) : catalog.onlyTenant
-        guard let meant, !meant.isDeleted, parts.count <= 2 else {
+        guard let meant, isForOptOut ? !meant.isErased : !meant.isDeleted, parts.count <= 2 else {
             let cause = parts.count > 1 ? "`\(said)` is not a known tenant" : "write TENANT@\(said)"
             return .failure(Mistake(text: cause))
         }

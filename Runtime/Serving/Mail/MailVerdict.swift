@@ -161,8 +161,9 @@ extension InboundMailService {
         _ reason: Reason,
         also other: Person? = nil
     ) -> MailVerdict {
-        guard let tenant = worker.catalog.tenant(claims.person.tenant), !tenant.isDeleted else {
-            return .nothing("the tenant was deleted")
+        // A deleted tenant's opt-outs count again when it is restored.
+        guard let tenant = worker.catalog.tenant(claims.person.tenant), !tenant.isErased else {
+            return .nothing("the tenant was erased")
         }
         // A bounce is about the mailbox, whichever stream the message belonged to.
         let scope = reason == .hardBounce || reason == .softBounce ? .tenant : claims.scope

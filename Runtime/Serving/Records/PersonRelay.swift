@@ -59,6 +59,9 @@ struct RelayedRoutes {
                 let job = try CountsJob(call, of: tenant, relayed.exchange, worker)
                 guard jobs.hasRoom(for: tenant.id, into: &answer) else { break }
                 return jobs[relayed.exchange] = job
+            case .optOutTotals:
+                let job = try OptOutTotalsJob(call, of: tenant.id, relayed.exchange)
+                if jobs.begin(job, into: &answer) == .later { return }
             case .preferences: try preferences.read(call, by: asker, into: &answer)
             case .setPreferences:
                 let disposition: Disposition =

@@ -204,8 +204,10 @@ final class ServingLoop: Turn {
             resp.reviewTracked()
             // The state may have reached what an export waits for.
             http.jobs.wakeWalks()
+            relayed.jobs.wakeWalks()
         case .checkpointing(let caller, let through):
-            (http.jobs[caller.exchange] as? StateJob)?.through = through
+            let jobs: JobQueue = caller.door == .admin ? relayed.jobs : http.jobs
+            (jobs[caller.exchange] as? StateJob)?.through = through
             http.imports.heard(checkpoint: through, for: caller)
         case .durable(let caller, let writes, let nanos):
             http.imports.heard(durable: writes, atNanos: nanos, for: caller)
@@ -305,6 +307,7 @@ final class ServingLoop: Turn {
         http.forgetFinishedRequests()
         http.reviewRunningRequests()
         http.jobs.refuseOverdue(now: now)
+        relayed.jobs.refuseOverdue(now: now)
         if lastTurnNanos > 0 {
             let due = lastTurnNanos + Limits.overdueSweepMillis * 1_000_000
             door.metrics.loopLag.record(nanoseconds: now - min(now, due))

@@ -12,8 +12,10 @@ public struct TenantRow: Sendable {
     public let name: String
     /// Its number as hexadecimal digits.
     public let id: String
-    /// Ended for ever.
+    /// It was deleted.
     public let isDeleted: Bool
+    /// It was deleted, and adding its name again restores it.
+    public let isRestorable: Bool
     /// The node that answered has erased its recipients' data.
     public let isErased: Bool
 
@@ -23,6 +25,7 @@ public struct TenantRow: Sendable {
         self.id = id
         isErased = json["erased"]?.bool ?? false
         isDeleted = json["deleted"]?.bool ?? false
+        isRestorable = json["restorable"]?.bool ?? false
     }
 }
 
@@ -34,8 +37,10 @@ public struct StreamRow: Sendable {
     public let id: String
     /// `marketing` or `transactional`.
     public let streamClass: String
-    /// Ended for ever.
+    /// It was deleted.
     public let isDeleted: Bool
+    /// It was deleted, and adding its name again restores it.
+    public let isRestorable: Bool
 
     init?(_ json: JSONValue) {
         guard let name = json["name"]?.string, let id = json["id"]?.string,
@@ -45,6 +50,7 @@ public struct StreamRow: Sendable {
         self.id = id
         self.streamClass = streamClass
         isDeleted = json["deleted"]?.bool ?? false
+        isRestorable = json["restorable"]?.bool ?? false
     }
 }
 
@@ -56,8 +62,10 @@ public struct TopicRow: Sendable {
     public let name: String
     /// Its number as hexadecimal digits.
     public let id: String
-    /// Ended for ever.
+    /// It was deleted.
     public let isDeleted: Bool
+    /// It was deleted, and adding its name again restores it.
+    public let isRestorable: Bool
 
     init?(_ json: JSONValue) {
         guard let stream = json["stream"]?.string, let name = json["name"]?.string,
@@ -67,6 +75,7 @@ public struct TopicRow: Sendable {
         self.name = name
         self.id = id
         isDeleted = json["deleted"]?.bool ?? false
+        isRestorable = json["restorable"]?.bool ?? false
     }
 }
 
@@ -147,6 +156,8 @@ public struct MintedKey: Sendable {
 public struct Changed: Sendable {
     /// The node's answer as one line of JSON.
     public let json: String
+    /// The request has restored a deleted tenant, stream or topic.
+    public var isRestored: Bool = false
 }
 
 extension QuellClient {
@@ -173,7 +184,7 @@ extension QuellClient {
         try change(Request(post: "/v1/tenants") { $0.field("name", name) })
     }
 
-    /// Ends a tenant for ever; lifts nothing.
+    /// Deletes a tenant; removes no suppression.
     public func removeTenant(_ name: String) throws(ClientError) -> Changed {
         try change(Request(.delete, "/v1/tenants", query: [("tenant", name)]))
     }
@@ -195,9 +206,10 @@ extension QuellClient {
 
     /// The streams of a tenant.
     public func streams(
-        tenant: String
+        tenant: String,
+        orDeleted: Bool = false
     ) throws(ClientError) -> Listing<StreamRow> {
-        let json = try ask(Request(.get, "/v1/streams", query: [("tenant", tenant)]))
+        let json = try ask(Request(reading: "/v1/streams", of: [tenant], orDeleted: orDeleted))
         return try listing(json, "streams", StreamRow.init)
     }
 
@@ -218,7 +230,7 @@ extension QuellClient {
         )
     }
 
-    /// Ends a stream for ever; lifts nothing.
+    /// Deletes a stream; removes no suppression.
     public func removeStream(
         tenant: String,
         name: String
@@ -228,8 +240,11 @@ extension QuellClient {
     }
 
     /// The topics of all streams of a tenant.
-    public func topics(tenant: String) throws(ClientError) -> Listing<TopicRow> {
-        let json = try ask(Request(.get, "/v1/topics", query: [("tenant", tenant)]))
+    public func topics(
+        tenant: String,
+        orDeleted: Bool = false
+    ) throws(ClientError) -> Listing<TopicRow> {
+        let json = try ask(Request(reading: "/v1/topics", of: [tenant], orDeleted: orDeleted))
         return try listing(json, "topics", TopicRow.init)
     }
 
@@ -248,7 +263,7 @@ extension QuellClient {
         )
     }
 
-    /// Ends a topic for ever; lifts nothing.
+    /// Deletes a topic; removes no suppression.
     public func removeTopic(
         tenant: String,
         stream: String,
@@ -304,6 +319,7 @@ extension QuellClient {
     }
 
     func change(_ request: Request) throws(ClientError) -> Changed {
-        Changed(json: try ask(request).text)
+        let json: JSONValue = try ask(request)
+        return Changed(json: json.text, isRestored: json["restored"]?.bool ?? false)
     }
 }

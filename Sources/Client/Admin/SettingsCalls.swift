@@ -3,6 +3,23 @@
 internal import Foundation
 package import Wire
 
+/// Active suppressions of one scope; a scope can have several totals, which add up.
+package struct OptOutTotal: Sendable {
+    /// Tenant, stream and topic; `*` stands for all.
+    package let names: [String]
+    package let count: Int64
+}
+
+extension Request {
+    /// A GET about a tenant, stream or topic.
+    init(reading route: String, of names: [String], orDeleted: Bool) {
+        let fields: [StaticString] = ["tenant", "stream", "topic"]
+        var query: [(StaticString, String)] = Array(zip(fields, names))
+        if orDeleted { query.append(("include", "deleted")) }
+        self.init(.get, route, query: query)
+    }
+}
+
 extension QuellClient {
     /// Longer than a node needs for a lease, also one that has just started.
     private static let leasePatience: Duration = .seconds(5)
@@ -27,9 +44,33 @@ extension QuellClient {
     }
 
     /// Gets settings of a tenant, stream or topic; nil if the node's release lacks the route.
-    package func settings(at route: String, of names: [String]) throws(ClientError) -> JSONValue? {
-        let fields: [StaticString] = ["tenant", "stream", "topic"]
-        let answer: Answer = try exchange(Request(.get, route, query: Array(zip(fields, names))))
+    package func settings(
+        at route: String,
+        of names: [String],
+        orDeleted: Bool = false
+    ) throws(ClientError) -> JSONValue? {
+        try askIfKnown(Request(reading: route, of: names, orDeleted: orDeleted))
+    }
+
+    /// A tenant's active suppressions by stream and topic; nil if the node's release cannot count.
+    package func optOutTotals(of tenant: String) throws(ClientError) -> [OptOutTotal]? {
+        var totals: [OptOutTotal] = []
+        var query: [(StaticString, String)] = [("tenant", tenant)]
+        while let page = try askIfKnown(Request(.get, "/v1/tenants/opt-outs", query: query)) {
+            guard let rows = page["opt_outs"]?.array else { throw unexpected("opt_outs") }
+            for row in rows {
+                guard let count = row["count"]?.integer else { throw unexpected("count") }
+                let names: [String] = [tenant] + [row["stream"], row["topic"]].map { $0?.string ?? "" }
+                totals.append(OptOutTotal(names: names, count: count))
+            }
+            guard let next = page["next"]?.string else { return totals }
+            query = [("tenant", tenant), ("after", next)]
+        }
+        return nil
+    }
+
+    private func askIfKnown(_ request: Request) throws(ClientError) -> JSONValue? {
+        let answer: Answer = try exchange(request)
         if answer.status == 200 { return try json(answer) }
         let error: ClientError = refusal(answer)
         if case .refused(404, _, let detail) = error, detail.hasPrefix("No such path") {

@@ -121,11 +121,16 @@ extension QuellClient {
     /// Throws unless every node obeys API key limits, which release 0.3.0 introduced.
     func requireKeyLimits() throws(ClientError) { try require(format: 4, for: "API key limits") }
 
-    /// Throws unless the cluster is finalized at this format or a later one.
-    package func require(format: UInt16, for feature: String) throws(ClientError) {
+    /// Whether the cluster is finalized at this format or a later one.
+    package func has(format: UInt16) throws(ClientError) -> Bool {
         let releases: Releases = try releases()
         let runs: Int64 = releases.rows.compactMap(\.runs).min() ?? releases.format
-        if releases.format >= format || releases.isFinalized && runs >= format { return }
+        return releases.format >= format || releases.isFinalized && runs >= format
+    }
+
+    /// Throws unless the cluster is finalized at this format or a later one.
+    package func require(format: UInt16, for feature: String) throws(ClientError) {
+        if try has(format: format) { return }
         throw .refused(
             status: 409,
             title: "Conflict",

@@ -42,6 +42,11 @@ struct TenantOptions: ParsableArguments {
     }
 }
 
+extension Changed {
+    /// What has become of a stream or topic that was added.
+    var outcomeOfAdding: String { isRestored ? "restored with its records and links" : "there" }
+}
+
 private func mark(_ isDeleted: Bool) -> String { isDeleted ? "\tdeleted" : "" }
 
 struct TenantVerb: ParsableCommand {
@@ -56,7 +61,7 @@ struct TenantVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Add a tenant: a sender with its own streams, keys and suppressions.",
+            abstract: "Add or restore a tenant: a sender with its own streams, keys and records.",
             discussion: "EXAMPLE\n  quell tenant add acme"
         )
         @Argument(help: "Name: 1 to 64 characters of a-z 0-9 . _ -")
@@ -67,7 +72,8 @@ struct TenantVerb: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.addTenant(name)
             }
-            options.say(done, "tenant \(name) is there")
+            let restored: String = "restored with its records, links, API keys and secrets"
+            options.say(done, "tenant \(name) is \(done.isRestored ? restored : "there")")
         }
     }
 
@@ -86,7 +92,7 @@ struct TenantVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Delete a tenant permanently; its suppressions and links remain."
+            abstract: "Delete a tenant; its suppressions and links remain."
         )
         @Argument(help: "Name of the tenant.")
         var name: String
@@ -94,7 +100,7 @@ struct TenantVerb: ParsableCommand {
             name: .long,
             help: """
                 Also erase its recipients' consent evidence, external IDs and history. Works for \
-                a tenant that is already deleted, and cannot be undone.
+                a tenant that is already deleted. The tenant can then never be restored.
                 """
         )
         var erase: Bool = false
@@ -121,7 +127,7 @@ struct StreamVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Add a stream.",
+            abstract: "Add a stream, or restore a deleted one.",
             discussion: "EXAMPLE\n  quell stream add receipts --class transactional"
         )
         @Argument(help: "Name: 1 to 64 characters of a-z 0-9 . _ -")
@@ -138,7 +144,8 @@ struct StreamVerb: ParsableCommand {
             let done = try options.register.call { client throws(ClientError) in
                 try client.addStream(tenant: tenant, name: name, streamClass: streamClass)
             }
-            options.register.say(done, "stream \(name) (\(streamClass)) of \(tenant) is there")
+            let subject: String = "stream \(name) (\(streamClass)) of \(tenant)"
+            options.register.say(done, "\(subject) is \(done.outcomeOfAdding)")
         }
     }
 
@@ -160,7 +167,7 @@ struct StreamVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Delete a stream permanently; its suppressions and links remain."
+            abstract: "Delete a stream; its suppressions and links remain."
         )
         @Argument(help: "Name of the stream.")
         var name: String

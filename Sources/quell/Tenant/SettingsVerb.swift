@@ -49,7 +49,8 @@ struct SettingsVerb: ParsableCommand {
             discussion: """
                 The command validates the whole file before it changes anything, and prints each \
                 difference. Without --prune, it deletes nothing: it keeps whatever the file \
-                omits, and refuses a shorter retention period.
+                omits, and refuses a shorter retention period. A deleted tenant, stream or topic \
+                that the file names is restored.
                 """
         )
         @Argument(help: "YAML or JSON file; - reads standard input.")
@@ -59,12 +60,20 @@ struct SettingsVerb: ParsableCommand {
         @Flag(
             name: .long,
             help: """
-                Permanently delete the tenants, streams and topics that the file omits, reset \
-                omitted settings, and allow shorter retention periods.
+                Delete the tenants, streams and topics that the file omits, reset omitted \
+                settings, and allow shorter retention periods.
                 """
         )
         var prune: Bool = false
-        @Flag(name: .long, help: "Make permanent changes without asking; required in scripts.")
+        @Flag(
+            name: .long,
+            help: """
+                Delete an item that has opt-outs although the file also adds one. The opt-outs do \
+                not apply to the new item.
+                """
+        )
+        var unrelated: Bool = false
+        @Flag(name: .long, help: "Delete and make permanent changes without asking, for scripts.")
         var yes: Bool = false
         @Option(name: .long, help: "Apply only this tenant of the file, and prune no other.")
         var tenant: String?
@@ -74,20 +83,22 @@ struct SettingsVerb: ParsableCommand {
             let wanted = try WantedSettings(file: file, tenant: tenant)
             // Reads and writes go to one node, which has each change before it acknowledges it.
             let (client, stored) = try options.call { client throws(ClientError) in
-                (client, try StoredSettings(from: client, tenant: tenant))
+                (client, try StoredSettings(from: client, tenant: tenant, for: wanted))
             }
-            let plan = try SettingsPlan(from: stored, to: wanted, prunes: prune)
+            var plan = try SettingsPlan(from: stored, to: wanted, prunes: prune)
             try plan.requireSupport(of: client)
+            try plan.measureDeletions(with: client)
             let lines: [String] = plan.lines
             if !options.json { for line in lines { print(line) } }
             fflush(nil)
             if !prune, !plan.shortened.isEmpty {
-                let cause: String =
+                try refuse(
                     "a new or shorter retention period deletes history and needs --prune ("
-                    + plan.shortened.joined(separator: ", ") + ")"
-                guard dryRun else { throw Failure(.usage, "nothing was changed; \(cause)") }
-                note("warning: \(cause)")
+                        + plan.shortened.joined(separator: ", ") + ")"
+                )
             }
+            if !unrelated, let cause = plan.suspectedRename { try refuse(cause) }
+            if !unrelated, let warning = plan.suspectedCopy { note("warning: \(warning)") }
             if !dryRun {
                 try confirm(plan)
                 try plan.apply(to: client)
@@ -109,18 +120,29 @@ struct SettingsVerb: ParsableCommand {
             note("note: not in the file, and kept without --prune: \(some)\(more)")
         }
 
+        /// Stops the command; a dry run only warns.
+        private func refuse(_ cause: String) throws(Failure) {
+            guard dryRun else { throw Failure(.usage, "nothing was changed; \(cause)") }
+            note("warning: \(cause)")
+        }
+
         private func confirm(_ plan: SettingsPlan) throws(Failure) {
-            let deleted: [String] = plan.deleted + plan.shortened.map { "older history (\($0))" }
-            let actions: [String] = [("delete", deleted), ("turn on", plan.permanent)]
-                .filter { !$1.isEmpty }.map { "\($0) \($1.joined(separator: ", "))" }
-            guard !actions.isEmpty, !yes else { return }
-            let what: String = actions.joined(separator: ", and ")
+            let actions: [(String, [String])] = [
+                (plan.deletesPermanently ? "permanently delete" : "delete", plan.deleted),
+                ("permanently delete", plan.shortened.map { "older history (\($0))" }),
+                ("permanently turn on", plan.permanent),
+            ]
+            let what: String = actions.filter { !$1.isEmpty }
+                .map { "\($0) \($1.joined(separator: ", "))" }.joined(separator: ", and ")
+            guard !what.isEmpty, !yes else { return }
             guard file != "-", isatty(STDIN_FILENO) == 1 else {
-                throw Failure(.usage, "nothing was changed; pass --yes to \(what) permanently")
+                throw Failure(.usage, "nothing was changed; pass --yes to \(what)")
             }
-            note("This will permanently \(what).")
-            if !plan.deleted.isEmpty {
+            note("This will \(what).")
+            if plan.deletesPermanently {
                 note("Checks that name them will fail, and their names cannot be used again.")
+            } else if !plan.deleted.isEmpty {
+                note("Checks that name them will fail until you add them again.")
             }
             note("Type yes to continue:")
             let typed: String = (readLine() ?? "").trimmingCharacters(in: .whitespaces)

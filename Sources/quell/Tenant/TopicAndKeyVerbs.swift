@@ -13,7 +13,7 @@ struct TopicVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Add a topic.",
+            abstract: "Add a topic, or restore a deleted one.",
             discussion: "EXAMPLE\n  quell topic add events --stream marketing"
         )
         @Argument(help: "Name: 1 to 64 characters of a-z 0-9 . _ -")
@@ -27,7 +27,7 @@ struct TopicVerb: ParsableCommand {
             let done = try options.register.call { client throws(ClientError) in
                 try client.addTopic(tenant: tenant, stream: stream, name: name)
             }
-            options.register.say(done, "topic \(name) of \(stream) is there")
+            options.register.say(done, "topic \(name) of \(stream) is \(done.outcomeOfAdding)")
         }
     }
 
@@ -52,7 +52,7 @@ struct TopicVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Delete a topic permanently; its suppressions and links remain."
+            abstract: "Delete a topic; its suppressions and links remain."
         )
         @Argument(help: "Name of the topic.")
         var name: String

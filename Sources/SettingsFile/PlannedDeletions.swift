@@ -1,0 +1,67 @@
+// What the deletions of a plan affect, and which of them may be renames.
+//
+// Opt-outs belong to a name. A file that renames a topic deletes one topic and adds another, and
+// the new one would allow every recipient who left the old one.
+
+package import Client
+import Cluster
+package import CommandSupport
+
+extension SettingsPlan {
+    /// Asks the node how many opt-outs each deletion affects, and whether it can be undone.
+    package mutating func measureDeletions(with client: QuellClient) throws(Failure) {
+        guard !deletions.isEmpty else { return }
+        do throws(ClientError) {
+            let isPermanent: Bool = try !client.has(format: Feature.restoring.firstFormat)
+            let byTenant = Dictionary(grouping: deletions.indices) { deletions[$0].names[0] }
+            for (tenant, places) in byTenant {
+                let totals: [OptOutTotal]? = try client.optOutTotals(of: tenant)
+                for at in places {
+                    let names: [String] = deletions[at].names
+                    deletions[at].differences[0].optOutsCount = totals?
+                        .filter { $0.names.starts(with: names) }.map(\.count).reduce(0, +)
+                    if isPermanent { deletions[at].differences[0].warning = "permanent" }
+                }
+            }
+        } catch { throw Failure(error) }
+    }
+
+    /// Why the plan needs `--unrelated`; nil if it deletes no opt-outs beside an addition.
+    package var suspectedRename: String? {
+        let affecting: [Difference] = deletions.flatMap(\.differences)
+            .filter { $0.optOutsCount != 0 }
+        guard let (old, new) = firstReplacement(among: affecting) else { return nil }
+        return "the file deletes \(old.subject) (\(old.optOutsText ?? "")) and adds "
+            + "\(new.subject). Opt-outs do not follow a rename, so those recipients would get mail "
+            + "again. \(SettingsPlan.advice(for: old)) If the two are unrelated, pass --unrelated"
+    }
+
+    /// A warning if the file omits an item, which stays without `--prune`, and adds another.
+    package var suspectedCopy: String? {
+        guard let (old, new) = firstReplacement(among: keptItems) else { return nil }
+        return "opt-outs of \(old.subject) do not apply to \(new.subject), in case that replaces "
+            + "it. \(SettingsPlan.advice(for: old))"
+    }
+
+    private static func advice(for item: Difference) -> String {
+        let key: String = item.names.count == 1 ? "pages.name" : "title"
+        return "To change what recipients see, keep the name and set its `\(key)`."
+    }
+
+    /// The first of these items that an added or restored one may replace.
+    ///
+    /// A tenant may replace a tenant. Within a tenant, any stream or topic may replace any other,
+    /// because a topic can move to another stream or become one.
+    private func firstReplacement(among omitted: [Difference]) -> (Difference, Difference)? {
+        let added: [Difference] = changes.compactMap { step in
+            if case .create = step.work { step.differences[0] } else { nil }
+        }
+        func family(_ item: Difference) -> String? { item.names.count == 1 ? nil : item.names[0] }
+        let families: [String?: [Difference]] = Dictionary(grouping: added, by: family)
+        for old in omitted {
+            guard let all = families[family(old)] else { continue }
+            return (old, all.first { $0.names.dropLast() == old.names.dropLast() } ?? all[0])
+        }
+        return nil
+    }
+}
