@@ -30,10 +30,10 @@ package enum Access: Equatable, Sendable {
     case anybody
     /// Whoever has the link that the path carries; it names its tenant, person and stream.
     case link
-    /// An API key with all of these scopes, about its own tenant.
-    case key(KeyScopes)
+    /// An API key with all of these scopes, or with the narrower one, about its own tenant.
+    case key(KeyScopes, or: KeyScopes? = nil)
     /// As `key` where the function named by the path may stage suppressions, else anybody.
-    case staging(KeyScopes)
+    case staging(KeyScopes, or: KeyScopes)
     /// An admin key of the cluster.
     case admin
     /// An admin key, or an API key of scope `view`, about its own tenant.
@@ -44,6 +44,9 @@ package enum Access: Equatable, Sendable {
     case deploying
     /// The same, and what is sent is signed by a deployer that the cluster trusts.
     case deployer
+
+    /// For the routes that remove suppressions of one address.
+    fileprivate static let resubscribing: Access = .key(.consent, or: .resubscribe)
 }
 
 /// Methods that one route answers.
@@ -93,16 +96,16 @@ package enum PublicRoute: RouteTable {
         switch self {
         case .optOut: Route("/u/{token}", [.get, .head, .options, .post, .others], .link)
         case .manage: Route("/u/m/{token}", [.get, .head, .post], .link)
-        case .preferences: Route("/v1/preferences", .get, .key(.consent))
-        case .setPreferences: Route("/v1/preferences", .put, .key(.consent))
-        case .manageLink: Route("/v1/preferences/links", .post, .key(.consent))
+        case .preferences: Route("/v1/preferences", .get, .resubscribing)
+        case .setPreferences: Route("/v1/preferences", .put, .resubscribing)
+        case .manageLink: Route("/v1/preferences/links", .post, .resubscribing)
         case .check: Route("/v1/check", [.get, .head, .post], .key(.check))
         case .suppressions: Route("/v1/suppressions", [.get, .head], .key(.suppress))
         case .suppress: Route("/v1/suppressions", .post, .key(.suppress))
         case .history: Route("/v1/history", .get, .key(.suppress))
         case .report: Route("/v1/report", .get, .key(.suppress))
         case .proof: Route("/v1/proof", .get, .anybody)
-        case .consent: Route("/v1/consents", .post, .key(.consent))
+        case .consent: Route("/v1/consents", .post, .resubscribing)
         case .undo: Route("/v1/undo", .post, .key(.consent))
         case .prepare: Route("/v1/prepare", .post, .key([.check, .link]))
         case .links: Route("/v1/links", .post, .key(.link))
@@ -119,7 +122,11 @@ package enum PublicRoute: RouteTable {
         case .observations: Route("/v1/observations", .get, .key(.export))
         case .functionMethods: Route("/f/{name}/{path}", .options, .anybody)
         case .function:
-            Route("/f/{name}/{path}", [.get, .head, .post, .others], .staging(.suppress))
+            Route(
+                "/f/{name}/{path}",
+                [.get, .head, .post, .others],
+                .staging(.suppress, or: .webhook)
+            )
         case .live: Route("/livez", [.get, .head, .options], .anybody)
         case .ready: Route("/readyz", [.get, .head, .options], .anybody)
         case .openAPI: Route("/v1/openapi.json", [.get, .head], .anybody)

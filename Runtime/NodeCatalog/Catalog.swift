@@ -703,7 +703,7 @@ extension Eras {
 
 extension KeyScopes {
     /// What restored keys may do before the restore is accepted: nothing that lifts or lists.
-    static let harmless: KeyScopes = [.check, .suppress, .link]
+    static let harmless: KeyScopes = [.check, .suppress, .webhook, .link]
 }
 
 extension TenantID {

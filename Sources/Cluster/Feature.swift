@@ -42,6 +42,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case membershipOverTCP = "membership_over_tcp"
     case forwarders
     case restoring
+    case narrowScopes = "narrow_scopes"
     case observations
 
     /// The first format, and version of the peer protocol, that has the feature.
@@ -92,6 +93,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .membershipOverTCP: (5, "membership over TCP")
         case .forwarders: (5, "forwarder announcements")
         case .restoring: (5, "restoring deleted tenants, streams and topics")
+        case .narrowScopes: (5, "the scopes `webhook` and `resubscribe`")
         case .observations: (5, "observe mode")
         }
     }

@@ -68,12 +68,17 @@ public struct KeyScopes: OptionSet, Equatable, Sendable {
     public static let view = KeyScopes(rawValue: 256)
     /// As `view`, and suppress and resubscribe the own tenant's recipients there.
     public static let support: KeyScopes = KeyScopes(rawValue: 512)
+    /// Call functions that suppress; unlike `suppress`, it can neither read nor erase.
+    public static let webhook: KeyScopes = KeyScopes(rawValue: 1_024)
+    /// As `consent` for one address, except for legal blocks and erasures.
+    public static let resubscribe: KeyScopes = KeyScopes(rawValue: 2_048)
 
     /// Every scope with its word.
     public static let words: [(scope: KeyScopes, word: String)] = [
         (.check, "check"), (.suppress, "suppress"), (.consent, "consent"),
         (.bulkImport, "import"), (.export, "export"), (.link, "link"), (.deploy, "deploy"),
-        (.changes, "changes"), (.view, "view"), (.support, "support"),
+        (.changes, "changes"), (.view, "view"), (.support, "support"), (.webhook, "webhook"),
+        (.resubscribe, "resubscribe"),
     ]
 
     /// All that senders need.

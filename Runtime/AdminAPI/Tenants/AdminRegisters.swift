@@ -201,6 +201,7 @@ extension AdminService {
             throw Refused(.badRequest, "`scopes` must be a list of: \(known).")
         }
         if scopes.contains(.support) { try catalog.require(.supportScope) }
+        if !scopes.isDisjoint(with: [.webhook, .resubscribe]) { try catalog.require(.narrowScopes) }
         let key = ApiKey.random()
         let right = try deployRight(of: key, scopes, body)
         let setting = Setting.key(

@@ -184,8 +184,10 @@ extension Access {
     fileprivate var security: JSONValue {
         switch self {
         case .anybody, .link: .array([])
-        case .key(let scopes): .array([Access.key(of: scopes.words)])
-        case .staging(let scopes): .array([.object([]), Access.key(of: scopes.words)])
+        case .key(let scopes, let narrower):
+            .array([scopes, narrower].compactMap { $0.map { Access.key(of: $0.words) } })
+        case .staging(let scopes, let narrower):
+            .array([.object([]), Access.key(of: scopes.words), Access.key(of: narrower.words)])
         case .admin, .viewing, .supporting, .deploying, .deployer: .array([Access.key(of: [])])
         }
     }
@@ -195,10 +197,12 @@ extension Access {
         switch self {
         case .anybody: "anybody who reaches the port"
         case .link: "whoever has the link"
-        case .key(let scopes): "an API key of scope `\(scopes.words.joined(separator: "` and `"))`"
-        case .staging(let scopes):
+        case .key(let scopes, let narrower):
+            "an API key of scope `\(scopes.words.joined(separator: "` and `"))`"
+                + (narrower.map { " or `\($0.words[0])`" } ?? "")
+        case .staging(let scopes, let narrower):
             "anybody; where the function may stage suppressions, an API key of scope "
-                + "`\(scopes.words[0])`"
+                + "`\(scopes.words[0])` or `\(narrower.words[0])`"
         case .admin: "an admin key"
         case .viewing: "an admin key, or an API key of scope `view` or `support` for its own tenant"
         case .supporting: "an admin key, or an API key of scope `support` for its own tenant"

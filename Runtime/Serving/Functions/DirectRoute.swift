@@ -44,7 +44,10 @@ final class FunctionService {
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
         let name = place.name
-        var caller = asker.map { FunctionCaller(tenant: $0.tenant, sender: Sender(key: $0.key)) }
+        var caller: FunctionCaller? = asker.map {
+            let erases: Bool = $0.key.scopes.contains(.suppress)
+            return FunctionCaller(tenant: $0.tenant, sender: Sender(key: $0.key), mayErase: erases)
+        }
         if let tenant = functions.callerTenant(name) {
             caller = try unverified(name, for: tenant, exchange)
         } else if caller == nil, functions.stages(name) {
@@ -119,6 +122,7 @@ final class FunctionService {
             }
         }
         batch.failure = failure
+        if asker?.mayErase == false { batch.refuseErasures() }
         if mayStage, let tenant = asker?.tenant {
             return stage(batch, of: name, tenant, call, rule, exchange, into: &answer)
         }

@@ -29,6 +29,17 @@ struct StagedBatch {
         if reply.response.status > response?.status ?? 0 { response = reply.response }
     }
 
+    /// Leaves out the erasures, and tells the caller if there were any.
+    mutating func refuseErasures() {
+        guard effects.contains(where: { $0.reason == .erasure }) else { return }
+        effects.removeAll { $0.reason == .erasure }
+        let refusal = Refused(
+            .forbidden,
+            "An erasure needs an API key of scope `suppress`. The other events were stored."
+        )
+        failure = failure ?? refusal
+    }
+
     func respond(_ durability: Durability?, _ rule: RetryRule, into answer: inout HTTPAnswer) {
         if let failure { return answer.fail(failure.status, failure.detail, rule) }
         response.map(recounted)?.write(into: &answer, durability: durability, rule)

@@ -23,6 +23,8 @@ import Wire
 struct FunctionCaller {
     let tenant: KnownTenant
     let sender: Sender
+    /// False for an API key that has only the scope `webhook`.
+    var mayErase: Bool = true
 }
 
 /// A signature that a request brings, and the secret that must fit.
@@ -294,7 +296,7 @@ extension Refused {
     static func noProof(_ proofs: [CallerProof]) -> Refused {
         Refused(
             .unauthorized,
-            "The request is not authenticated. Send an API key of scope suppress as "
+            "The request is not authenticated. Send an API key of scope webhook as "
                 + "`Authorization: Bearer KEY`, or a credential that the function's manifest lists."
         ).challenging(proofs)
     }

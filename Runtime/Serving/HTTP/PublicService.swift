@@ -386,9 +386,10 @@ final class PublicService: HTTPService {
         var asker: RecognisedKey?
         switch route.row.access {
         case .anybody, .link: break
-        case .key(let scope): asker = try authorize(head.bearer(in: bytes), scope)
-        case .staging(let scope):
-            asker = try staging(head, bytes, scope)
+        case .key(let scope, let narrower):
+            asker = try authorize(head.bearer(in: bytes), scope, or: narrower)
+        case .staging(let scope, let narrower):
+            asker = try staging(head, bytes, scope, or: narrower)
         case .admin, .viewing, .supporting, .deploying, .deployer: throw .noPath
         }
         try route.refuseOthers(head.method, path)
@@ -400,7 +401,8 @@ final class PublicService: HTTPService {
     private func staging(
         _ head: borrowing RequestHead,
         _ bytes: Span<UInt8>,
-        _ scope: KeyScopes
+        _ scope: KeyScopes,
+        or narrower: KeyScopes
     ) throws(Refused) -> RecognisedKey? {
         let name = functionName(head, bytes)
         let proofs = worker.functions.proofs(name)
@@ -410,14 +412,15 @@ final class PublicService: HTTPService {
             return nil
         }
         do {
-            return try authorize(text, scope)
+            return try authorize(text, scope, or: narrower)
         } catch { throw error.challenging(proofs) }
     }
 
     /// Checks key and scope, and finds the tenant.
     private func authorize(
         _ text: [UInt8]?,
-        _ scope: KeyScopes
+        _ scope: KeyScopes,
+        or narrower: KeyScopes?
     ) throws(Refused) -> RecognisedKey {
         guard let text else {
             throw Refused(
@@ -428,10 +431,13 @@ final class PublicService: HTTPService {
         }
         let asker = try recognise(text)
         worker.attribute(to: asker.tenant)
-        guard asker.key.scopes.contains(scope) else {
+        func permits(_ held: KeyScopes) -> Bool {
+            held.contains(scope) || !held.isDisjoint(with: narrower ?? [])
+        }
+        guard permits(asker.key.scopes) else {
             let word: String = scope.subtracting(asker.key.scopes).words[0]
-            let all: String = scope.words.joined(separator: ",")
-            guard !asker.key.asleep.contains(scope) else {
+            let all: String = (narrower ?? scope).words.joined(separator: ",")
+            guard !permits(asker.key.asleep) else {
                 throw Refused(
                     .forbidden,
                     "This cluster was restored from a backup. Until an admin runs `quell recover "
@@ -441,7 +447,7 @@ final class PublicService: HTTPService {
             throw Refused(
                 .forbidden,
                 "This API key lacks the scope `\(word)`; `quell key add NAME --scopes \(all)` "
-                    + "creates one that has it."
+                    + "creates a key for this request."
             )
         }
         return asker

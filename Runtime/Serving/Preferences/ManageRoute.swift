@@ -99,11 +99,11 @@ struct ManageRoute {
         )
         let tenant = TokenKeyRing.tenant(ofManageLink: token.span).flatMap(worker.catalog.tenant)
         let claims: ManageClaims? = try? tenant?.ring.openManageLink(token.span)
-        // The link works only while the key that issued it is valid and has the scope `consent`.
+        // The link works only while the key that issued it is valid and may still issue one.
         if let tenant, let claims, !tenant.isDeleted,
             worker.now().wallMillis < claims.expiresMillis,
             let issuer = worker.unexpiredKey(claims.issuer),
-            issuer.scopes.contains(.consent),
+            !issuer.scopes.isDisjoint(with: [.consent, .resubscribe]),
             let stream = tenant.streams.first(where: { $0.id == claims.stream && !$0.isDeleted })
         {
             return Link(claims: claims, tenant: tenant, stream: stream, issuer: issuer)

@@ -87,6 +87,13 @@ struct RecordRoutes {
         let tenant = asker.tenant
         let body = try call.json()
         let (mark, subject) = try markKey(body, tenant, reason: nil)
+        let isProtected: Bool = [.legal, .erasure].contains(mark.reason) || subject.rule != nil
+        guard !isProtected || asker.key.scopes.contains(.consent) else {
+            throw Refused(
+                .forbidden,
+                "Removing a legal block, an erasure or a domain rule needs the scope `consent`."
+            )
+        }
         let asked = try scope(of: body, tenant)
         let streamClass = tenant.streams.first { $0.id == asked.stream }?.streamClass ?? .marketing
         let place: KnownTenant.Place = (asked, streamClass)

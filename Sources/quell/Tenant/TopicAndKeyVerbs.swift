@@ -92,8 +92,9 @@ struct KeyVerb: ParsableCommand {
         @Option(
             name: .long,
             help: """
-                What the key may do, separated by commas: check, suppress, consent, import, \
-                export, link, changes, view, support. For a key that deploys functions: deploy.
+                What the key may do, separated by commas: check, suppress, webhook, consent, \
+                resubscribe, import, export, link, changes, view, support. For a key that deploys \
+                functions: deploy.
                 """
         )
         var scopes: String
