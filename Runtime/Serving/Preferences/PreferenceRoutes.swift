@@ -48,22 +48,33 @@ struct PreferenceRoutes {
         let stream = try stream(named: name, tenant, mayBeDeleted: true)
         let subject: RecordSubject = try worker.subject(in: body, tenant)
         let label: CountLabel = worker.labelOfLastAddress()
-        let (change, unknown) = try self.change(in: body, of: subject.person, stream, tenant)
-        // Opt-outs need no knowledge of the present state.
-        var known = RecipientRecords([], of: subject.person, nowSeconds: 0)
-        var evidence: [UInt8] = []
-        if !change.wanted.isEmpty {
-            evidence = try records.evidenceText(body)
-            known = try worker.completeRecords(of: subject.person)
-            try refuseConflicts(change, with: known)
+        let ref: [UInt8] = try worker.ref(body)
+        var (change, failure) = try topics(in: body, stream)
+        func drafts(_ known: RecipientRecords, evidence: [UInt8]) throws -> [[Draft]] {
+            let steps: [[Draft]] = known.steps(for: change, from: .api)
+            return try worker.prepared(steps, evidence: evidence, ref: ref, by: asker.key, tenant)
         }
-        let steps: [[Draft]] = try worker.prepared(
-            known.steps(for: change, from: .api),
-            evidence: evidence,
-            ref: try worker.ref(body),
-            by: asker.key,
-            tenant
-        )
+        // Opt-outs need no knowledge of the present state.
+        let nothing = RecipientRecords([], of: subject.person, nowSeconds: 0)
+        var steps: [[Draft]] = []
+        do {
+            if let failure { throw failure }
+            change = try completed(change, from: body, of: subject.person, tenant)
+            if change.wanted.isEmpty {
+                steps = try drafts(nothing, evidence: [])
+            } else {
+                let evidence: [UInt8] = try records.evidenceText(body)
+                let known: RecipientRecords = try worker.completeRecords(of: subject.person)
+                try refuseConflicts(change, with: known)
+                steps = try drafts(known, evidence: evidence)
+            }
+        } catch let refused as Refused where !change.unwanted.isEmpty {
+            // Whatever is wrong with the rest of the request, its opt-outs are stored.
+            let detail: String = refused.detail + " Only the request's valid opt-outs were stored."
+            failure = Refused(refused.status, detail)
+            change.wanted = []
+            steps = try drafts(nothing, evidence: [])
+        }
         guard !steps.isEmpty else {
             try writeState(of: subject, in: stream, tenant, call, into: &answer)
             return .answered
@@ -71,10 +82,7 @@ struct PreferenceRoutes {
         let caller = Caller(door: call.door, exchange: exchange)
         writes.send(steps: steps[...], caller: caller, by: asker.key, label: label) { outcome in
             worker.respond(to: caller) { answer in
-                if let unknown, case .durable = outcome {
-                    let rest: String = " Only the request's other opt-outs were stored."
-                    return answer.problem(.notFound, detail: unknown.refused.detail + rest)
-                }
+                if let failure, case .durable = outcome { return answer.refuse(failure) }
                 finish(outcome, subject, stream, tenant, call, into: &answer)
             }
         }
@@ -128,61 +136,73 @@ struct PreferenceRoutes {
         return found
     }
 
-    /// Reads `topics`, `lift` and `version`; if a name is unknown, only the opt-outs remain.
-    private func change(
+    /// Reads the valid members of `topics`, and returns the error of the first that is invalid.
+    private func topics(
         in body: JSONValue,
-        of person: Person,
-        _ stream: KnownStream,
-        _ tenant: KnownTenant
-    ) throws -> (change: PreferenceChange, unknown: UnknownPlace?) {
-        let caller = PreferenceCaller.key(lift: try listedReasons(body))
+        _ stream: KnownStream
+    ) throws(Refused) -> (change: PreferenceChange, failure: Refused?) {
         var change = PreferenceChange(
             stream: stream.id,
             streamClass: stream.streamClass,
-            by: caller
+            by: .key(lift: [])
         )
         guard let topics = body["topics"]?.members, !topics.isEmpty else {
             throw Refused(.badRequest, "`topics` must name topics, such as {\"news\":true}.")
         }
-        var unknown: UnknownPlace?
+        var failure: Refused?
         for member in topics {
             let found: KnownTopic? = stream.topics.find(Array(member.name.utf8).span)
             let isDeleted: Bool = stream.isDeleted || found?.isDeleted == true
             guard let id = member.name == "*" ? TopicID.any : found?.id,
                 !isDeleted || member.value.bool == false
             else {
-                unknown = stream.isDeleted ? .stream : .topic
+                failure = failure ?? (stream.isDeleted ? UnknownPlace.stream : .topic).refused
                 continue
             }
-            guard let isWanted = member.value.bool, !(change.wanted + change.unwanted).contains(id)
-            else { throw Refused(.badRequest, "Give each topic once, as true or false.") }
-            if isWanted { change.wanted.append(id) } else { change.unwanted.append(id) }
+            if member.value.bool == nil || (change.wanted + change.unwanted).contains(id) {
+                failure = failure ?? Refused(.badRequest, "Give each topic once, as true or false.")
+            }
+            if member.value.bool == true { change.wanted.append(id) }
+            if member.value.bool == false, !change.unwanted.contains(id) {
+                change.unwanted.append(id)
+            }
         }
         guard change.wanted.isEmpty || !change.unwanted.contains(.any) else {
             throw Refused(.badRequest, "`\"*\":false` stops every topic, so none can be true.")
         }
-        if let unknown {
-            guard !change.unwanted.isEmpty else { throw unknown.refused }
-            change.wanted = []
-            return (change, unknown)
-        }
+        return (change, failure)
+    }
+
+    /// Adds `lift` and `version` to the topics of a request.
+    private func completed(
+        _ topics: PreferenceChange,
+        from body: JSONValue,
+        of person: Person,
+        _ tenant: KnownTenant
+    ) throws -> PreferenceChange {
+        var change = PreferenceChange(
+            stream: topics.stream,
+            streamClass: topics.streamClass,
+            by: .key(lift: try listedReasons(body))
+        )
+        (change.wanted, change.unwanted) = (topics.wanted, topics.unwanted)
         guard let version = try body.optional("version").map({ Array($0.utf8) }) else {
             guard change.wanted.isEmpty else {
                 throw Refused(.badRequest, "`version` is missing; GET /v1/preferences returns it.")
             }
-            return (change, nil)
+            return change
         }
         do {
-            change.seen = try tenant.ring.openVersion(version.span, of: person, in: stream.id)
+            change.seen = try tenant.ring.openVersion(version.span, of: person, in: change.stream)
                 .map { SeenSuppression(key: $0.key, dot: $0.dot) }
         } catch {
             throw Refused(
                 .badRequest,
                 "`version` does not belong to this address and stream, or its link key was "
-                    + "retired. Nothing was changed; get the preferences again."
+                    + "retired. Get the preferences again."
             )
         }
-        return (change, nil)
+        return change
     }
 
     private func listedReasons(_ body: JSONValue) throws(Refused) -> [Reason] {
@@ -206,7 +226,7 @@ struct PreferenceRoutes {
         guard !known.isErased else {
             throw Refused(
                 .conflict,
-                "This recipient was erased, so no consent can be stored. Nothing was changed."
+                "This recipient was erased, so no consent can be stored."
             )
         }
         // A version that is full may lack older suppressions too; the answer shows what is left.
@@ -214,8 +234,8 @@ struct PreferenceRoutes {
         if !isFull, known.hasUnseenOptOut(for: change) {
             throw Refused(
                 .conflict,
-                "`version` is stale: the recipient has opted out since. Nothing was changed. Get "
-                    + "the preferences again, and ask the recipient before you resubscribe."
+                "`version` is stale: the recipient has opted out since. Get the preferences again, "
+                    + "and ask the recipient before you resubscribe."
             )
         }
     }
