@@ -100,7 +100,8 @@ package enum PublicRoute: RouteTable {
         case .setPreferences: Route("/v1/preferences", .put, .resubscribing)
         case .manageLink: Route("/v1/preferences/links", .post, .resubscribing)
         case .check: Route("/v1/check", [.get, .head, .post], .key(.check))
-        case .suppressions: Route("/v1/suppressions", [.get, .head], .key(.suppress))
+        case .suppressions:
+            Route("/v1/suppressions", [.get, .head], .key(.suppress, or: .resubscribe))
         case .suppress: Route("/v1/suppressions", .post, .key(.suppress))
         case .history: Route("/v1/history", .get, .key(.suppress))
         case .report: Route("/v1/report", .get, .key(.suppress))

@@ -36,7 +36,8 @@ public struct TenantItem: Hashable, Sendable {
 
     /// The name of the register that creates it.
     var registerName: String {
-        let ids: [String] = [tenant.raw].map { hexText($0) }
+        let ids: [String] =
+            [tenant.raw].map { hexText($0) }
             + [scope.stream.raw, scope.topic.raw].dropLast(scope.width).map { hexText($0) }
         return ([["topic", "stream", "tenant"][scope.width]] + ids).joined(separator: "/")
     }
@@ -162,7 +163,9 @@ public struct Deletions: Sendable {
             // Only this node may have the last restoration, if no majority acknowledged it.
             let repeatedCount: Int = bug == .retryOmitsRestoration ? 0 : Limits.deletionsCount
             let ids: [UInt64] = entry.active.sorted() + entry.undone.sorted().suffix(repeatedCount)
-            return .write([(own, final: false)] + ids.map { (.deletion(item, id: $0), final: true) })
+            return .write(
+                [(own, final: false)] + ids.map { (.deletion(item, id: $0), final: true) }
+            )
         }
     }
 }

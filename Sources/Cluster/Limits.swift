@@ -13,7 +13,7 @@ public enum Limits {
     public static let changesPerWriteCount = 1_024
     /// Deletions of one item beyond which a repeated deletion adds no setting: a script may repeat
     /// one for ever, and people retry a few times.
-    static let deletionsCount: Int = 16
+    public static let deletionsCount: Int = 16
     /// Changes handed to the log and not yet known to be committed.
     public static let pendingChangesCount = 16_384
     /// Voter slots; DESIGN 2 allows 1, 3 or 5.

@@ -70,7 +70,7 @@ public struct KeyScopes: OptionSet, Equatable, Sendable {
     public static let support: KeyScopes = KeyScopes(rawValue: 512)
     /// Call functions that suppress; unlike `suppress`, it can neither read nor erase.
     public static let webhook: KeyScopes = KeyScopes(rawValue: 1_024)
-    /// As `consent` for one address, except for legal blocks and erasures.
+    /// Read one address's suppressions, and remove all but legal blocks and erasures.
     public static let resubscribe: KeyScopes = KeyScopes(rawValue: 2_048)
 
     /// Every scope with its word.

@@ -1,6 +1,6 @@
 // A recipient's topics, for the email settings page of an application.
 //
-// These calls need a key with the scope `consent`. They describe the stored records, and do not
+// These calls need the scope `resubscribe`. They describe the stored records, and do not
 // replace `check` or `prepare` before a message is sent.
 
 internal import Client

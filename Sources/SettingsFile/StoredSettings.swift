@@ -88,7 +88,11 @@ extension StoredItem {
                 isRestorable: stream.isRestorable,
                 streamClass: stream.streamClass,
                 children: topics.filter { $0.stream == stream.name }.map {
-                    StoredItem(name: $0.name, isDeleted: $0.isDeleted, isRestorable: $0.isRestorable)
+                    StoredItem(
+                        name: $0.name,
+                        isDeleted: $0.isDeleted,
+                        isRestorable: $0.isRestorable
+                    )
                 }
             )
         }

@@ -39,7 +39,7 @@ import Wire
         #expect(node.written.count == before)
     }
 
-    @Test("a new tenant has a link key, and a deleted tenant's name is not reused")
+    @Test("a new tenant has a link key, and an erased tenant's name is not reused")
     func tenants() {
         #expect(node.send(.get, "/v1/tenants")?.column("tenants", "name") == ["shop"])
         #expect(node.send(.get, "/v1/link-keys?tenant=shop")?.column("link_keys", "id").count == 1)
@@ -55,9 +55,34 @@ import Wire
         #expect(node.send(.post, "/v1/tenants", #"{"name":"blog"}"#)?.status == 200)
         let refused: Response? = node.send(.post, "/v1/tenants", #"{"name":"third"}"#)
         #expect(refused?.status == 409 && refused?.text.contains("at most 2 tenants") == true)
-        #expect(node.send(.post, "/v1/tenants", #"{"name":"blog"}"#)?.status == 200)
+        #expect(addAgain("blog")?.status == 200)
         #expect(node.send(.delete, "/v1/tenants?tenant=blog")?.status == 200)
         #expect(node.send(.post, "/v1/tenants", #"{"name":"third"}"#)?.status == 200)
+        #expect(node.send(.post, "/v1/tenants", #"{"name":"blog"}"#)?.status == 409)
+    }
+
+    /// Adds a tenant that the node knows, which waits for a lease.
+    private func addAgain(_ name: String, hasLease: Bool = true) -> Response? {
+        #expect(node.send(.post, "/v1/tenants", #"{"name":"\#(name)"}"#) == nil)
+        let now: UInt64 = Clock.bootNanoseconds()
+        node.provenNanos = hasLease ? now : nil
+        node.tick(atNanos: now + AdminAPI.Limits.keyChangeNanos)
+        return node.deferred
+    }
+
+    @Test("a restoration needs a lease, and repeated deletions add a bounded number of settings")
+    func restoring() throws {
+        let id: TenantID = try #require(node.catalog.onlyTenant).id
+        for _ in 0..<Cluster.Limits.deletionsCount + 3 {
+            node.send(.delete, "/v1/tenants?tenant=shop")
+            node.provenNanos = Clock.bootNanoseconds()
+            node.tick(atNanos: 0)
+            #expect(node.deferred?["restorable"]?.bool == true)
+        }
+        let deletions: [Register] = node.catalog.registers(of: .tenant(id)).filter(\.isDeletion)
+        #expect(deletions.count == Cluster.Limits.deletionsCount)
+        #expect(addAgain("shop", hasLease: false)?.status == 503 && node.catalog.onlyTenant == nil)
+        #expect(addAgain("shop")?["restored"]?.bool == true && node.catalog.onlyTenant?.id == id)
     }
 
     @Test("a stream cannot change its class, and a topic needs its stream")

@@ -85,7 +85,7 @@ private struct Author {
         let number: Int = 1 + dice.below(2)
         let (stream, topic) = (StreamID(raw: UInt32(number)), TopicID(raw: UInt32(step % 3 + 1)))
         let keyName: String = Self.keyNames[dice.below(Self.keyNames.count)]
-        switch dice.below(16) {
+        switch dice.below(18) {
         case 0...2:
             let name: String = "t\(dice.below(4))"
             return sealed(secret.pepper(of: id), .pepper) {
@@ -115,6 +115,9 @@ private struct Author {
                 id,
                 .retention(Retention(.unsubscribe, days: step, after: nil, nowMillis: 1))
             )
+        case 16, 17:
+            let items = [TenantItem(id), TenantItem(id, stream), TenantItem(id, stream, topic)]
+            return .deletion(items[dice.below(3)], id: UInt64(number))
         case 14: return number == 1 ? .erased(id) : .domainRules(id, .reading)
         default:
             return .tenantValue(

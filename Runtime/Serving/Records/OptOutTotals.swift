@@ -3,6 +3,7 @@
 // `quell settings apply` asks before it deletes anything. Records are ordered by recipient, so the
 // node reads all of the tenant's, one page for each request.
 
+import Cluster
 import NodeAPI
 import NodeCatalog
 import NodeShared

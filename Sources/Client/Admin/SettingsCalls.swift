@@ -60,7 +60,8 @@ extension QuellClient {
             guard let rows = page["opt_outs"]?.array else { throw unexpected("opt_outs") }
             for row in rows {
                 guard let count = row["count"]?.integer else { throw unexpected("count") }
-                let names: [String] = [tenant] + [row["stream"], row["topic"]].map { $0?.string ?? "" }
+                let names: [String] =
+                    [tenant] + [row["stream"], row["topic"]].map { $0?.string ?? "" }
                 totals.append(OptOutTotal(names: names, count: count))
             }
             guard let next = page["next"]?.string else { return totals }
