@@ -35,7 +35,7 @@ extension AdminService {
             )
         case .team(let own, _): key = own
         case .admin(let admin):
-            // A deleted tenant's recipients can still ask for their data or its erasure, or consent.
+            // A deleted tenant's recipients can still consent, and ask for access or erasure.
             var isDataRequest: Bool = [.suppressions, .history, .consent, .optOutTotals]
                 .contains(route)
             if route == .suppress {

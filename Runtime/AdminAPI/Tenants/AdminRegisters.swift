@@ -70,7 +70,8 @@ extension AdminService {
             json.field("id", String(stream.id.raw, radix: 16))
             json.field("class", stream.streamClass.name)
             json.field("deleted", stream.isDeleted)
-            json.field("restorable", self.state(of: TenantItem(tenant.id, stream.id)) == .restorable)
+            let item = TenantItem(tenant.id, stream.id)
+            json.field("restorable", self.state(of: item) == .restorable)
         }
     }
 

@@ -389,7 +389,10 @@ extension AdminRoute: DescribedRoutes {
         case .tenants:
             .rows(
                 "tenants",
-                ["name": .text, "id": .text, "deleted": .flag, "restorable": .flag, "erased": .flag]
+                [
+                    "name": .text, "id": .text, "deleted": .flag, "restorable": .flag,
+                    "erased": .flag,
+                ]
             )
         case .addTenant:
             .addingItem(.object(["name": .name]), ["name": .text, "id": .text])

@@ -53,6 +53,10 @@ CONTRACT = [
     (("set", "bob#@example.org", {**MARKETING, "topics": {"news": True}}), 400),
     (("set", "bob#@example.org", {**AGREED, "topics": {"news": True}}),
      [["unsubscribe"], [], ["unsubscribe"]]),
+    (("read", "dan#@example.org", MARKETING), [[], [], []]),
+    (("suppress", "dan#@example.org", NEWS), "quorum"),
+    (("set", "dan#@example.org", {**AGREED, "topics": {"news": True, "offers": False}}), 409),
+    (("check", "dan#@example.org", OFFERS), "unsubscribe"),
 ]
 IN_NODE = """
     const { FakeQuell } = await import("quell-client"), fake = new FakeQuell(), both = [];

@@ -116,7 +116,7 @@ def test_only_prune_removes_and_only_yes_deletes(one):
     assert {"stream pruned/b", "tenant pruned: pages.words.fr.Undo"} <= set(
         json.loads(done.stdout)["kept"])
     done = apply(one, small, "--prune", code=64)
-    assert "--yes" in done.stderr and "- tenant neighbor  [permanent]" in done.stdout
+    assert "--yes" in done.stderr and "- tenant neighbor  [0 opt-outs]" in done.stdout
     assert exported(one, "pruned") == before
     apply(one, {"pruned": {"pages": {"name": ""}}})
     del before["pages"]["name"]
@@ -126,8 +126,9 @@ def test_only_prune_removes_and_only_yes_deletes(one):
         "streams": {"a": {"class": "marketing", "topics": {"x": {}}}},
         "pages": {"words": {"de": {"Undo": "Nein"}}}}
     assert exported(one, "neighbor") == {}
+    full["streams"]["b"]["class"] = "marketing"
     done = apply(one, {"pruned": full}, code=78)
-    assert "topic pruned/a/y was deleted" in done.stderr, done
+    assert "stream pruned/b has the class transactional" in done.stderr, done
     assert "retention" not in exported(one, "pruned"), "an error stops the run before any change"
     done = apply(one, {"pruned": {"streams": {"a": {"class": "transactional"}}}}, code=78)
     assert "cannot be changed" in done.stderr, done
@@ -146,7 +147,7 @@ def test_a_terminal_is_asked(one, tmp_path):
              one.file], stdin=terminal, capture_output=True, text=True, timeout=60, check=False)
         os.close(keyboard)
         os.close(terminal)
-        assert done.returncode == code and "permanently delete stream asked/old" in done.stderr
+        assert done.returncode == code and "will delete stream asked/old" in done.stderr
         assert list(exported(one, "asked")["streams"]) == [left]
 
 

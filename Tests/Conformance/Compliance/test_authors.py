@@ -88,9 +88,9 @@ def test_tenants_evictions_and_a_retired_admin(four):
             if "dora" in line]
     run(four, "admin-key", "rm", id, "--recovery-key", four.dir / "keys/recovery.key")
     expected = [("admin dora", False, None), ("admin dora", True, None),
-                ("admin first", True, True)]
+                ("admin first", False, True), ("admin first", True, True)]
     assert [(act["by"], act["ended"], act.get("signed_again"))
-            for act in entries(four, "tenant bigclient", 3)] == expected
+            for act in entries(four, "tenant bigclient", 4)] == expected
     text = quell("trail", "--cluster", four.file).stdout
     assert "admin first\tsigned again\ttenant/" in text and "admin first\tended\tten" not in text
 

@@ -99,7 +99,7 @@ def test_what_a_change_refuses(api):
     reader = address()
     stale = read(api, reader)["version"]
     api.suppress(reader, topic="*")
-    problem(put(api, reader, {"news": True, "offers": False}, stale), 409)
+    problem(put(api, reader, {"news": True}, stale), 409)
     problem(put(api, reader, {"news": True}, read(api, address())["version"]), 400)
     problem(put(api, reader, {"newz": True}), 404)
     problem(put(api, reader, {"news": True, "*": False}), 400)
@@ -108,6 +108,21 @@ def test_what_a_change_refuses(api):
     weak = Api(api.node, api.node.cluster.add_key("suppress", "check"))
     problem(put(weak, reader, {"news": True}, read(api, reader)["version"]), 403)
     assert [mark["topic"] for mark in api.marks(reader)] == ["*"]
+
+
+@pytest.mark.parametrize("status, fault", [
+    (409, {}), (400, {"version": "AAAA"}), (400, {"version": None}), (400, {"evidence": None}),
+    (400, {"lift": ["legal"]}), (400, {"topics": {"news": "yes", "offers": False}})],
+    ids=["stale", "foreign version", "no version", "no evidence", "lift", "no boolean"])
+def test_a_refused_change_stores_its_opt_outs(api, status, fault):
+    """Only the `true` values are refused."""
+    reader = address()
+    body = {"address": reader, "stream": "marketing", "topics": {"news": True, "offers": False},
+            "version": read(api, reader)["version"], "evidence": {"method": "form"}, **fault}
+    api.suppress(reader)
+    assert "opt-outs were stored" in problem(
+        api.send("PUT", "/v1/preferences", body), status)["detail"]
+    assert [api.decision(reader, topic=topic) for topic in ("news", "offers")] == ["deny"] * 2
 
 
 def test_only_the_recipients_own_choices_are_removed(api):

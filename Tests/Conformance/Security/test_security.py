@@ -21,7 +21,8 @@ PAGE = ROOT / "Docs" / "concepts" / "security-model.md"
 MARKS = (
     "<!-- table: QUELL_REWRITE=1 pytest Tests/Conformance/Security/test_security.py -->\n",
     "<!-- end -->")
-SCOPES = ["check", "suppress", "consent", "import", "export", "link", "changes", "view", "support"]
+SCOPES = ["check", "suppress", "consent", "import", "export", "link", "changes", "view", "support",
+          "webhook", "resubscribe"]
 SET = "marketing:news"
 COMMANDS = {
     "AUTH": "{key}", "HELLO": "2 AUTH default {key}", "QUIT": "", "RESET": "",
@@ -35,8 +36,9 @@ ORDER = ["anybody who", "anybody", "whoever", "any API key", "an API key", "an a
 # How the page words the values of `x-access` that would be unclear in its table.
 WORDING = {
     "anybody who reaches the port": "none",
-    "anybody; where the function may stage suppressions, an API key of scope `suppress`":
-        "none, or an API key of scope `suppress` if the function can suppress addresses",
+    "anybody; where the function may stage suppressions, an API key of scope `suppress` or "
+    "`webhook`":
+        "none, or an API key of scope `suppress` or `webhook` if the function can suppress",
     "whoever has the link": "the unsubscribe link",
     "an admin key or that one, with what a trusted deployer has signed":
         "an admin key or a `deploy` key, and an artifact signed by a trusted deployer key",
@@ -180,9 +182,9 @@ def test_wrong_scope(tenants):
     for method, path, operation in tenants.operations("public"):
         if not operation["security"] or {} in operation["security"]:
             continue
-        wanted = operation["security"][0]["key"]
+        wanted = [one["key"] for one in operation["security"]]
         for scope, key in tenants.by_scope.items():
-            if [scope] != wanted:
+            if [scope] not in wanted:
                 refused(ask(tenants.node.http, method, path, key), method, 403)
     for method, path, operation in tenants.operations("admin"):
         if operation["security"]:

@@ -110,6 +110,11 @@ export class FakeNode extends Endpoint {
     const person = requirePerson(address);
     const [on, off] = [true, false].map((wish) => Object.keys(topics)
       .filter((topic) => topics[topic] === wish).map((topic) => this.records.scope(stream, topic)));
+    const reasons = ["erasure", ...OPT_OUTS, ...lift];
+    const removed = on.flatMap((scope) => this.records.stopping(person, scope)
+      .filter((entry) => reasons.includes(entry.reason)).map((entry) => ({ scope, entry })));
+    // As on a node, a refused request still stores its opt-outs.
+    for (const scope of off) this.records.add(person, scope);
     if (on.length + off.length < Object.keys(topics).length) {
       refuse(400, "Each topic must be true or false.");
     }
@@ -120,15 +125,11 @@ export class FakeNode extends Endpoint {
     if (on.length > 0 && !version.startsWith(`${person}~${stream}~`)) {
       refuse(400, "Turning a topic on needs this recipient's `version`.");
     }
-    const reasons = ["erasure", ...OPT_OUTS, ...lift];
-    const removed = on.flatMap((scope) => this.records.stopping(person, scope)
-      .filter((entry) => reasons.includes(entry.reason)).map((entry) => ({ scope, entry })));
     const seen = Number(version.split("~")[2]);
     if (removed.some(({ entry }) => entry.id >= seen || entry.reason === "erasure")) {
       refuse(409, "The recipient has opted out since `version`, or was erased.");
     }
     for (const { scope, entry } of removed) entry.exceptions.push(scope);
-    for (const scope of off) this.records.add(person, scope);
     return this.#preferences(fields);
   }
 }

@@ -123,23 +123,29 @@ class Routes:
         current, person = self._preferences(fields)["version"], required_person(fields["address"])
         wishes = {self.records.scope(fields["stream"], topic): is_on
                   for topic, is_on in fields["topics"].items()}
+        try:
+            self._resubscribe(fields, person, [one for one in wishes if wishes[one]], current)
+        finally:
+            # As on a node, a refused request still stores its opt-outs.
+            for scope, is_on in wishes.items():
+                if not is_on:
+                    self.records.add(person, scope, fields.get("ref"))
+        return self._preferences(fields)
+
+    def _resubscribe(self, fields: Document, person: str, on: List[Scope], current: str) -> None:
         owner, _, seen = fields.get("version", "").rpartition(".")
-        if any(wishes.values()):
+        if on:
             require_evidence(fields)
             if owner != current.rpartition(".")[0]:
                 raise Refusal(400, "Turning a topic on needs this recipient's `version`.")
         reasons = ("erasure", *OPT_OUTS, *fields.get("lift", ()))
-        removed = [(scope, one) for scope, is_on in wishes.items() if is_on
+        removed = [(scope, one) for scope in on
                    for one in self.records.stopping(person, scope) if one.reason in reasons]
         if any(one.id >= int(seen) or one.reason == "erasure" for _, one in removed):
             raise Refusal(409, "The recipient has opted out since `version`, or was erased.")
         for scope, entry in removed:
             entry.is_removed |= scope.covers(entry.scope)
             entry.exceptions.add(scope)
-        for scope, is_on in wishes.items():
-            if not is_on:
-                self.records.add(person, scope, fields.get("ref"))
-        return self._preferences(fields)
 
 
 def require_evidence(fields: Document) -> None:
