@@ -23,7 +23,8 @@ pytest_runs=5
 export QUELL_STRICT=yes
 # The black-box tests of `make check`: one of each main path.
 smoke=(Tests/Conformance/*/test_{check,one_click,resp,suppressions,reference}.py)
-# Swift tests that simulate whole clusters for minutes; `make check` leaves them to `make test`.
+# Swift tests that simulate whole clusters. They take minutes in a debug build, so `make check`
+# skips them, and `make test` runs them in an optimised build of their own (Scripts/sim.sh).
 simulations='^(SimulatorTests|CrowdTests)\.'
 
 results=$(mktemp -d)
@@ -98,6 +99,17 @@ swift_tests() {
         "${@:1:$#-1}" --xunit-output "${!#}" >"$results/swift.log" 2>&1
     local status=$?
     [[ $status -eq 0 ]] || grep -vE '^(◇|✔|➜)' "$results/swift.log"
+    return $status
+}
+
+# simulator_tests RESULTS
+simulator_tests() {
+    local log=$results/simulator.log status
+    Scripts/sim.sh build >"$log" 2>&1 &&
+        timeout --foreground --signal INT --kill-after 20 1800 \
+            Scripts/sim.sh test --xunit-output "$1" >"$log" 2>&1
+    status=$?
+    [[ $status -eq 0 ]] || grep -vE '^(◇|✔|➜)' "$log"
     return $status
 }
 
@@ -187,10 +199,11 @@ run_test() {
     wait $debug || stop 'the debug build failed'
     say 'release build, linters and Swift tests'
     start lint /usr/bin/python3 Scripts/lint.py
-    start swift at_low_priority swift_tests
+    start swift at_low_priority swift_tests --skip "$simulations"
+    start simulator after $! at_low_priority simulator_tests
     wait $release || stop 'the release build failed'
     side_by_side "$@"
-    finish lint swift
+    finish lint swift simulator
     alone "$@"
 }
 
