@@ -32,7 +32,7 @@ route:
       repeat_interval: 1h
 
 inhibit_rules:
-  # Whoever is woken for a node needs no ticket about it.
+  # A node that is down needs no further tickets.
   - source_matchers: [alertname = QuellNodeDown]
     target_matchers: [severity = ticket]
     equal: [instance]

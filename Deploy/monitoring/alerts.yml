@@ -1,16 +1,17 @@
-# Alerts for Prometheus: what should wake or bother somebody, and the first thing to type then.
+# Alerts for Prometheus. Each description ends with the first command to run.
 #
-# severity `page` needs somebody now: opt-outs or sending are at stake. `ticket` can wait for the
-# morning. Docs/reference/metrics.md lists every metric with its alert, or the reason why it has none.
-# Rates look back 5 minutes or more, so a scrape every 15 s is enough.
+# Severity `page` is for symptoms: opt-outs fail or are at risk, or mail is held back. Their causes,
+# and failures that the cluster tolerates, are a `ticket`. No alert fires for a restart of up to two
+# minutes. Docs/reference/metrics.md lists every metric with its alert. Scrape at least every 30 s.
 groups:
   - name: quell-promises
     rules:
       - alert: QuellChecksUnknown
         expr: |
-          sum by (instance) (rate(quell_check_decisions_total{decision="unknown"}[5m]))
-            / sum by (instance) (rate(quell_check_decisions_total[5m])) > 0.001
-        for: 2m
+          sum by (instance) (rate(quell_check_decisions_total{decision="unknown"}[2m]))
+            / sum by (instance) (rate(quell_check_decisions_total[2m])) > 0.001
+            unless on (instance) quell_join_lacking_changes > 0
+        for: 4m
         labels: {severity: page}
         annotations:
           summary: '{{ $labels.instance }} returns unknown for {{ $value | humanizePercentage }} of checks'
@@ -20,9 +21,21 @@ groups:
             missing changes. If other nodes are healthy, remove this one from the load balancer.
             First: `quell status`.
 
+      - alert: QuellNoNodeReady
+        # The last hour, because Kubernetes removes a deleted pod from the targets.
+        expr: count(last_over_time(up{job="quell"}[1h])) unless count(quell_node_ready_state == 1)
+        for: 3m
+        labels: {severity: page}
+        annotations:
+          summary: 'no node is ready, so senders hold back mail'
+          description: >-
+            All nodes are down, a majority of the voters is missing, or a restored cluster waits for
+            `quell recover accept`. The tickets that fire with this alert name the cause. First:
+            `quell doctor`.
+
       - alert: QuellLeaseStale
         expr: quell_lease_staleness_seconds > 5
-        for: 1m
+        for: 5m
         labels: {severity: ticket}
         annotations:
           summary: 'the lease of {{ $labels.instance }} is {{ $value | humanizeDuration }} old'
@@ -33,8 +46,8 @@ groups:
 
       - alert: QuellLeaseNearBound
         expr: quell_lease_staleness_seconds > 30
-        for: 30s
-        labels: {severity: page}
+        for: 3m
+        labels: {severity: ticket}
         annotations:
           summary: 'the lease of {{ $labels.instance }} is over 30 s old; checks will soon return unknown'
           description: >-
@@ -47,7 +60,7 @@ groups:
         expr: |
           quell_write_local_age_seconds < 600
             or sum without (durability) (increase(quell_write_acknowledged_total{durability="local"}[10m])) > 0
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }} recently acknowledged opt-outs without a majority of voters'
           description: >-
@@ -57,7 +70,7 @@ groups:
 
       - alert: QuellOptOutsOwed
         expr: quell_write_owed_changes > 0
-        for: 2m
+        for: 3m
         labels: {severity: page}
         annotations:
           summary: '{{ $value | humanize }} writes of {{ $labels.instance }} are not yet on a majority of voters'
@@ -69,7 +82,7 @@ groups:
 
       - alert: QuellTakesNoOptOuts
         expr: quell_node_writable_state == 0
-        for: 1m
+        for: 3m
         labels: {severity: page}
         annotations:
           summary: '{{ $labels.instance }} does not accept opt-outs'
@@ -79,8 +92,8 @@ groups:
             other nodes. First: `curl -s "ADMIN/readyz?for=unsubscribe"`, which names the cause.
 
       - alert: QuellWritesNotDurable
-        expr: increase(quell_write_refusals_total{cause="not_durable"}[5m]) > 0
-        for: 2m
+        expr: increase(quell_write_refusals_total{cause="not_durable"}[2m]) > 0
+        for: 4m
         labels: {severity: page}
         annotations:
           summary: '{{ $labels.instance }} could not make writes durable in time'
@@ -101,7 +114,7 @@ groups:
 
       - alert: QuellStateDamaged
         expr: increase(quell_state_damaged_total[1h]) > 0
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }} read values with a wrong checksum'
           description: >-
@@ -113,7 +126,7 @@ groups:
     rules:
       - alert: QuellStoreFailed
         expr: quell_store_failed_state == 1
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }}: the store failed'
           description: >-
@@ -124,7 +137,7 @@ groups:
       - alert: QuellDiskFull
         expr: quell_store_free_bytes < 0.01 * quell_store_disk_bytes
         for: 1m
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }}: the disk is full, {{ $value | humanize1024 }}B are left'
           description: >-
@@ -144,7 +157,7 @@ groups:
 
       - alert: QuellDiskRefuses
         expr: increase(quell_write_refusals_total{cause=~"full|failed"}[5m]) > 0
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }}: the disk refuses writes ({{ $labels.cause }})'
           description: >-
@@ -177,7 +190,7 @@ groups:
       - alert: QuellWritesShed
         expr: quell_state_checkpoint_lag_changes >= 65536
         for: 1m
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }} refuses API writes: {{ $value | humanize }} changes are waiting for a checkpoint'
           description: >-
@@ -187,7 +200,7 @@ groups:
 
       - alert: QuellOverlayFull
         expr: max by (instance) (quell_loop_overlay_changes) >= 131072
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }} refuses opt-outs: {{ $value | humanize }} changes are waiting for a checkpoint'
           description: >-
@@ -199,8 +212,8 @@ groups:
     rules:
       - alert: QuellNodeDown
         expr: up{job="quell"} == 0
-        for: 1m
-        labels: {severity: page}
+        for: 5m
+        labels: {severity: ticket}
         annotations:
           summary: 'Prometheus cannot scrape {{ $labels.instance }}'
           description: >-
@@ -209,10 +222,10 @@ groups:
 
       - alert: QuellNotReady
         expr: quell_node_ready_state == 0
-        for: 1m
-        labels: {severity: page}
+        for: 5m
+        labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} has not been ready for a minute'
+          summary: '{{ $labels.instance }} has not been ready for 5 minutes'
           description: >-
             The node is still replaying its log, or lacks a listener, a key or its lease. The load
             balancer sends it no requests. First: `curl -s ADMIN/readyz`, which names the cause.
@@ -390,6 +403,17 @@ groups:
             the scheduled backup fails, or schedule one (Docs/operating/backup.md). First: `quell
             backup --to DIR`.
 
+      - alert: QuellBackupFails
+        # A failed backup is retried within 10 minutes. A joining node cannot make one yet.
+        expr: quell_backup_failures_count >= 2 unless on (instance) quell_join_lacking_changes > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: 'the last {{ $value }} scheduled backups of {{ $labels.instance }} failed'
+          description: >-
+            If all disks are lost, opt-outs since the last backup are lost too. The node's log gives
+            the cause of each failure. First: `journalctl -u quell -g "backup failed"`.
+
       - alert: QuellBackupUploadFailing
         expr: >-
           quell_backup_upload_pending_files > 0
@@ -405,7 +429,7 @@ groups:
 
       - alert: QuellRestoreWaits
         expr: quell_recovery_closed_state == 1
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }} was restored from a backup and fails closed'
           description: >-
@@ -417,7 +441,7 @@ groups:
     rules:
       - alert: QuellPeerMissing
         expr: quell_peer_missing_nodes > 0
-        for: 2m
+        for: 5m
         labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }} is not connected to {{ $value }} voters'
@@ -450,7 +474,7 @@ groups:
 
       - alert: QuellNodeCloned
         expr: quell_peer_cloned_state > 0
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }} sees two nodes with the same node ID'
           description: >-
@@ -517,7 +541,7 @@ groups:
       - alert: QuellMarksDamaged
         expr: quell_repair_damaged_state > 0
         for: 1m
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: 'the suppression records of {{ $labels.instance }} differ from what it wrote'
           description: >-
@@ -712,7 +736,7 @@ groups:
 
       - alert: QuellFunctionMissing
         expr: quell_function_missing_state > 0
-        for: 1m
+        for: 3m
         labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.function }} runs as built-in on {{ $labels.instance }}'
@@ -757,7 +781,7 @@ groups:
 
       - alert: QuellMassBounces
         expr: max(quell_bounce_probation_domains) > 0
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: 'a provider reports very many unknown recipients; their bounces are on probation'
           description: >-
@@ -800,7 +824,7 @@ groups:
         expr: >-
           quell_function_generation_state
           < on (function) group_left () max by (function) (quell_function_generation_state)
-        for: 2m
+        for: 3m
         labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }} runs an older version of {{ $labels.function }}'

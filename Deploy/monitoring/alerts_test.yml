@@ -16,6 +16,11 @@ tests:
       - {series: 'quell_check_decisions_total{instance="n2", decision="unknown"}', values: '0+1x20'}
       # A node that nobody asks has no share at all.
       - {series: 'quell_check_decisions_total{instance="n3", decision="unknown"}', values: '0+0x20'}
+      # A node that has just restarted, and one that is joining.
+      - {series: 'quell_check_decisions_total{instance="n4", decision="allow"}', values: '0+900x20'}
+      - {series: 'quell_check_decisions_total{instance="n4", decision="unknown"}', values: '0x5 500x15'}
+      - {series: 'quell_check_decisions_total{instance="n5", decision="unknown"}', values: '0+10x20'}
+      - {series: 'quell_join_lacking_changes{instance="n5"}', values: '9000-100x20'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="QuellChecksUnknown", alertstate="firing"}) or vector(0)
         eval_time: 1m
@@ -42,7 +47,7 @@ tests:
       - {series: 'quell_lease_staleness_seconds{instance="n3"}', values: '8x30'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertname=~"QuellLease.*", alertstate="firing"})
-        eval_time: 4m
+        eval_time: 6m
         exp_samples:
           - {labels: '{alertname="QuellLeaseNearBound", instance="n1"}', value: 1}
           - {labels: '{alertname="QuellLeaseStale", instance="n1"}', value: 1}
@@ -60,7 +65,7 @@ tests:
     promql_expr_test:
       - expr: >-
           count by (alertname, instance, cause)
-          (ALERTS{alertname=~"Quell(StoreFailed|DiskRefuses)", alertstate="firing", severity="page"})
+          (ALERTS{alertname=~"Quell(StoreFailed|DiskRefuses)", alertstate="firing", severity="ticket"})
         eval_time: 1m
         exp_samples:
           - {labels: '{alertname="QuellStoreFailed", instance="n1"}', value: 1}
@@ -80,7 +85,7 @@ tests:
       - expr: count by (alertname, instance, severity) (ALERTS{alertstate="firing"})
         eval_time: 11m
         exp_samples:
-          - {labels: '{alertname="QuellDiskFull", instance="n2", severity="page"}', value: 1}
+          - {labels: '{alertname="QuellDiskFull", instance="n2", severity="ticket"}', value: 1}
           - {labels: '{alertname="QuellDiskFills", instance="n1", severity="ticket"}', value: 1}
           - {labels: '{alertname="QuellDiskFills", instance="n2", severity="ticket"}', value: 1}
 
@@ -104,9 +109,9 @@ tests:
             value: 1
           - labels: '{alertname="QuellCheckpointLags", instance="n2", severity="ticket"}'
             value: 1
-          - labels: '{alertname="QuellWritesShed", instance="n2", severity="page"}'
+          - labels: '{alertname="QuellWritesShed", instance="n2", severity="ticket"}'
             value: 1
-          - labels: '{alertname="QuellOverlayFull", instance="n2", severity="page"}'
+          - labels: '{alertname="QuellOverlayFull", instance="n2", severity="ticket"}'
             value: 1
 
   - name: a loop misses marks; opt-outs on one disk only; writes not durable
@@ -124,15 +129,17 @@ tests:
         values: '0+900x20'
       - {series: 'quell_write_refusals_total{instance="n1", cause="not_durable"}', values: '0+3x20'}
       - {series: 'quell_write_refusals_total{instance="n2", cause="not_durable"}', values: '0x20'}
+      # One stall of the disk.
+      - {series: 'quell_write_refusals_total{instance="n3", cause="not_durable"}', values: '0 0 5x18'}
     promql_expr_test:
       - expr: &unsafe >-
           count by (alertname, instance, severity) (ALERTS{alertstate="firing",
           alertname=~"Quell(MarksMissed|OptOutsLocal|WritesNotDurable)"})
-        eval_time: 5m
+        eval_time: 6m
         exp_samples:
           - {labels: '{alertname="QuellMarksMissed", instance="n1", severity="ticket"}', value: 1}
-          - {labels: '{alertname="QuellOptOutsLocal", instance="n1", severity="page"}', value: 1}
-          - {labels: '{alertname="QuellOptOutsLocal", instance="n4", severity="page"}', value: 1}
+          - {labels: '{alertname="QuellOptOutsLocal", instance="n1", severity="ticket"}', value: 1}
+          - {labels: '{alertname="QuellOptOutsLocal", instance="n4", severity="ticket"}', value: 1}
           - {labels: '{alertname="QuellWritesNotDurable", instance="n1", severity="page"}', value: 1}
       # What happened once is told for ten minutes and then is history.
       - expr: *unsafe
@@ -167,10 +174,37 @@ tests:
       - {series: 'quell_node_ready_state{instance="n3"}', values: '1 1 0 0 1x20'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 2m
+        eval_time: 6m
         exp_samples:
           - {labels: '{alertname="QuellNodeDown", instance="n1"}', value: 1}
           - {labels: '{alertname="QuellNotReady", instance="n2"}', value: 1}
+
+  - name: all nodes restart within two minutes, and later all are gone
+    interval: 15s
+    input_series:
+      - {series: 'up{job="quell", instance="n1"}', values: '1x3 0x5 1x30 stale'}
+      - {series: 'quell_node_ready_state{instance="n1"}', values: '1x3 stale _x5 0 0 1x28 stale'}
+      - {series: 'quell_node_writable_state{instance="n1"}', values: '1x3 stale _x5 0 0 1x28 stale'}
+      - {series: 'quell_peer_missing_nodes{instance="n1"}', values: '0x3 2x7 0x28 stale'}
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[10m])
+        eval_time: 10m
+        exp_samples: []
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 14m
+        exp_samples: [{labels: '{alertname="QuellNoNodeReady", severity="page"}', value: 1}]
+
+  - name: backups that keep failing, one that failed once, and a joining node
+    interval: 1m
+    input_series:
+      - {series: 'quell_backup_failures_count{instance="n1"}', values: '1x9 2x9 3x9'}
+      - {series: 'quell_backup_failures_count{instance="n2"}', values: '0x9 1x19'}
+      - {series: 'quell_backup_failures_count{instance="n3"}', values: '2+1x29'}
+      - {series: 'quell_join_lacking_changes{instance="n3"}', values: '9000-100x29'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 28m
+        exp_samples: [{labels: '{alertname="QuellBackupFails", instance="n1"}', value: 1}]
 
   - name: values read with a wrong checksum
     interval: 1m

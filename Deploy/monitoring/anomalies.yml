@@ -22,7 +22,7 @@ groups:
           quell:clicks:rate30m < 0.2 * min_over_time(quell:clicks:rate30m[2h] offset 167h)
             and 1800 * min_over_time(quell:clicks:rate30m[2h] offset 167h) >= 50
         for: 10m
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: 'unusually few recipients unsubscribe: {{ $value | humanize }} clicks per second'
           description: >-

@@ -28,7 +28,7 @@ tests:
       - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
         eval_time: 180h
         exp_samples:
-          - {labels: '{alertname="QuellClicksMissing", severity="page"}', value: 1}
+          - {labels: '{alertname="QuellClicksMissing", severity="ticket"}', value: 1}
           - {labels: '{alertname="QuellAnswersSlower", severity="ticket"}', value: 1}
           - {labels: '{alertname="QuellSpreadSlower", severity="ticket"}', value: 1}
 

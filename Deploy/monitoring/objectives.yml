@@ -110,6 +110,7 @@ groups:
         expr: |
           quell:errors:ratio_rate1h > on (objective) 14.4 * quell:errors:budget
             and on (objective) quell:errors:ratio_rate5m > on (objective) 14.4 * quell:errors:budget
+        for: 10m
         labels: {severity: page}
         annotations:
           summary: '{{ $labels.objective }}: {{ $value | humanizePercentage }} missed the objective in the last hour'
@@ -121,7 +122,7 @@ groups:
         expr: |
           quell:errors:ratio_rate6h > on (objective) 6 * quell:errors:budget
             and on (objective) quell:errors:ratio_rate30m > on (objective) 6 * quell:errors:budget
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.objective }}: {{ $value | humanizePercentage }} missed the objective in the last 6 hours'
           description: >-

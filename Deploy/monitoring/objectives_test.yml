@@ -26,7 +26,7 @@ tests:
         exp_samples:
           - labels: '{alertname="QuellBudgetBurnsFast", objective="opt_outs", severity="page"}'
             value: 1
-          - {labels: '{alertname="QuellBudgetBurns", objective="opt_outs", severity="page"}', value: 1}
+          - {labels: '{alertname="QuellBudgetBurns", objective="opt_outs", severity="ticket"}', value: 1}
           - {labels: '{alertname="QuellBudgetShrinks", objective="opt_outs", severity="ticket"}', value: 1}
 
   - name: what is over wakes nobody

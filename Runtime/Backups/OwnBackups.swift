@@ -22,6 +22,8 @@ package struct BackupSchedule {
     private var dueMillis: UInt64
     /// When the last one was made that is known here.
     package private(set) var madeMillis: UInt64?
+    /// Attempts that have failed since the last complete backup.
+    package private(set) var failuresCount: Int = 0
     /// Revocations that were shown, that the running backup has, and that some backup has.
     private var revoked = (shown: 0, begun: 0, kept: 0)
 
@@ -54,12 +56,14 @@ package struct BackupSchedule {
     /// There is one of this moment; an incomplete one does not count as the last backup.
     package mutating func made(atMillis made: UInt64, isComplete: Bool = true) {
         if isComplete { madeMillis = max(madeMillis ?? 0, made) }
+        failuresCount = isComplete ? 0 : failuresCount + 1
         revoked.kept = revoked.begun
         dueMillis = revoked.shown > revoked.kept ? 0 : made + everyMillis
     }
 
     /// It did not work; the next attempt comes well before the next regular backup would.
     package mutating func failed(nowMillis: UInt64) {
+        failuresCount += 1
         dueMillis = nowMillis + min(everyMillis / 6, Limits.backupRetryMillis)
     }
 }

@@ -141,7 +141,7 @@ def test_what_wakes_whom(fresh, small_disk, certificate, tmp_path, full, figure)
 
         three.nodes[2].kill()
         fault = time.time()
-        expect(fault, "QuellNodeDown", PAGED, 240)
+        expect(fault, "QuellNodeDown", MAILED, 480)
         three.nodes[2].run()
 
         small_disk(three.nodes[1])
@@ -149,11 +149,11 @@ def test_what_wakes_whom(fresh, small_disk, certificate, tmp_path, full, figure)
         subprocess.run(["dd", "if=/dev/zero", f"of={filler}", "bs=4k"], capture_output=True,
                        timeout=60, check=False)
         fault = time.time()
-        expect(fault, "QuellDiskFull", PAGED, 300)
+        expect(fault, "QuellDiskFull", MAILED, 300)
         filler.unlink()
         three.nodes[1].wait_ready()
 
-        expect(begun, "QuellClicksMissing", PAGED, 1_200)
+        expect(begun, "QuellClicksMissing", MAILED, 1_500)
         expect(begun, "QuellVisibleLate", MAILED, 1_500)
         expect(begun, "QuellCertificateEnds", MAILED, 1_500)
     finally:

@@ -32,6 +32,7 @@ extension NodeLoop {
         let wall = now().wallMillis
         let age = backupMillis.map { Int((wall - min(wall, $0)) / 1_000) }
         metrics.backupSeconds.set(age ?? -1)
+        metrics.backupFailures.set(backups.schedule?.failuresCount ?? 0)
         if let progress: BackupUploader.Progress = backups.uploader?.progress {
             metrics.uploadsPending.set(progress.pendingCount)
             metrics.uploadFailures.set(Int(clamping: progress.failuresCount))

@@ -210,7 +210,8 @@ final class RepairDoor: RepairControl {
     /// Whether the background's time has come; the first is one interval after the node is ready.
     private func isDue(mayBegin: Bool) -> Bool {
         let interval = node.config.repairIntervalNanos
-        guard interval > 0, mayBegin || nextNanos != nil else { return false }
+        // A cache node has no records to compare.
+        guard interval > 0, !node.config.isCache, mayBegin || nextNanos != nil else { return false }
         let now = Clock.bootNanoseconds()
         // A reload may have shortened the interval.
         let due = min(nextNanos ?? .max, now + interval)

@@ -88,6 +88,7 @@ package final class NodeMetrics: Sendable {
     package let backupSeconds = Gauge()
     package let uploadsPending = Gauge()
     package let uploadFailures = Gauge()
+    package let backupFailures: Gauge = Gauge()
     package let owed = Gauge()
     package let localCount = Gauge()
     /// -1 if the node has never acknowledged a write as `local`.
@@ -229,6 +230,7 @@ extension MetricsPage {
         // Infinitely old, so that a rule about old ones finds a cluster that has none.
         let age = node.backupSeconds.now
         page.sample(.backupAge, age < 0 ? "+Inf" : "\(age)")
+        page.gauge(.backupFailures, node.backupFailures)
         page.gauge(.uploadsPending, node.uploadsPending)
         page.sum(.uploadFailures, "counter", [UInt64(node.uploadFailures.now)])
         page.functions(node.functions.withLock { $0 })

@@ -114,6 +114,7 @@ enum MetricName: String, CaseIterable {
     case off = "quell_node_off_seconds"
     case start = "quell_node_start_seconds"
     case backupAge = "quell_backup_age_seconds"
+    case backupFailures = "quell_backup_failures_count"
     case uploadsPending = "quell_backup_upload_pending_files"
     case uploadFailures = "quell_backup_upload_failures_total"
     case build = "quell_node_build_labels"
@@ -314,6 +315,7 @@ enum MetricName: String, CaseIterable {
         case .backupAge:
             "Age of the newest verified backup that this node knows of. With an upload command, "
                 + "only uploaded backups count. +Inf if there is none."
+        case .backupFailures: "Scheduled backups that have failed since the last successful one."
         case .uploadsPending: "Backup files that the upload command has not uploaded yet."
         case .uploadFailures: "Attempts to upload a backup file that failed."
         case .build: "Always 1. The labels give the node's name and version."

@@ -253,6 +253,18 @@ def test_a_node_backs_up_by_itself(fresh, tmp_path):
     assert checked.returncode == 0 and "\t1 marks" in checked.stdout, checked
 
 
+def test_failed_backups_are_counted_until_one_succeeds(fresh, tmp_path):
+    """The alert QuellBackupFails reads this metric."""
+    one = fresh()
+    folder = tmp_path / "unmounted"
+    one.node.stop()
+    one.node.run(env={"QUELL_BACKUP": str(folder), "QUELL_BACKUP_EVERY": "1m"})
+    eventually(lambda: one.node.metric("quell_backup_failures_count") >= 1, "a failure")
+    folder.mkdir()
+    eventually(lambda: one.node.metric("quell_backup_failures_count") == 0, "a backup", 60)
+    assert list(folder.glob("*.qbk"))
+
+
 def test_a_link_key_that_leaked(cluster, api, node):
     """A new key seals; the old one opens links that were sent, and lifts nothing any more."""
     def verb(*words):

@@ -8,16 +8,16 @@ import json
 import os
 import signal
 import smtplib
-import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from api import Api, problem
-from cluster import ROOT, Cluster, background, call, eventually, free_block, quell, split
+from cluster import Cluster, eventually, quell, split
 from fn import deploy, shipped
 from mails import bounce
+from prometheus import prometheus
 
 COUNT = 100_000 if os.environ.get("QUELL_LIVE") == "full" else 1_300
 EVER = ("--from", "2020-01-01", "--to", "2099-01-01")
@@ -71,23 +71,8 @@ def undo(cluster, domain, *flags, code=0):
 @pytest.fixture(name="firing")
 def _firing(three, tmp_path):
     """Prometheus with the shipped rules; tells which alerts fire."""
-    port = f"127.0.0.1:{free_block()}"
-    (tmp_path / "prometheus.yml").write_text(json.dumps({
-        "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
-        "rule_files": [str(ROOT / "Deploy/monitoring/alerts.yml")],
-        "scrape_configs": [
-            {"job_name": "quell", "static_configs": [{"targets": [three.node.admin]}]}]}))
-    with background(
-            ["prometheus", f"--config.file={tmp_path}/prometheus.yml",
-             f"--storage.tsdb.path={tmp_path}/series", f"--web.listen-address={port}"],
-            stderr=subprocess.DEVNULL):
-        def firing():
-            try:
-                alerts = call(port, "GET", "/api/v1/alerts").json()["data"]["alerts"]
-            except (OSError, ValueError):
-                return []
-            return [one["labels"]["alertname"] for one in alerts if one["state"] == "firing"]
-        yield firing
+    with prometheus([three.node], tmp_path) as query:
+        yield lambda: [alert["alertname"] for alert in query('ALERTS{alertstate="firing"}')]
 
 
 @pytest.mark.integration
