@@ -174,19 +174,21 @@ install_wheels() {
 }
 
 # What Debian lacks comes from conda-forge. Without it, the tests that need it are skipped.
+#
+# install_from_conda PINS FOLDER
 install_from_conda() {
-    local pins=Tests/conda.txt folder=.build/conda names
-    if ! is_wanted integration || cmp -s $pins $folder/pins.txt; then return 0; fi
-    mapfile -t names < <(grep -v '^#' $pins)
+    local pins=$1 folder=$2 names
+    if cmp -s "$pins" "$folder/pins.txt"; then return 0; fi
+    mapfile -t names < <(grep -v '^#' "$pins")
     if ! command -v micromamba >/dev/null || [[ $(uname -m) != x86_64 ]]; then
         echo "setup: without micromamba on x86-64, tests that need these are skipped: ${names[*]}"
         return 0
     fi
     echo "setup: installing from conda-forge into $folder: ${names[*]}"
-    rm -rf $folder
+    rm -rf "$folder"
     micromamba create --quiet --yes --no-deps --prefix "$PWD/$folder" --override-channels \
         --channel conda-forge "${names[@]}" </dev/null || fail "micromamba failed; see above"
-    cp $pins $folder/pins.txt
+    cp "$pins" "$folder/pins.txt"
     did_install=yes
 }
 
@@ -211,6 +213,9 @@ debian-12 | debian-13) install_on_debian ;;
 *) check_other_system ;;
 esac
 install_wheels
-install_from_conda
+if is_wanted integration; then install_from_conda Tests/conda.txt .build/conda; fi
+if [[ $target == release-check ]]; then
+    install_from_conda Tests/conda-kubernetes.txt .build/kubernetes
+fi
 install_newer_python
 if [[ -n $did_install ]]; then echo 'setup: done'; else echo 'setup: nothing to do'; fi

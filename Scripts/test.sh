@@ -246,8 +246,9 @@ run_release_check() {
             start "clients-$release" released_clients "$tree"
         finish "clients-$release"
     done
-    say 'support dates and packages'
-    QUELL_LIVE=full start packages black_box Tests/Live/support_dates.py Tests/Live/test_debian*.py
+    say 'support dates, packages and the Helm chart'
+    QUELL_LIVE=full start packages black_box Tests/Live/support_dates.py \
+        Tests/Live/test_debian*.py Tests/Live/test_kubernetes.py
     finish packages
 }
 

@@ -20,7 +20,10 @@ USUAL = {**URL, "backup": {"destination": "offsite:bucket/quell"},
          "settings": {"tenants": {"acme": {"streams": {"marketing": {"topics": ["news"]}}}}}}
 OTHER = {
     **URL, "restore": True, "tls": {"enabled": False}, "serviceAccountName": "quell",
-    "image": {"pullSecrets": ["registry"]}, "podAnnotations": {"a": "b"},
+    "image": {"pullSecrets": ["registry"], "digest": "sha256:" + "ab" * 32},
+    "podAnnotations": {"a": "b"}, "podLabels": {"team": "mail"}, "priorityClassName": "mail",
+    "extraEnv": [{"name": "TZ", "value": "UTC"}], "extraVolumes": [{"name": "x", "emptyDir": {}}],
+    "extraVolumeMounts": [{"name": "x", "mountPath": "/x"}],
     "service": {"optOutsType": "LoadBalancer", "optOutsAnnotations": {"a": "b"}},
     "voters": {"count": 5, "storage": {"className": "fast"}, "nodeSelector": {"a": "b"},
                "tolerations": [{"operator": "Exists"}]},
@@ -49,12 +52,31 @@ def test_lint_and_schemas(tmp_path: Path) -> None:
     assert version in quell("--version").stdout
 
 
+def test_platform_values_reach_the_pods() -> None:
+    """The operator's labels, variables and volumes, and the alerts as they are shipped."""
+    parts = render({**OTHER, **USUAL, "restore": False, "metrics": {"alerts": True}})
+    for kind in ("StatefulSet", "Deployment", "Job"):
+        pod = only(parts, kind)["spec"]["template"]
+        container = pod["spec"]["containers"][0]
+        assert pod["metadata"]["labels"]["team"] == pod["spec"]["priorityClassName"] == "mail"
+        assert container["image"] == "quell@" + OTHER["image"]["digest"]
+        if kind != "Job":
+            assert container["env"][-1] == OTHER["extraEnv"][0]
+            assert OTHER["extraVolumeMounts"][0] in container["volumeMounts"]
+            assert OTHER["extraVolumes"][0] in pod["spec"]["volumes"]
+    assert only(parts, "PrometheusRule")["spec"]["groups"] == [
+        group for name in ("alerts", "anomalies", "objectives")
+        for group in yaml.safe_load((ROOT / f"Deploy/monitoring/{name}.yml").read_text())["groups"]]
+
+
 @pytest.mark.parametrize("release, values, said", [
     ("quell", {}, "set publicUrl"), ("quell", {**URL, "voters": {"count": 2}}, "count"),
     ("quell", {**URL, "backups": {}}, "backups"), ("a" * 19, URL, "shorter release name"),
     ("quell", URL, "set settings.tenants"),
     ("quell", {**USUAL, "config": {"base_port": 9000}}, "remove config.base_port"),
     ("quell", {**USUAL, "config": {"http_port": 9000}}, "remove config.http_port"),
+    ("quell", {**USUAL, "podLabels": {"app.kubernetes.io/name": "a"}}, "remove podLabels"),
+    ("quell", {**USUAL, "image": {"digest": "latest"}}, "digest"),
     ("quell", {**USUAL, "publicUrl": "unsubscribe.example.com"}, "publicUrl"),
     ("quell", {**USUAL, "caches": {"minReplicas": 21}}, "must not exceed"),
     ("quell", {**USUAL, "service": {"optOutsType": "Loadbalancer"}}, "optOutsType"),

@@ -7,6 +7,8 @@ publicUrl: ""
 image:
   repository: quell
   tag: ""
+  # Such as sha256:6c3c…; it takes the place of the tag.
+  digest: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
 
@@ -43,7 +45,10 @@ config:
 voters:
   # 1, 3 or 5.
   count: 3
+  # Before you lower `count`, remove the last pods with `quell voters remove`, and list them here.
+  removed: []
   storage:
+    # To change it later, see "Grow the volumes" in Docs/operating/docker-kubernetes.md.
     size: 20Gi
     # Empty for the default class. It must provide block storage, not a network file system.
     className: ""
@@ -96,6 +101,9 @@ metrics:
   # Creates a PodMonitor for the Prometheus Operator, with these labels.
   podMonitor: false
   podMonitorLabels: {}
+  # Creates a PrometheusRule with the alerts of Deploy/monitoring, with these labels.
+  alerts: false
+  alertsLabels: {}
 
 # Who may connect, as lists of NetworkPolicy peers. An empty list admits no other pod. Nodes always
 # reach each other, and the settings Job reaches the admin port.
@@ -122,4 +130,10 @@ preStopSeconds: 5
 # For a cloud identity that rclone uses. Empty for the namespace's default account.
 serviceAccountName: ""
 podAnnotations: {}
+podLabels: {}
+priorityClassName: ""
+# For voters and cache nodes, in the syntax of a pod's `env`, `volumes` and `volumeMounts`.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 clusterDomain: cluster.local

@@ -1,10 +1,23 @@
 {{/* The parts that the pods share. */}}
 
+{{/* The operator's own labels, which must not replace those that selectors use. */}}
+{{- define "quell.podLabels" -}}
+{{- range $key, $value := .Values.podLabels }}
+  {{- if regexMatch "^app.kubernetes.io/(name|instance|component)$" $key }}
+    {{- fail (printf "remove podLabels.%s: the chart selects its pods by that label" $key) }}
+  {{- end }}
+{{ $key | quote }}: {{ $value | quote }}
+{{- end }}
+{{- end }}
+
 {{- define "quell.pod" -}}
 enableServiceLinks: false
 automountServiceAccountToken: false
 {{- with .Values.serviceAccountName }}
 serviceAccountName: {{ . | quote }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ . | quote }}
 {{- end }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
@@ -22,7 +35,11 @@ securityContext:
 {{- end }}
 
 {{- define "quell.container" -}}
+{{- if .Values.image.digest -}}
+image: "{{ .Values.image.repository }}@{{ .Values.image.digest }}"
+{{- else -}}
 image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+{{- end }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext:
   allowPrivilegeEscalation: false
@@ -80,6 +97,9 @@ containers:
         value: {{ $value | quote }}
         {{- end }}
       {{- end }}
+      {{- range $values.extraEnv }}
+      - {{ toJson . }}
+      {{- end }}
     ports:
       - {name: http, containerPort: 8100}
       - {name: resp, containerPort: 8102}
@@ -108,7 +128,7 @@ containers:
       {{- range $at, $_ := $secrets }}
       - {name: tls-{{ $at }}, mountPath: /run/quell/tls-{{ $at }}, readOnly: true}
       {{- end }}
-      {{- range .mounts }}
+      {{- range concat .mounts $values.extraVolumeMounts }}
       - {{ toJson . }}
       {{- end }}
       - {name: scratch, mountPath: /tmp}
@@ -125,7 +145,7 @@ volumes:
   - name: tls-{{ $at }}
     secret: {secretName: {{ $secret | quote }}, defaultMode: 288}
   {{- end }}
-  {{- range .volumes }}
+  {{- range concat .volumes $values.extraVolumes }}
   - {{ toJson . }}
   {{- end }}
   - {name: scratch, emptyDir: {}}

@@ -13,7 +13,7 @@ spec:
     matchLabels: {{- include "quell.caches" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "quell.caches" . | nindent 8 }}
+      labels: {{- include "quell.caches" . | nindent 8 }}{{ with include "quell.podLabels" . }}{{ indent 8 . }}{{ end }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}

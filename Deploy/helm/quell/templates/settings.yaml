@@ -1,6 +1,6 @@
 {{- define "quell.settingsPod" -}}
 metadata:
-  labels: {{- include "quell.job" . | nindent 4 }}
+  labels: {{- include "quell.job" . | nindent 4 }}{{ with include "quell.podLabels" . }}{{ indent 4 . }}{{ end }}
   annotations:
     checksum/settings: {{ toYaml .Values.settings | sha256sum | quote }}
 spec:

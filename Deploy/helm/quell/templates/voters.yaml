@@ -1,5 +1,6 @@
 {{- $name := include "quell.name" . }}
 {{- $count := int .Values.voters.count }}
+{{- include "quell.checkUpgrade" . }}
 {{- /* Each pod is its own zone, because pods fail independently. */}}
 {{- $config := dict "data" "/var/lib/quell/data" "zone" "$(QUELL_NAME)" "advertise" (printf "$(QUELL_NAME).%s-nodes" $name) }}
 {{- $keys := list "cluster.key" }}
@@ -34,7 +35,7 @@ spec:
     matchLabels: {{- include "quell.voters" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "quell.voters" . | nindent 8 }}
+      labels: {{- include "quell.voters" . | nindent 8 }}{{ with include "quell.podLabels" . }}{{ indent 8 . }}{{ end }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
