@@ -123,19 +123,20 @@ struct BouncePhrases: Sendable {
             no mailbox here, no mailbox by that name, no account by that name, nosuchuser, \
             no user by that name, no one at this address, nobody by that name, \
             no one by that name, no one here by that name, nobody here by that name, \
-            user unknown in local, user unknown in virtual, user unknown in relay
+            user unknown in local, user unknown in virtual, user unknown in relay, \
+            mailbox not found, mail box not found, no mailbox found
             """
         )
         add(
             .noUser,
             """
-            unrouteable address, unroutable address, no mailbox, not our user, not our customer, \
-            unavailable mail user, not user of this, dont exists that user, no user here, \
-            no local user, no local mailbox, no account here, no account found, no user named, \
-            no user with that, no account with that, recipnotfound, not in validrcptto, \
-            not in my validrcptto, not in goodrcptto, mailbox deleted, account deleted, \
-            user deleted, mailbox removed, account was deleted, mailbox was deleted, \
-            address no longer accepts mail, no longer with the company, \
+            unrouteable address, unroutable address, no mailbox, no mail box, not our user, \
+            not our customer, unavailable mail user, not user of this, dont exists that user, \
+            no user here, no local user, no local mailbox, no account here, no account found, \
+            no user named, no user with that, no account with that, recipnotfound, \
+            not in validrcptto, not in my validrcptto, not in goodrcptto, mailbox deleted, \
+            account deleted, user deleted, mailbox removed, account was deleted, \
+            mailbox was deleted, address no longer accepts mail, no longer with the company, \
             no longer with this company, no longer employed, no longer works here, \
             no longer works for, no longer works at, has left the company, destinataire invalide, \
             destinatario non valido, destinatario inválido, no valid recipients for this mm, \

@@ -53,7 +53,8 @@ struct BounceText {
     /// The status of a report outranks what the text says about the mailbox.
     func otherCause(hasHardStatus: Bool) -> BounceClass? {
         if !hasHardStatus, words.say(BounceText.mailboxStates) { return .soft }
-        return words.say(BounceText.otherStages) || isRefusedAfterBody ? .notAboutRecipient : nil
+        let isOtherStage = words.say(BounceText.otherStages) || isSenderRefused
+        return isOtherStage || isRefusedAfterBody ? .notAboutRecipient : nil
     }
 
     private static func classify(_ texts: [[UInt8]]) -> BounceClass {
@@ -106,6 +107,14 @@ struct BounceText {
                 at + 3 == line.endIndex || " -:,".utf8.contains(line[at + 3])
             else { return false }
             return at == line.startIndex || " \t:;>([#'\"".utf8.contains(line[at - 1])
+        }
+    }
+
+    /// Whether the dialogue shows that a server refused the sender, whatever its words.
+    private var isSenderRefused: Bool {
+        zip(lines, lines.dropFirst()).contains { command, reply in
+            command.trimmed.starts(with: ">>> MAIL ".utf8)
+                && reply.trimmed.starts(with: "<<< 5".utf8)
         }
     }
 

@@ -39,8 +39,12 @@ enum MailAnswer {
 
     /// The reason for a text beside a status such as 5.1.1 in another column.
     static func reason(besideHardStatus cell: Span<UInt8>) -> Reason {
-        if classify(cell, status: "5.1.1") == .hard { return .hardBounce }
-        return reason(cell) ?? .imported
+        isHardBounce(cell, beside: "5.1.1") ? .hardBounce : reason(cell) ?? .imported
+    }
+
+    /// Whether a text, with the status in another column, shows that the mailbox does not exist.
+    static func isHardBounce(_ cell: Span<UInt8>, beside status: String = "") -> Bool {
+        classify(cell, status: status) == .hard
     }
 
     /// Whether the answer is about a host of the domain's MX record, and not about the address.

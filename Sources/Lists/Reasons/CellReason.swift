@@ -22,7 +22,18 @@ enum ReasonCell {
     static func read(_ cell: Span<UInt8>) -> ReasonReading {
         if let reason = words[cell] { return .reason(reason) }
         if let reason = MailAnswer.reason(cell) { return .reason(reason) }
+        if isReportWithoutCode(cell) { return .reason(.hardBounce) }
         return CellWord.isNothing(cell) ? .none : .unreadable
+    }
+
+    /// A mail server's own report has no reply code: `unknown user: "ada"`.
+    ///
+    /// Unlike a note, it begins with a phrase of the table.
+    private static func isReportWithoutCode(_ cell: Span<UInt8>) -> Bool {
+        for at in cell.indices where cell[at] == 0x3a || cell[at] == 0x2e {
+            return words[cell.extracting(0..<at)] == .hardBounce && MailAnswer.isHardBounce(cell)
+        }
+        return false
     }
 
     /// The reason that a word of the table names.
@@ -159,6 +170,8 @@ enum ReasonCell {
         "does not exist": .hardBounce,
         "mailbox does not exist": .hardBounce,
         "mailbox not found": .hardBounce,
+        "no such domain": .hardBounce,
+        "host or domain name not found": .hardBounce,
         "unzustellbar": .hardBounce,
         "ungültig": .hardBounce,
         "ungültige Adresse": .hardBounce,

@@ -276,6 +276,11 @@ struct PeopleReader: Sendable {
             switch reading {
             case .reason(let reason):
                 guard reason == .hardBounce else { return reason }
+                if let status = states.replyStatus, ReasonCell.word(cell) == nil,
+                    !MailAnswer.isHardBounce(cell, beside: status)
+                {
+                    return .imported
+                }
                 let address: Span<UInt8> = text.extracting(cells[.address])
                 return MailAnswer.blamesOtherHost(cell, address: address) ? .imported : reason
             case .unreadable: if otherwise == nil { batch.reasonsLeftOut.add(line: line) }

@@ -192,6 +192,12 @@ struct ListStates: Sendable {
         }
     }
 
+    /// The mail server's status of the row that was judged last, if a column has one.
+    var replyStatus: String? {
+        cells.first { $0.state.form == .reply && columns[$0.column].role.kind == .status }
+            .map { columns[$0.column].values[$0.value].label }
+    }
+
     /// The reason of the row that was judged last, given the one that its cells suggest.
     ///
     /// A reason that expires gives way to another cell that stops mail for good.

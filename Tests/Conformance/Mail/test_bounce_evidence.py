@@ -54,12 +54,30 @@ def imported(api: Api, **fields: str) -> list[str]:
     ("5.0.0", "all relevant MX records point to non-existent hosts", False),
     ("5.0.0", "550 192.0.2.8 is in the DNSBL bl.example.net", False),
     ("5.0.0", "550 Relaying denied", False), ("5.1.1", "552 5.1.1 Mailbox is over quota", False),
-    ("5.1.1", "Your IP is on a blocklist", False), ("5.1.1", "550 5.1.1 No such user", True)])
+    ("5.1.1", "Your IP is on a blocklist", False), ("5.1.1", "550 5.1.1 No such user", True),
+    ("5.4.4", POSTFIX.format("example.org"), True), ("5.0.0", 'unknown user: "ada"', True),
+    ("5.4.4", POSTFIX.format("mx.example.org"), False),
+    ("5.7.1", "550 5.7.1 Mailbox not found", True), ("5.7.1", "550 5.7.1 No mailbox found", True),
+    ("5.7.1", "550 5.7.1 Sender mailbox not found", False),
+    ("5.0.0", "550 No mail box for this user", True)])
 def test_every_path_agrees(api: Api, status: str, reply: str, is_dead: bool) -> None:
     found = [mailed(api, bounce(reply, status)), reported(api, status=status, reason=reply),
              imported(api, reason=reply), imported(api, status=status, reason=reply)]
     assert ["hard_bounce" in stored for stored in found] == [is_dead] * 4, found
     assert found[2] and found[3], "an import suppresses the recipient in any case"
+
+
+@pytest.mark.parametrize("status", ["5.2.0", "5.7.1", "5.1.8"])
+def test_a_status_in_its_own_column_counts(api: Api, status: str) -> None:
+    reply = "550 Unknown user"
+    assert "hard_bounce" not in reported(api, status=status, reason=reply)
+    assert imported(api, status=status, reason=reply) == ["import"]
+
+
+def test_a_refused_sender_in_a_transcript(api: Api) -> None:
+    text = ("From: MAILER-DAEMON@example.net\nSubject: Returned mail\n\n"
+            ">>> MAIL From:<news@example.com>\n<<< 550 <news@example.com>... User unknown\n")
+    assert mailed(api, text) == []
 
 
 @pytest.mark.parametrize("footer", [
@@ -90,7 +108,8 @@ def test_one_reply_for_several_recipients(api: Api) -> None:
 
 @pytest.mark.parametrize("note", [
     "Asked by phone on 4.3.25", "Letter of 5.1.26", "4.3.25", "5.1.1 of the contract",
-    "In app 4.2.2", "450 mails are too many"])
+    "In app 4.2.2", "450 mails are too many", "User not found in the CRM",
+    "Invalid: wrong first name"])
 def test_a_note_is_no_bounce(api: Api, note: str) -> None:
     assert imported(api, reason=note) == ["import"]
 
