@@ -2,6 +2,7 @@
 // another (`CLIENT TRACKING` of Redis).
 //
 //     GET allow:S:T:ADDRESS ──► noted by person ──► a change of a mark ──► invalidate that key
+//     a suppression of that person expires                           ──► invalidate that key
 //     the lease ends or comes back, a large import, a setting        ──► invalidate all keys
 //     a deployed `check`, whose word depends on more than marks      ──► invalidate it at once
 //
@@ -43,6 +44,9 @@ struct Tracked {
     private var clients: [RESPSeat: Client] = [:]
     private var keys: [Person: Set<Key>] = [:]
     private var keysCount = 0
+    /// When the next suppression of a person expires, in seconds since 1970, with its slack.
+    private var expiries: [Person: UInt64] = [:]
+    private var nextExpiry: UInt64 = .max
     /// Tenants with a change in this turn, for those who hear of all.
     private var changed: Set<TenantID> = []
     var ground = Ground()
@@ -71,11 +75,27 @@ struct Tracked {
         note(query.person, text, seat) && query.ofDomain.map { note($0.person, text, seat) } ?? true
     }
 
-    /// A mark of somebody has changed; says who keeps which answers about them.
-    mutating func take(_ change: Change) -> [RESPSeat: [[UInt8]]] {
+    /// Notes when an answer about somebody changes by itself; false where there is no room.
+    mutating func note(_ person: Person, expiresAt seconds: UInt64) -> Bool {
+        guard expiries.count < Limits.trackedKeysCount else { return false }
+        expiries[person] = min(expiries[person] ?? .max, seconds)
+        nextExpiry = min(nextExpiry, seconds)
+        return true
+    }
+
+    /// The people with a suppression that has expired since they were noted.
+    mutating func takeExpired(atSeconds now: UInt64) -> [Person] {
+        guard now >= nextExpiry else { return [] }
+        let due: [Person] = expiries.filter { $0.value <= now }.map(\.key)
+        for person in due { expiries[person] = nil }
+        nextExpiry = expiries.values.min() ?? .max
+        return due
+    }
+
+    /// Marks of these people have changed; says who keeps which answers about them.
+    mutating func take(_ people: some Sequence<Person>) -> [RESPSeat: [[UInt8]]] {
         var found: [RESPSeat: [[UInt8]]] = [:]
-        for n in 0..<change.markCount {
-            let person = change.markKey(n).person
+        for person in people {
             changed.insert(person.tenant)
             guard let known = keys.removeValue(forKey: person) else { continue }
             keysCount -= known.count
@@ -105,6 +125,8 @@ struct Tracked {
     private mutating func forget() {
         keys.removeAll()
         keysCount = 0
+        expiries.removeAll()
+        nextExpiry = .max
         changed.removeAll()
     }
 }
@@ -152,18 +174,33 @@ extension RESPCommands {
             guard isOfMarksAlone, let query, text.count <= Limits.trackedKeyBytes else {
                 return passing.append(text)
             }
-            if !tracked.note(query, text, seat) {
+            if !note(query, text, seat) {
                 invalidateAll()
-                _ = tracked.note(query, text, seat)
+                _ = note(query, text, seat)
             }
         }
         if !passing.isEmpty { worker.resp?.invalidate(passing, of: seat) }
     }
 
+    /// Notes one answer, and when a pause or a soft bounce behind it ends; false without room.
+    private func note(_ query: Query, _ text: [UInt8], _ seat: RESPSeat) -> Bool {
+        guard tracked.note(query, text, seat) else { return false }
+        // Domain rules do not expire.
+        guard worker.view.memory().filter.probe(query.ofRecipient) == .ask,
+            let known = try? worker.view.records(of: query.person, now: worker.now())
+        else { return true }
+        guard let end = known.ruling(on: query).untilSeconds else { return true }
+        return tracked.note(query.person, expiresAt: end + Suppression.Limits.expirySlackSeconds)
+    }
+
     /// A change is shown to checks.
     func invalidate(_ change: Change) {
         guard !tracked.isEmpty else { return }
-        for (seat, keys) in tracked.take(change) {
+        invalidate(people: (0..<change.markCount).lazy.map { change.markKey($0).person })
+    }
+
+    private func invalidate(people: some Sequence<Person>) {
+        for (seat, keys) in tracked.take(people) {
             if worker.resp?.invalidate(keys, of: seat) != true { tracked.end(seat) }
         }
     }
@@ -188,6 +225,7 @@ extension RESPCommands {
     /// Looks whether answers still rest on what they did; with each lease, and by the timer.
     func reviewTracked() {
         guard !tracked.isEmpty else { return }
+        invalidate(people: tracked.takeExpired(atSeconds: worker.now().wallMillis / 1_000))
         let ground = ground
         guard ground != tracked.ground || worker.view.memory().isBehindImports else { return }
         tracked.ground = ground
