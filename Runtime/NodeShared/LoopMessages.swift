@@ -82,6 +82,8 @@ package enum LoopMessage: Sendable {
     indirect case resumeCache(Cache)
     /// What came of a turn's questions to what functions keep.
     case counted(UInt64, [StateVerdict])
+    /// How many messages to the recipient of a report count towards a frequency cap.
+    case capped(Caller, messagesCount: Int)
     /// What the log has committed, for a loop with readers of the feed.
     indirect case feed(FeedNews)
     /// Read records or decide checks, for a cache node.

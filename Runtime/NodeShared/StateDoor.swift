@@ -15,6 +15,8 @@ import Synchronization
 package enum StateOrder: Sendable {
     /// A loop's questions of one turn, and when it began to wait.
     case take(loop: Int, number: UInt64, sinceNanos: UInt64, [StateTake])
+    /// Asks how many messages to a recipient are counted, for an access report.
+    case count(loop: Int, Caller, Person)
     /// What happened between nodes, or on the disk.
     case event(StateEvent)
     /// A frame of a peer, as it came.
@@ -26,7 +28,7 @@ package enum StateOrder: Sendable {
     var mayBeLost: Bool {
         switch self {
         case .take, .frame: true
-        case .event, .end: false
+        case .count, .event, .end: false
         }
     }
 }

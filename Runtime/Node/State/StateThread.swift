@@ -95,6 +95,10 @@ private struct StateWork {
                         continue
                     }
                     step(.asked(UInt64(loop) << 48 | number, takes))
+                case .count(let loop, let caller, let person):
+                    let millis: UInt64 = Clock.wallMilliseconds()
+                    let count: Int = machine.messagesCount(of: person, nowMillis: millis)
+                    _ = start.loops[loop].mailbox.post(.capped(caller, messagesCount: count))
                 case .event(let event): step(event)
                 case .frame(let node, let bytes): heard(node, bytes)
                 case .end:

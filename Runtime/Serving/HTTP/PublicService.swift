@@ -329,7 +329,7 @@ final class PublicService: HTTPService {
             try HistoryRoute(worker: worker).history(call, by: asker, into: &answer)
         case .report:
             try worker.needMarks()
-            return try records.report(call, by: asker, exchange, into: &answer)
+            return try records.report(call, by: asker, exchange, state: checks.state, into: &answer)
         case .consent:
             try worker.needMarks()
             return try records.consent(call, by: asker, exchange, into: &answer)

@@ -20,6 +20,7 @@ extension RecordRoutes {
         _ call: Call,
         by asker: RecognisedKey,
         _ exchange: Exchange,
+        state: StateDoor,
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
         try call.refuseRepeated("address")
@@ -33,7 +34,8 @@ extension RecordRoutes {
             exchange,
             Person(tenant: asker.tenant.id, recipient: recipient),
             address: address,
-            proves: asker.key.scopes.contains(.consent)
+            proves: asker.key.scopes.contains(.consent),
+            state: state
         )
         return jobs.begin(job, into: &answer)
     }
@@ -46,15 +48,41 @@ final class ReportJob: StateJob {
     private let person: Person
     private let address: [UInt8]
     private let proves: Bool
+    private let state: StateDoor
+    /// When the state thread was asked for `cappedCount`.
+    private var countAskedNanos: UInt64?
+    private var cappedCount: Int?
 
-    init(_ exchange: Exchange, _ person: Person, address: [UInt8], proves: Bool) {
+    init(_ exchange: Exchange, _ person: Person, address: [UInt8], proves: Bool, state: StateDoor) {
+        self.state = state
         self.person = person
         self.address = address
         self.proves = proves
         super.init(exchange, person.tenant)
     }
 
+    /// Takes the number of messages that count towards a frequency cap.
+    func take(cappedCount count: Int) {
+        cappedCount = count
+        isWaiting = false
+    }
+
+    override func isForgotten(atNanos now: UInt64) -> Bool {
+        guard let asked = countAskedNanos else { return super.isForgotten(atNanos: now) }
+        return cappedCount == nil && now > asked + NodeShared.Limits.answerDeadlineNanos
+    }
+
     override func read(_ tenant: KnownTenant, on worker: WorkerContext) throws -> Bool {
+        if countAskedNanos == nil {
+            countAskedNanos = Clock.bootNanoseconds()
+            let caller = Caller(door: .http, exchange: exchange)
+            // The thread runs only while a function counts.
+            if !state.post(.count(loop: worker.index, caller, person)) { cappedCount = 0 }
+        }
+        guard let cappedCount else {
+            isWaiting = true
+            return false
+        }
         let now = worker.now()
         let seconds = now.wallMillis / 1_000
         var marks: [(key: MarkKey, mark: Mark?)] = []
@@ -78,6 +106,7 @@ final class ReportJob: StateJob {
             json.field("fresh", isFresh)
             json.field("erased", isErased)
             json.field("evidence_shown", proves)
+            if cappedCount > 0 { json.field("capped_messages", cappedCount) }
             json.key("marks")
             json.beginArray()
             for (key, mark) in marks {

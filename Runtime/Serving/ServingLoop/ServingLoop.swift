@@ -232,6 +232,8 @@ final class ServingLoop: Turn {
         case .cache(let event): worker.cache?.take(event)
         case .resumeCache(let other): worker.cache?.resume(after: other)
         case .counted(let number, let verdicts): http.checks.counted(number, verdicts)
+        case .capped(let caller, let count):
+            (http.jobs[caller.exchange] as? ReportJob)?.take(cappedCount: count)
         case .feed(let news): http.feed.followers.take(news)
         case .read(let number, let question, let imports):
             let found = worker.view.answer(question, number: number, imports, now: worker.now())

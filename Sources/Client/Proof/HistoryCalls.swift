@@ -35,6 +35,12 @@ public struct HistoryLine: Sendable {
     public let evidence: String?
     /// What the recipient said about this opt-out.
     public let feedback: String?
+    /// The campaign in whose message the recipient opted out.
+    public let tag: String?
+    /// The company that hosts the mailbox, as it was stored with the opt-out.
+    public let provider: String?
+    /// When an import wrote the suppression, if that is not its date.
+    public let written: String?
     /// The domain, if this is a change of a domain rule.
     public let domain: String?
     /// The topics that this suppression no longer stops, and since when if that is known.
@@ -72,6 +78,9 @@ public struct HistoryLine: Sendable {
         isLifted = lifted != nil || json["lifted_unseen"]?.bool == true
         evidence = json["evidence"]?.text
         feedback = json["feedback"]?.string
+        tag = json["tag"]?.string
+        provider = json["provider"]?.string
+        written = json["written"]?.string
         members = json.members ?? []
         domain = json["domain"]?.string
         exceptions = (json["exceptions"]?.array ?? []).map { one in

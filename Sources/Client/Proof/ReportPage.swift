@@ -84,6 +84,10 @@ extension PersonReport {
             let mail: String = ReportWords.mail(line.stream, line.topic)
             rows.insert([mail, ReportWords.rule(domain), "In effect."])
         }
+        if cappedMessagesCount > 0 {
+            let state: String = "\(cappedMessagesCount) counted, each for at most 35 days."
+            rows.insert(["Recent mail", "Messages that count towards our sending limit", state])
+        }
         let sorted: [[String]] = rows.sorted { $0.lexicographicallyPrecedes($1) }
         return table(["Mail", "Entry", "State"], sorted, none: "We store no entry about you.")
     }
@@ -98,6 +102,9 @@ extension PersonReport {
                 text += line.evidence.map(ReportWords.evidence) ?? ""
             } else {
                 text = entry + ReportWords.source(line.source) + "."
+                if let time = line.written { text += " Imported on \(ReportWords.time(time))." }
+                if let tag = line.tag { text += " Campaign: \(tag)." }
+                if let provider = line.provider { text += " Mailbox provider: \(provider)." }
                 if let lifted = line.lifted { text += " Removed on \(ReportWords.time(lifted))." }
                 if let until = line.until { text += " End: \(ReportWords.time(until))." }
                 if let feedback = line.feedback { text += " Your answer: \(feedback)" }

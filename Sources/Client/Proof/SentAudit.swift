@@ -183,7 +183,8 @@ public struct SentAudit {
                 open.insert(entry)
                 continue
             }
-            let since = json["since"]?.string
+            // An import's date may be older than a consent.
+            let since = json["stopped_since"]?.string ?? json["since"]?.string
             if json["suppressed"]?.bool == true, let since, let start = Timestamp.parse(since),
                 start + rules.graceMillis < message.millis.lowerBound, !excepted.contains(nth),
                 mail.isStopped(by: record, atMillis: message.millis.upperBound)

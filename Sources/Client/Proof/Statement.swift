@@ -165,6 +165,11 @@ public struct PersonReport: Sendable {
     /// Whether every node that has answered has erased.
     public var isErasedWhereAsked: Bool { statements.allSatisfy { erased.contains($0.node) } }
 
+    /// The most messages that a node counts towards the recipient's frequency cap.
+    public var cappedMessagesCount: Int {
+        Int(statements.compactMap { $0.json["capped_messages"]?.integer }.max() ?? 0)
+    }
+
     /// Whether evidence was left out, for want of the scope.
     public var hidesEvidence: Bool {
         statements.contains { $0.json["evidence_shown"]?.bool == false }

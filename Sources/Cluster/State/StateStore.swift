@@ -192,6 +192,14 @@ public struct StateStore: Sendable {
         return isKept ? .taken : .full
     }
 
+    /// How many messages to a recipient count towards a tenant's caps, under any lifetime.
+    public func messagesCount(of person: Person, nowMillis: UInt64) -> Int {
+        let own = StateStoreID(tenant: person.tenant, function: Array("check".utf8), minutes: 0)
+        return table.shares.filter { $0.store.raw >> 16 == own.raw >> 16 }.reduce(0) {
+            $0 + items($1.store, person.recipient, nowMillis: nowMillis).count
+        }
+    }
+
     /// The items that live under a key.
     func items(_ store: StateStoreID, _ key: Recipient, nowMillis: UInt64) -> Set<UInt64> {
         var items: Set<UInt64> = []

@@ -190,6 +190,9 @@ extension PersonReport {
         for line in dates { print("\t" + line) }
         print(marks.isEmpty ? "marks: none" : "marks:")
         for mark in marks { print("\t" + mark) }
+        if cappedMessagesCount > 0 {
+            print("messages that count towards a frequency cap: \(cappedMessagesCount)")
+        }
         let title: String = erased.isEmpty ? "what happened:" : "what these marks say:"
         if !history.lines.isEmpty { print(title) }
         for line in history.lines { print("\t" + HistoryReport.text(of: line)) }

@@ -63,6 +63,8 @@ struct HistoryReport {
         let notes: [String] =
             line.authors + (line.domain.map { ["domain \($0)"] } ?? [])
             + line.exceptions.map { "except \($0.stream ?? "?"):\($0.topic ?? "?")" }
+            + [("tag", line.tag), ("provider", line.provider), ("written", line.written)]
+            .compactMap { name, value in value.map { "\(name) \(Terminal.column($0))" } }
         let authors = notes.isEmpty ? "" : "\t" + notes.joined(separator: ", ")
         if line.isConsent {
             let evidence = line.evidence ?? ""
