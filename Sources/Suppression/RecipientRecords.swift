@@ -8,6 +8,8 @@
 //     any mail of a stream    the stream's against an all-mail record
 //     any mail at all         none
 //
+// An exception counts only if it also covers the recipient's erasures, which deleted its evidence.
+//
 // Every reader calls `ruling(on:)`. Only checks take shortcuts, which RulingAgreementTests compares
 // with it (Docs/decisions/0062-one-rule.md).
 
@@ -94,7 +96,7 @@
             return records.filter { other in
                 let own: Scope = other.key.scope
                 guard other.key.overridden == wide, scope.includes(own) || own.includes(scope),
-                    let exception = other.mark
+                    let exception = other.mark, survivesErasures(other)
                 else { return false }
                 return liveWrites(of: record).contains { exception.covers($0.dot) }
                     && activeWrites(of: record, in: own).isEmpty
@@ -110,10 +112,30 @@
         /// A record without the writes that any exception covers, in any scope.
         public func markWithExceptions(_ key: MarkKey) -> Mark {
             var merged = Mark()
-            for record in records where record.key == key || record.key.overridden == key {
-                if let mark = record.mark { merged.merge(mark) }
-            }
+            if let mark = records.first(where: { $0.key == key })?.mark { merged = mark }
+            for exception in exceptions(to: key) { merged.merge(exception.mark) }
             return merged
+        }
+
+        /// The exceptions to a record that no erasure has ended, whether or not they are in effect.
+        public func exceptions(to wide: MarkKey) -> [(key: MarkKey, mark: Mark)] {
+            records.compactMap { record in
+                guard record.key.overridden == wide, let mark = record.mark,
+                    survivesErasures(record)
+                else { return nil }
+                return (record.key, mark)
+            }
+        }
+
+        /// What a new exception to these writes must cover: they, and the erasures that have ended.
+        ///
+        /// Only the writes, if the exception would otherwise cover a write that is not among them.
+        public func coveringErasures(_ writes: [Dot], of wide: MarkKey) -> [Dot] {
+            guard let erasure = erasureRecord?.mark else { return writes }
+            let (named, all) = (Mark(covering: writes), Mark(covering: writes + erasure.covered))
+            let live: [SuppressingDot] = records.filter { $0.key == wide }.flatMap(liveWrites)
+            return live.contains { all.covers($0.dot) && !named.covers($0.dot) }
+                ? writes : all.covered
         }
 
         /// Whether the recipient has asked to be forgotten.
@@ -149,6 +171,16 @@
             return MarkKey(person: key.person, scope: wide, reason: reason).exception(at: scope)
         }
 
+        private var erasureRecord: KeyedMark? {
+            records.first { $0.key.reason == .erasure && $0.key.person == person }
+        }
+
+        private func survivesErasures(_ exception: KeyedMark) -> Bool {
+            guard let record = erasureRecord else { return true }
+            guard let erasure = record.mark, let mark = exception.mark else { return false }
+            return erasure.suppressions.isEmpty && erasure.covered.allSatisfy(mark.covers)
+        }
+
         private func liveWrites(of record: KeyedMark) -> [SuppressingDot] {
             (record.mark?.suppressions ?? []).filter { $0.isLive(atSeconds: nowSeconds) }
         }
@@ -159,7 +191,7 @@
                 let scope: Scope = other.key.scope
                 guard asked.stream != .any, scope.width < record.key.scope.width,
                     scope.includes(asked) || bug == .exceptionAnswersWideCheck,
-                    other.key == exception(to: record.key, at: scope)
+                    other.key == exception(to: record.key, at: scope), survivesErasures(other)
                 else { return nil }
                 return other.mark
             }

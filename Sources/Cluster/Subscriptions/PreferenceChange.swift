@@ -152,7 +152,7 @@ extension RecipientRecords {
             let covers: [Dot] = removed.filter { $0.key == key }.map(\.dot)
             return .consent(
                 isWider ? exception(to: key, at: scope) : key,
-                covers: covers,
+                covers: isWider ? coveringErasures(covers, of: key) : covers,
                 evidence: []
             )
         }
