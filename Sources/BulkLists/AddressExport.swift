@@ -20,6 +20,8 @@ package struct AddressExport: ~Copyable {
     }
 
     private let file: String
+    private let includesExceptions: Bool
+    private var omittedExceptionCount: Int = 0
     private var reader: ListReader
     private var entries: [String: Entry] = [:]
     private var hasUnreadableRecord: Bool = false
@@ -31,7 +33,8 @@ package struct AddressExport: ~Copyable {
     private var respelledCount: Int = 0
 
     /// Opens the list, so that a wrong path is reported before the export starts.
-    package init(file: String, column: String?) throws(Failure) {
+    package init(file: String, column: String?, includesExceptions: Bool) throws(Failure) {
+        self.includesExceptions = includesExceptions
         self.file = file
         do throws(ListFault) {
             reader = try ListReader(
@@ -51,7 +54,11 @@ package struct AddressExport: ~Copyable {
                 hasUnreadableRecord = true
                 continue
             }
-            if record.isSuppressed { entries[record.hash, default: Entry()].records.append(record) }
+            if record.overrides != nil, !includesExceptions {
+                omittedExceptionCount += 1
+            } else if record.isSuppressed || record.overrides != nil {
+                entries[record.hash, default: Entry()].records.append(record)
+            }
         }
     }
 
@@ -107,15 +114,21 @@ package struct AddressExport: ~Copyable {
         _ hashes: [[String]],
         firstReadings: Set<String>
     ) throws(Failure) {
-        var text: String = addressCount == 0 ? "email,stream,topic,reason,since,until,ref\n" : ""
+        let header: String =
+            "email,stream,topic,reason,since,until,ref"
+            + (includesExceptions ? ",overrides_stream,overrides_reason\n" : "\n")
+        var text: String = addressCount == 0 ? header : ""
         addressCount += addresses.count
         for (address, hashes) in zip(addresses, hashes) {
             for hash in hashes where entries[hash]?.written.insert(address).inserted == true {
                 for record in entries[hash]?.records ?? [] {
-                    let fields: [String?] = [
+                    var fields: [String?] = [
                         record.stream, record.topic, record.reason, record.since, record.until,
                         record.ref,
                     ]
+                    if includesExceptions {
+                        fields += [record.overrides?.stream, record.overrides?.reason]
+                    }
                     text += CSVText.address(address)
                     for field in fields { text += "," + CSVText.field(field ?? "") }
                     text += "\n"
@@ -142,6 +155,12 @@ package struct AddressExport: ~Copyable {
             note(
                 "domain rules have rows only for the addresses in the list; also block "
                     + domains.sorted().joined(separator: ", ")
+            )
+        }
+        if omittedExceptionCount > 0 {
+            note(
+                "\(omittedExceptionCount) exceptions are left out, so their topics count as "
+                    + "suppressed; to move to another Quell cluster, pass --include exceptions"
             )
         }
         if respelledCount > 0 {

@@ -37,6 +37,19 @@ public struct ListRow: Equatable, Sendable {
     public var ref: Range<Int>?
     /// The row itself says that mail to the person has stopped.
     public var isStopped: Bool = false
+    /// The names in a row of `quell export --addresses`; empty where the exporting node had none.
+    public var scope: ExportedScope?
+
+    /// Whether Quell wrote the row, so that it expires only if it says when.
+    public var isExported: Bool { person != nil || scope != nil }
+}
+
+/// Where the stream and the topic of an exported address lie in `ListBatch.text`.
+public struct ExportedScope: Equatable, Sendable {
+    /// Name of the stream, or `*`.
+    public let stream: Range<Int>
+    /// Name of the topic, or `*`.
+    public let topic: Range<Int>
 }
 
 /// What a row of Quell's own export says about a person; texts are in `ListBatch.text`.
@@ -162,7 +175,10 @@ public struct ListBatch: Sendable {
                     )
                 },
                 ref: row.ref.map(copy),
-                isStopped: row.isStopped
+                isStopped: row.isStopped,
+                scope: row.scope.map {
+                    ExportedScope(stream: copy($0.stream), topic: copy($0.topic))
+                }
             )
         )
     }

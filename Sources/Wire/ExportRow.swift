@@ -43,6 +43,8 @@ public struct ExportRow: Sendable {
     public let ref: [UInt8]?
     /// Of an exception: the record that it overrides, and whether it does so now.
     public var overrides: (stream: [UInt8]?, reason: Reason, isActive: Bool)?
+    /// When an import stopped the mail again, if a consent is later than the imported date.
+    public var stoppedSinceMillis: UInt64?
 
     /// Puts a row together.
     public init(
@@ -87,6 +89,10 @@ extension [UInt8] {
             if let until = row.untilMillis {
                 json.key("until")
                 json.time(millis: until)
+            }
+            if let millis = row.stoppedSinceMillis {
+                json.key("stopped_since")
+                json.time(millis: millis)
             }
             if let ids = row.ids {
                 json.key("ids")

@@ -23,6 +23,7 @@ struct ImportProgress: Codable, Equatable {
     var refsLeftOut = LeftOut()
     var beforeConsent = LeftOut()
     var expiring = LeftOut()
+    var exceptions = LeftOut()
     var transactional = LeftOut()
     var resubscribed = LeftOut()
     /// Which rows these were: a long list is not sent in the order of its lines.
@@ -44,6 +45,7 @@ struct ImportProgress: Codable, Equatable {
         refsLeftOut.add(answer.refsLeftOut)
         beforeConsent.add(answer.beforeConsent)
         expiring.add(answer.expiring)
+        exceptions.add(answer.exceptions)
         transactional.add(answer.transactional)
         resubscribed.add(answer.resubscribed)
     }
@@ -61,6 +63,7 @@ struct ImportProgress: Codable, Equatable {
         sum.refsLeftOut.add(next.refsLeftOut)
         sum.beforeConsent.add(next.beforeConsent)
         sum.expiring.add(next.expiring)
+        sum.exceptions.add(next.exceptions)
         sum.transactional.add(next.transactional)
         sum.resubscribed.add(next.resubscribed)
         return sum

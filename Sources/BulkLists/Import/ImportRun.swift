@@ -289,6 +289,7 @@ extension ImportProgress {
                 + "--skip-resubscribed skips such rows if the consent covers the same mail"
         )
         say(expiring, "will expire, starting at this line: soft bounces and pauses are temporary")
+        say(exceptions, "exceptions restored: their topics are allowed again")
         say(transactional, "stop transactional mail such as password resets, starting at this line")
         say(
             datesLeftOut,
@@ -319,7 +320,7 @@ extension ImportProgress {
             ("reasons_left_out", number(reasonsLeftOut.count)),
             ("refs_left_out", number(refsLeftOut.count)),
             ("before_consent", number(beforeConsent.count)),
-            ("expiring", number(expiring.count)),
+            ("expiring", number(expiring.count)), ("exceptions", number(exceptions.count)),
             ("stops_transactional", number(transactional.count)),
             ("resubscribed", number(resubscribed.count)), ("decisions", decisions.json),
             ("warnings", .texts(decisions.warnings)),

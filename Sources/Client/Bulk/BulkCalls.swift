@@ -24,6 +24,8 @@ public struct ImportAnswer: Sendable {
     public internal(set) var expiring = LeftOut()
     /// Rows that stop transactional mail.
     public internal(set) var transactional = LeftOut()
+    /// Exceptions of an export that are in effect now.
+    public internal(set) var exceptions = LeftOut()
 
     /// What a node would say that took all of these rows.
     public init(accepted: Int = 0) { self.accepted = accepted }
@@ -99,7 +101,10 @@ extension QuellClient {
         if let id { scope.append(("id", id)) }
         if let undo { scope.append(("undo", undo)) }
         if let reason { scope.append(("reason", reason)) }
-        if let stream { scope += [("stream", stream), ("topic", topic)] }
+        // Without a stream, a node that would ignore the rows' own refuses them.
+        if let stream, !piece.addresses.hasScopes || undo != nil {
+            scope += [("stream", stream), ("topic", topic)]
+        }
         var answer = try send(piece.addresses, scope)
         if !piece.spellings.lines.isEmpty {
             answer.accept(piece.spellings.lines, try send(piece.spellings, scope))
@@ -132,6 +137,7 @@ extension QuellClient {
             answer.refsLeftOut = LeftOut(count: Int(count), line: body.line(refs["line"]) ?? 0)
         }
         answer.beforeConsent = body.tally(json["before_consent"])
+        answer.exceptions = body.tally(json["exceptions"])
         answer.expiring = body.tally(json["expiring"])
         answer.transactional = body.tally(json["stops_transactional"])
         answer.resubscribed = body.tally(json["resubscribed"])
@@ -202,6 +208,7 @@ extension ImportAnswer {
         skipped.add(next.skipped)
         beforeConsent.add(next.beforeConsent)
         expiring.add(next.expiring)
+        exceptions.add(next.exceptions)
         transactional.add(next.transactional)
         resubscribed.add(next.resubscribed)
     }

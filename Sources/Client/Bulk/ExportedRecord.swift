@@ -22,6 +22,8 @@ public struct ExportedRecord: Sendable {
     public let ref: String?
     /// The domain of a domain rule.
     public let domain: String?
+    /// Of an exception that is in effect: the suppression that it overrides.
+    public let overrides: (stream: String?, reason: String?)?
 
     /// Nil for a line that is no record.
     public init?(line: [UInt8]) {
@@ -39,5 +41,8 @@ public struct ExportedRecord: Sendable {
         until = json["until"]?.string
         ref = json["ref"]?.string
         domain = json["domain"]?.string
+        overrides =
+            json["active"]?.bool == true
+            ? (json["overrides_stream"]?.string, json["overrides_reason"]?.string) : nil
     }
 }

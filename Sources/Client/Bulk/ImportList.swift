@@ -194,7 +194,9 @@ public struct ListReader: ~Copyable {
             if scratch != nil, row.person == nil, !row.isAlternative, !isAddress(at, batch) {
                 let why = "not an e-mail address; correct it"
                 piece.rejected.append(RejectedRow(line: row.line, why: why))
-            } else if scratch != nil, row.person == nil, !row.isAlternative, isRepeated(row) {
+            } else if scratch != nil, row.person == nil, !row.isAlternative,
+                isRepeated(row, batch)
+            {
                 piece.repeatedCount += 1
             } else if isAudience {
                 piece.invite(row, batch.text.span)
@@ -208,10 +210,11 @@ public struct ListReader: ~Copyable {
     }
 
     /// Whether an earlier row had the address that `isAddress` has just read, and the same reason.
-    private mutating func isRepeated(_ row: ListRow) -> Bool {
+    private mutating func isRepeated(_ row: ListRow, _ batch: ListBatch) -> Bool {
         var hasher = Hasher()
         hasher.combine(scratch?.copy())
         hasher.combine(row.reason?.raw)
+        hasher.combine(row.scope.map { [batch.text[$0.stream], batch.text[$0.topic]] })
         let hash = hasher.finalize()
         guard remembered.count < ListReader.rememberedCount else {
             return remembered.contains(hash)

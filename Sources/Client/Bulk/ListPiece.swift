@@ -4,6 +4,7 @@
 //                                                     is known, that column alone, which a node
 //                                                     reads in half the time; `ref` only where the
 //                                                     sender names its column
+//                 or the columns of `quell export --addresses`, if the list has those
 //     spellings   the same: a second reading of an address that somebody may have meant
 //     exported    NDJSON, as `quell export` writes it: digests, each with its stream and topic
 //
@@ -64,9 +65,12 @@ struct PieceBody: Sendable {
     private(set) var width = 0
     /// Some row says what the sender calls the person.
     var hasRefs: Bool { width == 2 }
+    /// Every row names its own stream and topic.
+    var hasScopes: Bool { width == 3 }
 
     private static let headers = [
         "address\n", "address,reason,created_at,until\n", "address,reason,created_at,until,ref\n",
+        "email,stream,topic,reason,since,until,ref,overrides_stream,overrides_reason\n",
     ].map { Array($0.utf8) }
 
     static func addresses() -> PieceBody {
@@ -121,6 +125,8 @@ public struct ListPiece: Sendable {
     var addresses = PieceBody.addresses()
     var spellings = PieceBody.addresses()
     var exported = PieceBody.exported()
+    /// The low halves of the recipient hashes in `exported`.
+    private var exportedHashes: Set<UInt64> = []
     /// People by the byte of their reason; 0, which is none, for those without.
     private var reasonCounts = [Int](repeating: 0, count: 256)
     /// Rows that were rejected before they were sent.
@@ -143,7 +149,7 @@ public struct ListPiece: Sendable {
         addresses.lines.count + exported.lines.count + audience.count
     }
     /// Rows that name an address, and so need a stream.
-    public var addressesCount: Int { addresses.lines.count }
+    public var addressesCount: Int { addresses.hasScopes ? 0 : addresses.lines.count }
     /// Rows of an export.
     public var exportedCount: Int { exported.lines.count }
     /// How many people for which reason; those without one stand under nil.
@@ -171,7 +177,7 @@ public struct ListPiece: Sendable {
             }
             hashes.insert(hash)
         }
-        return hashes
+        return hashes.union(exportedHashes)
     }
 }
 
@@ -196,11 +202,13 @@ extension ListPiece {
     }
 
     mutating func append(_ row: ListRow, _ text: Span<UInt8>) {
-        if !row.isAlternative, row.person?.isSuppressed ?? true {
+        let isException: Bool = row.reason?.isException == true
+        if !row.isAlternative, !isException, row.person?.isSuppressed ?? true {
             reasonCounts[Int(row.reason?.raw ?? 0)] += 1
         }
         if let person = row.person {
-            if person.isSuppressed {
+            if person.isSuppressed || isException {
+                exportedHashes.insert(person.recipient.low)
                 exported.append(row, person, text)
             } else {
                 skipped.add(LeftOut(count: 1, line: row.line))
@@ -217,6 +225,20 @@ extension PieceBody {
     fileprivate mutating func append(_ row: ListRow, _ text: Span<UInt8>) {
         begin(row.line)
         bytes.append(field: text.extracting(row.address))
+        if let scope = row.scope {
+            widen(to: 3)
+            for name in [scope.stream, scope.topic] {
+                bytes.append(0x2C)
+                bytes.append(field: text.extracting(name))
+            }
+        }
+        if let scope = row.scope, let reason = row.reason, reason.isException {
+            bytes.append(contentsOf: ",exception,,,,".utf8)
+            let own: [UInt8] = scope.stream.map { text[$0] }
+            let stream: [UInt8] = reason.overriddenStream(own)
+            bytes.append(field: stream.span)
+            return bytes.append(contentsOf: ",\(reason.answered.word)\n".utf8)
+        }
         let hasRef = row.ref != nil
         guard
             hasRef || row.reason != nil || row.createdAtMillis != nil || row.untilMillis != nil
@@ -246,13 +268,13 @@ extension PieceBody {
             }
         }
         lines.append(row.line)
-        bytes.appendExportRow(
+        var written =
             ExportRow(
                 recipient: person.recipient,
                 stream: copy(person.stream),
                 topic: copy(person.topic),
                 reason: row.reason ?? Reason(raw: 0),
-                isSuppressed: true,
+                isSuppressed: person.isSuppressed,
                 sinceMillis: row.createdAtMillis,
                 untilMillis: row.untilMillis,
                 ids: nil,
@@ -260,7 +282,18 @@ extension PieceBody {
                 pepper: copy(person.key).map(fingerprint),
                 ref: copy(row.ref)
             )
-        )
+        if let reason = row.reason, reason.isException {
+            let stream: [UInt8] = reason.overriddenStream(written.stream ?? [])
+            written.overrides = (stream, reason.answered, true)
+        }
+        bytes.appendExportRow(written)
+    }
+}
+
+extension Reason {
+    /// The stream of the suppression that an exception in this stream overrides.
+    fileprivate func overriddenStream(_ own: [UInt8]) -> [UInt8] {
+        self == answered.exception(toAllMail: true) ? Array("*".utf8) : own
     }
 }
 

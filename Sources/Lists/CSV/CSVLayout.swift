@@ -29,6 +29,14 @@ struct CSVLayout: Sendable {
     private(set) var start = 0
     private(set) var line = 1
 
+    /// The file has the columns that `quell export --addresses` writes.
+    var isAddressExport: Bool {
+        address >= 0
+            && ["email", "stream", "topic", "reason", "since", "until"].allSatisfy { name in
+                names?.texts.contains { Self.isSame($0, name) } == true
+            }
+    }
+
     /// Only addresses are read, apart from subscription states.
     var isAddressOnly: Bool { roles.count { $0 != nil } == 1 && address >= 0 }
 
@@ -196,7 +204,7 @@ struct CSVLayout: Sendable {
     /// Lists of others have a `ref` of their own, so it counts where it was asked for, and in an
     /// export of Quell.
     private mutating func findRef(_ names: CSVNames?, _ ref: String?) throws(RowFault) {
-        if ref != nil || address >= 0 {
+        if ref != nil || address >= 0 && !isAddressExport {
             for column in roles.indices where roles[column] == .ref { roles[column] = nil }
         }
         guard let ref else { return }

@@ -30,7 +30,8 @@ struct CSVReader: Sendable {
         self.people = people
         hasNoOtherRoles = layout.isAddressOnly
         cutter = RowCutter(separator: layout.separator, line: layout.line)
-        cells.hasOptOutDate = layout.hasOptOutDate
+        cells.isAddressExport = layout.isAddressExport && !people.isAudience
+        cells.hasOptOutDate = layout.hasOptOutDate || cells.isAddressExport
         try layout.addColumns(to: &self.people.states)
         isEveryCell = layout.isEveryCell && self.people.states.columns.isEmpty
         if people.isAudience, isEveryCell || layout.columnsCount == 1 {

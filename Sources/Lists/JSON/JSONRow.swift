@@ -128,6 +128,12 @@ struct JSONRow: Sendable {
         {
             picks[.ref] = Pick(text: "@" + domain, rank: 0)
         }
+        // An exception that has ended is skipped like a removed suppression.
+        if picks[.overriddenReason] != nil,
+            members.first(where: { $0.name == "active" })?.value.bool != true
+        {
+            picks[.overriddenReason] = nil
+        }
         cells.hasOptOutDate = picks[.createdAt].map { $0.rank % 10 == 0 } ?? false
         for (role, pick) in picks { cells.set(role, pick.text.utf8.span) }
         // In another object there may be another person: `"owner":{"email":...}`.

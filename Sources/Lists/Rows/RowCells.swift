@@ -13,6 +13,8 @@ internal import Wire
 /// What a cell is for.
 enum CellRole: Int, Sendable {
     case address, reason, createdAt, until, digest, stream, topic, key, ref
+    /// Of an exported exception: the stream and the reason of the suppression that it overrides.
+    case overriddenStream, overriddenReason
     /// Further addresses of the same person; a row may have several such cells.
     case otherAddress
 
@@ -21,6 +23,8 @@ enum CellRole: Int, Sendable {
         // In an export of Quell: the fingerprint of the key behind its digests.
         if name.isSame(as: "pepper".utf8.span) { return (.key, 0) }
         if name.isSame(as: "ref".utf8.span) { return (.ref, 0) }
+        if name.isSame(as: "overrides_stream".utf8.span) { return (.overriddenStream, 0) }
+        if name.isSame(as: "overrides_reason".utf8.span) { return (.overriddenReason, 0) }
         switch ColumnName.meaning(name) {
         case .hash, .status, .suppressed, .subscribed: return nil
         case nil: return StateRole.named(name.string).kind == .stopDate ? (.createdAt, 0) : nil
@@ -38,16 +42,36 @@ enum CellRole: Int, Sendable {
 /// The cells of one row, as clean text.
 struct RowCells: Sendable {
     private(set) var text: [UInt8] = []
-    private var places = InlineArray<10, Range<Int>>(repeating: 0..<0)
+    private var places = InlineArray<12, Range<Int>>(repeating: 0..<0)
     /// Where further addresses of the person lie.
     private(set) var otherAddresses: [Range<Int>] = []
     /// Cells that may hold the subscription state, by their column in `ListStates`.
     private(set) var states: [(column: Int, place: Range<Int>)] = []
     /// The name of the date's column says that it is the date of an opt-out.
     var hasOptOutDate: Bool = false
+    /// The row is one of `quell export --addresses`, and names its own stream and topic.
+    var isAddressExport: Bool = false
 
     /// Where the text of a cell lies; empty for a cell that is not there.
     subscript(_ role: CellRole) -> Range<Int> { places[role.rawValue] }
+
+    /// The external ID, without the apostrophe that an export puts before a formula.
+    var refWithoutEscape: Range<Int> {
+        let place: Range<Int> = self[.ref]
+        let isEscaped: Bool =
+            isAddressExport && place.count > 1 && text[place.lowerBound] == UInt8(ascii: "'")
+            && "=+-@".utf8.contains(text[place.lowerBound + 1])
+        return isEscaped ? place.dropFirst() : place
+    }
+
+    /// The reason byte of the exception that an exported row describes; nil for any other row.
+    var exception: Reason? {
+        guard !self[.overriddenReason].isEmpty, isAddressExport || !self[.key].isEmpty,
+            text[self[.reason]].elementsEqual("exception".utf8)
+        else { return nil }
+        return Reason(named: String(decoding: text[self[.overriddenReason]], as: UTF8.self))?
+            .exception(toAllMail: text[self[.overriddenStream]].elementsEqual("*".utf8))
+    }
 
     mutating func removeAll() {
         text.removeAll(keepingCapacity: true)
@@ -167,13 +191,15 @@ struct PeopleReader: Sendable {
                 findOthers(cells)
             }
         }
-        let state = person == nil ? states.judge(cells) : RowState(isOptOut: !isAudience)
+        let exception: Reason? = cells.exception
+        let isJudged: Bool = person == nil && exception == nil
+        let state = isJudged ? states.judge(cells) : RowState(isOptOut: !isAudience)
         if states.isAmbiguous { return ambiguousLine = ambiguousLine ?? line }
         guard state.isOptOut || isAudience else { return batch.skipped.add(line: line) }
-        var reason = reason(cells, line, &batch, otherwise: state.reason)
-        if person == nil { reason = states.lasting(reason) }
+        var reason = exception ?? reason(cells, line, &batch, otherwise: state.reason)
+        if person == nil, !cells.isAddressExport { reason = states.lasting(reason) }
         var date = cells[.createdAt]
-        if person == nil, !isAudience {
+        if person == nil, !isAudience, !cells.isAddressExport {
             if reason == .erasure, !states.options.allowsErasure {
                 reason = nil
                 erasuresLeftOut.add(line: line)
@@ -187,8 +213,14 @@ struct PeopleReader: Sendable {
         let createdAt = time(createdAt, text.extracting(date), line, &batch)
         let until = time(until, text.extracting(cells[.until]), line, &batch)
         var ref: Range<Int>?
-        if readsRefs || person != nil, !cells[.ref].isEmpty {
-            ref = batch.append(text.extracting(cells[.ref]))
+        if readsRefs || person != nil || cells.isAddressExport, !cells[.ref].isEmpty {
+            ref = batch.append(text.extracting(cells.refWithoutEscape))
+        }
+        var scope: ExportedScope?
+        if cells.isAddressExport, person == nil {
+            let stream: Range<Int> = batch.append(text.extracting(cells[.stream]))
+            let topic: Range<Int> = batch.append(text.extracting(cells[.topic]))
+            scope = ExportedScope(stream: stream, topic: topic)
         }
         let isStopped = isAudience && state.isOptOut
         func append(_ place: Range<Int>, isAlternative: Bool = false) {
@@ -202,7 +234,8 @@ struct PeopleReader: Sendable {
                     untilMillis: until,
                     person: person,
                     ref: ref,
-                    isStopped: isStopped
+                    isStopped: isStopped,
+                    scope: scope
                 )
             )
         }
@@ -317,7 +350,7 @@ struct PeopleReader: Sendable {
             let place = cells[role]
             return place.isEmpty ? nil : batch.append(cells.text.span.extracting(place))
         }
-        let isSuppressed = states.judgeExported(cells)
+        let isSuppressed = cells.exception == nil && states.judgeExported(cells)
         return ExportedPerson(
             recipient: recipient,
             stream: name(.stream),

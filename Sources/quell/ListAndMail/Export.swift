@@ -55,8 +55,8 @@ struct Export: ParsableCommand {
         guard include ?? "exceptions" == "exceptions" else {
             throw ValidationError("--include must be `exceptions`.")
         }
-        guard addresses == nil || include == nil && !json else {
-            throw ValidationError("--addresses writes CSV; leave out --include and --json.")
+        guard addresses == nil || !json else {
+            throw ValidationError("--addresses writes CSV; leave out --json.")
         }
         guard addresses != nil || column ?? choice.sheet ?? choice.entry == nil else {
             throw ValidationError("--column, --sheet and --entry need --addresses.")
@@ -69,7 +69,11 @@ struct Export: ParsableCommand {
         }
         let list: ListFile = try ListFile(addresses, choice)
         defer { withExtendedLifetime(list) {} }
-        var export: AddressExport = try AddressExport(file: list.path, column: column)
+        var export: AddressExport = try AddressExport(
+            file: list.path,
+            column: column,
+            includesExceptions: include != nil
+        )
         try read { export.take($0) }
         try export.finish(try target.publicDoors())
     }
@@ -93,7 +97,7 @@ struct Export: ParsableCommand {
                 try client.export(
                     allowsStale: allowStale,
                     matchesAll: match != nil || addresses != nil,
-                    includesExceptions: include != nil
+                    includesExceptions: include != nil || addresses != nil
                 ) { bytes in
                     let rows = join.take(bytes)
                     if rows.isEmpty { return }
