@@ -30,6 +30,11 @@ extension Dot {
 }
 
 extension Catalog {
+    /// The imports that a tenant has undone.
+    package func undoneImports(of tenant: TenantID) -> UndoneImports {
+        UndoneImports(of: tenant) { [registers] in registers[$0] }
+    }
+
     /// Evidence as it is stored: with the key that recorded it, if the format allows that.
     package func attributed(_ evidence: [UInt8], to key: KnownKey, isBulk: Bool) -> [UInt8] {
         guard has(.provenance) else { return evidence }

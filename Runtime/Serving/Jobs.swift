@@ -334,6 +334,7 @@ final class ExportJob: StateJob {
             }
             let ref = tenant.text(of: try worker.view.ref(of: key), key)
             var row = ExportRow(key, mark, tenant, pepper: pepper, ref: ref, atSeconds: seconds)
+            row.stoppedSinceMillis = try worker.view.stoppedAgain(key, mark, atSeconds: seconds)
             if let wide = key.overridden {
                 let isActive = try worker.view.isActiveException(key, mark, atSeconds: seconds)
                 row.overrides = (tenant.words(of: wide.scope)?.stream, wide.reason, isActive)
@@ -373,7 +374,7 @@ extension ExportRow {
             sinceMillis: live.map(\.since.wallMillis).filter { $0 > 0 }.min(),
             untilMillis: mark?.end(atSeconds: seconds).map { $0 * 1_000 },
             ids: nil,
-            source: live.max { $0.time < $1.time }?.source,
+            source: live.max { $0.time < $1.time }?.shownSource,
             pepper: pepper,
             ref: ref
         )

@@ -44,6 +44,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case restoring
     case narrowScopes = "narrow_scopes"
     case observations
+    case importWrites = "import_writes"
 
     /// The first format, and version of the peer protocol, that has the feature.
     public var firstFormat: UInt16 { row.format }
@@ -95,6 +96,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .restoring: (5, "restoring deleted tenants, streams and topics")
         case .narrowScopes: (5, "the scopes `webhook` and `resubscribe`")
         case .observations: (5, "observe mode")
+        case .importWrites: (5, "undo of imports that repeat another source")
         }
     }
 }

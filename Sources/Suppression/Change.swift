@@ -149,10 +149,7 @@ public struct Change: Equatable, Sendable {
         switch body {
         case .suppress(_, let suppression): return Mark(suppression)
         case .consent(_, let dots, _): return Mark(covering: dots)
-        case .list(let list):
-            let time = list.time(n, own: time)
-            let id: UInt64 = list.source == .imported ? list.origin?.id.raw ?? 0 : 0
-            return Mark(SuppressingDot(dot: dot, time: time, source: list.source, evidence: id))
+        case .list(let list): return Mark(list.suppression(n, dot: dot, time: time))
         case .merged(let merged): if let mark = merged.mark { return mark.mark }
         case .register, .holds, .own, .refs, .opaque: break
         }
@@ -217,7 +214,7 @@ public struct Change: Equatable, Sendable {
         case .suppress(let key, let suppression):
             key.encode(into: &out)
             out.append(atMost: 17) { out in
-                out.put(byte: suppression.source.raw)
+                out.put(byte: suppression.storedSource.raw)
                 out.put(bigEndian: suppression.evidence)
                 out.put(bigEndian: suppression.expiresSeconds)
             }

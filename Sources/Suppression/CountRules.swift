@@ -93,5 +93,5 @@ public struct CountRules: Sendable {
 
 extension Source {
     /// Whether writes of this source are lists, which carry no label for each recipient.
-    public var isBulk: Bool { self == .imported || self == .resp }
+    public var isBulk: Bool { self == .imported || self == .resp || shownByImport != nil }
 }

@@ -45,7 +45,7 @@ extension Mark {
     ///
     /// Feedback from before that time belongs to an earlier opt-out. Imports do not count.
     public func optOutMillis(atSeconds now: UInt64) -> UInt64? {
-        suppressions.lazy.filter { $0.source != .imported && $0.isLive(atSeconds: now) }
+        suppressions.lazy.filter { $0.shownSource != .imported && $0.isLive(atSeconds: now) }
             .map { $0.since.wallMillis }.min()
     }
 }

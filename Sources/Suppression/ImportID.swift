@@ -51,7 +51,40 @@ public struct SuppressingWrite: Equatable, Sendable {
     }
 }
 
+extension Source {
+    private static var importBit: UInt8 { 0x80 }
+
+    /// The stored source of an import's write that displays this one; since format 5.
+    public var repeatedByImport: Source { Source(raw: raw | Source.importBit) }
+
+    /// The stored source of a single write of this source that displays another.
+    public func showing(_ shown: Source) -> Source { shown == self ? self : shown.repeatedByImport }
+
+    /// The source to display, if this value came from `repeatedByImport`.
+    public var shownByImport: Source? {
+        raw & Source.importBit == 0 ? nil : Source(raw: raw & ~Source.importBit)
+    }
+}
+
+extension Mark {
+    /// The source that an import displays when it repeats this record.
+    public var shownSource: Source {
+        suppressions.first { $0.shownSource != .imported }?.shownSource ?? .imported
+    }
+}
+
 extension SuppressingDot {
+    /// The source byte on disk and between nodes.
+    public var storedSource: Source { keepsWriteTime ? shownSource.repeatedByImport : source }
+
+    /// The date of this write in a history: an import's may be earlier than the write.
+    public var dateMillis: UInt64 { (keepsWriteTime ? since : time).wallMillis }
+
+    /// When it was written; of an import before format 5, the earliest time that is possible.
+    public var writtenMillis: UInt64 {
+        keepsWriteTime ? time.wallMillis : max(time.wallMillis, importID?.startMillis ?? 0)
+    }
+
     /// The import that wrote this suppression, if it has an ID.
     public var importID: ImportID? { source == .imported ? ImportID(raw: evidence) : nil }
 

@@ -28,6 +28,12 @@ public struct SuppressingDot: Equatable, Sendable {
     public let time: HybridTime
     /// Through which door.
     public let source: Source
+    /// The source that users see: of an import, that of the suppression which it repeats.
+    public let shownSource: Source
+    /// Whether it is an import's write whose `time` is its own, and whose date is `since`.
+    ///
+    /// Before format 5, `time` is the date that an import displays.
+    public let keepsWriteTime: Bool
     /// Whose key it came with, by the leading 64 bits of its hash; 0 for nobody's. Of a bounce that
     /// a mail or a function reported, a keyed digest of its domain. Of an import, its ID.
     public let evidence: UInt64
@@ -50,7 +56,7 @@ public struct SuppressingDot: Equatable, Sendable {
     /// The kind that this version writes.
     public static let currentKind: UInt8 = 1
 
-    /// A suppression of the current kind.
+    /// A suppression of the current kind; `source` may come from `Source.repeatedByImport`.
     public init(
         dot: Dot,
         time: HybridTime,
@@ -63,7 +69,9 @@ public struct SuppressingDot: Equatable, Sendable {
         self.dot = dot
         kind = SuppressingDot.currentKind
         self.time = time
-        self.source = source
+        keepsWriteTime = source.shownByImport != nil
+        shownSource = source.shownByImport ?? source
+        self.source = keepsWriteTime ? .imported : source
         self.evidence = evidence
         self.expiresSeconds = expiresSeconds
         self.repeatsSinceMillis = repeatsSinceMillis
@@ -78,6 +86,8 @@ public struct SuppressingDot: Equatable, Sendable {
         self.kind = kind
         time = HybridTime(raw: 0)
         source = Source(raw: 0)
+        shownSource = source
+        keepsWriteTime = false
         evidence = 0
         expiresSeconds = 0
         repeatsSinceMillis = 0

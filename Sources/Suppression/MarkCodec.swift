@@ -129,7 +129,7 @@ extension SuppressingDot {
         out.append(atMost: 2 + Mark.payloadBytes) { out in
             out.put(bigEndian: UInt16(Mark.payloadBytes + extraBytes))
             out.put(bigEndian: time.raw)
-            out.put(byte: source.raw)
+            out.put(byte: storedSource.raw)
             out.put(bigEndian: evidence)
             out.put(bigEndian: expiresSeconds)
         }

@@ -2,6 +2,7 @@
 
 import Cluster
 import EventLoop
+import NodeCatalog
 import NodeConfig
 import NodeShared
 import Servers
@@ -13,7 +14,7 @@ extension NodeLoop {
     func requested(_ write: HandedWrite, isAgain: Bool, number: UInt64) {
         if let refusal = admission.refusal(of: write) { return answer(.guest(number), refusal) }
         submit(
-            merged(write.drafts),
+            withUndoneImports(merged(write.drafts)),
             policy: write.policy,
             stamp: write.stamp,
             isResent: isAgain,
@@ -32,7 +33,9 @@ extension NodeLoop {
         return drafts.flatMap { draft -> [Draft] in
             switch draft {
             case .suppress(let key, .imported, let end):
-                let source = view.standing(key, atSeconds: seconds)?.source ?? .imported
+                let sources = view.standing(key, atSeconds: seconds)?
+                    .sources(keepingWriteTime: catalog.has(.importWrites))
+                let source: Source = sources.map { $0.own.showing($0.shown) } ?? .imported
                 return [.suppress(key, source: source, expiresSeconds: end)]
             case .list(let list) where list.source == .imported:
                 return merged(list, atSeconds: seconds)
@@ -42,12 +45,16 @@ extension NodeLoop {
     }
 
     private func merged(_ list: SuppressionList, atSeconds seconds: UInt64) -> [Draft] {
-        var groups: [(source: Source, recipients: [Recipient], millis: [UInt64])] = []
+        var groups: [(source: Source, recipients: [Recipient], millis: [UInt64], shown: [Source])] =
+            []
+        let keepsWriteTime: Bool = list.origin?.keepsWriteTime == true
         for n in 0..<list.count {
             let standing = view.standing(list.key(n), atSeconds: seconds)
-            let source = standing?.source ?? .imported
+            let (source, shown): (Source, Source) =
+                standing?.sources(keepingWriteTime: keepsWriteTime) ?? (.imported, .imported)
             let at = groups.firstIndex { $0.source == source } ?? groups.count
-            if at == groups.count { groups.append((source, [], [])) }
+            if at == groups.count { groups.append((source, [], [], [])) }
+            if keepsWriteTime { groups[at].shown.append(shown) }
             let millis = list.millis.isEmpty ? 0 : list.millis[n]
             groups[at].recipients.append(list.recipients[n])
             groups[at].millis.append(standing?.since(millis) ?? millis)
@@ -61,7 +68,8 @@ extension NodeLoop {
                     source: group.source,
                     recipients: group.recipients,
                     millis: group.millis.contains { $0 > 0 } ? group.millis : [],
-                    origin: list.origin
+                    origin: list.origin,
+                    shownSources: group.shown
                 )
             )
         }

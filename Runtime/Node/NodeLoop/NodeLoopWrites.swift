@@ -48,7 +48,7 @@ extension NodeLoop {
             return answer(.serving(loop: write.loop, write.caller), refusal)
         }
         submit(
-            write.drafts,
+            write.isBulkUndo ? write.drafts : withUndoneImports(write.drafts),
             policy: write.policy,
             stamp: write.stamp,
             offersUndo: write.offersUndo,

@@ -360,7 +360,7 @@ extension Shape {
         optional: [
             "source": text, "key": text, "stands": flag, "until": time, "lifted": time,
             "lifted_unseen": flag, "evidence": anyObject.orNull, "admin": text, "import": id,
-            "feedback": text,
+            "feedback": text, "written": time, "tag": text, "tags": list(text), "provider": text,
             "domain": text, "overrides_stream": text.orNull, "overrides_reason": text,
             "exceptions": list(
                 object(["stream": text.orNull, "topic": text.orNull, "at": time.orNull])
@@ -407,7 +407,7 @@ extension Shape {
             "skipped": tally, "dates_left_out": tally, "reasons_left_out": tally,
             "refs_left_out": tally,
             "domain_rules": count, "before_consent": tally, "resubscribed": tally,
-            "expiring": tally, "stops_transactional": tally,
+            "expiring": tally, "stops_transactional": tally, "exceptions": tally,
             "warnings": list(text),
             "decisions": list(
                 object([

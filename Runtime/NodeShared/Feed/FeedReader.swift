@@ -319,8 +319,32 @@ package struct FeedReader {
             let mark = feed.sure(key, try view.mark(key))
             guard mark?.isSuppressed(atSeconds: now.wallMillis / 1_000) ?? true else { continue }
             let one = ToldMark(cursor: cursor, key: key, mark: mark, ref: nil)
+            told += try exceptions(dependingOn: key, at: cursor, feed, &view)
             told.append(try one.named(feed, &view))
         }
+    }
+
+    /// The exceptions that a change of this record may have ended or restored.
+    ///
+    /// They go ahead of the record's line, with the cursor from before it, so a reader that is
+    /// interrupted between them gets all of them again.
+    private func exceptions(
+        dependingOn key: MarkKey,
+        at cursor: FeedCursor,
+        _ feed: LoopFeed,
+        _ view: inout View
+    ) throws -> [ToldMark] {
+        guard includesExceptions, key.scope.topic == .any, !key.reason.isException else {
+            return []
+        }
+        var found: [ToldMark] = []
+        try view.forEachMark(of: key.person) { other, mark in
+            guard other.overridden == key || other.reason.isException && key.reason == .erasure,
+                isWanted(other), let mark = feed.sure(other, mark), !mark.isEmpty
+            else { return }
+            found.append(ToldMark(cursor: cursor, key: other, mark: mark, ref: nil))
+        }
+        return try found.map { try $0.named(feed, &view) }
     }
 
     private mutating func tellLines(
@@ -361,6 +385,8 @@ package struct FeedReader {
                     }
                     let isLifted = mark.map { !$0.isSuppressed(atSeconds: seconds) } ?? false
                     if isLifted, view.memory().hasSeenRecently(key) { return false }
+                    let before = FeedCursor(cut: cut.name, line: line, of: own)
+                    told += try exceptions(dependingOn: key, at: before, feed, &view)
                     line = FeedLine(sequence: sequence, nth: nth)
                     let cursor = FeedCursor(cut: cut.name, line: line, of: own)
                     let one = ToldMark(cursor: cursor, key: key, mark: mark, ref: nil)
@@ -450,7 +476,7 @@ extension ToldMark {
 
     private func feedback(_ feed: LoopFeed, _ view: inout View) throws -> KeptRef? {
         // Imported records are most of a large feed, and cost no second look-up.
-        guard mark?.suppressions.contains(where: { $0.source != .imported }) == true else {
+        guard mark?.suppressions.contains(where: { $0.shownSource != .imported }) == true else {
             return nil
         }
         var newer: KeptRef?

@@ -73,6 +73,14 @@ package struct StandingMark {
     /// The record; nil if it cannot be read, or if only the memory of a large import has it.
     package var mark: Mark?
 
+    /// The source that an import's write of this row is stored with, and the one it displays.
+    ///
+    /// Before format 5 they are the same, so a row that repeats a click has no import ID. Nor has
+    /// it over an unreadable record, whose click the write could not list as replaced.
+    package func sources(keepingWriteTime: Bool) -> (own: Source, shown: Source) {
+        (keepingWriteTime && mark != nil ? .imported : source, source)
+    }
+
     /// The earlier of its date and a row's; 0 for not known.
     package func since(_ millis: UInt64) -> UInt64 {
         sinceMillis > 0 && (millis == 0 || sinceMillis < millis) ? sinceMillis : millis
@@ -90,7 +98,7 @@ extension View {
             guard let mark = try mark(key) else { return StandingMark(source: .api) }
             if mark.isSuppressed(atSeconds: seconds) {
                 return StandingMark(
-                    source: mark.suppressions.first { $0.source != .imported }?.source ?? .imported,
+                    source: mark.shownSource,
                     sinceMillis: mark.since(atSeconds: seconds)?.wallMillis ?? 0,
                     mark: mark
                 )

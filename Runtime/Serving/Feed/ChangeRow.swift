@@ -31,7 +31,7 @@ struct ChangeRow {
             ($0 + Suppression.Limits.expirySlackSeconds) * 1_000
         }
         let person = told.key.person.recipient
-        let source = live.max { $0.time < $1.time }?.source.name
+        let source = live.max { $0.time < $1.time }?.shownSource.name
         cursor = told.cursor.text
         let ref: [UInt8]? = tenant.text(of: told.ref, told.key)
         let domain: [UInt8]? = ref.flatMap(RuleDomain.name(inReference:))

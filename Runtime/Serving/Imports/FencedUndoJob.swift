@@ -30,6 +30,9 @@ class FencedUndoJob: RemovalJob {
 
     let fence: UndoFence
     private(set) var repeated: RepeatedLists
+    /// The last list that the undone import wrote in each node run.
+    private(set) var lastLists: [Origin: UInt64] = [:]
+    private let undoneID: ImportID?
     private var phase: Phase = .fencing
 
     /// `id` is nil for an undo by time.
@@ -44,6 +47,7 @@ class FencedUndoJob: RemovalJob {
         let millis: UInt64 = worker.now().wallMillis + Cluster.Limits.stampLeadMillis
         fence = UndoFence(millis: max(millis, id?.startMillis ?? 0))
         repeated = RepeatedLists(of: tenant, undoing: id)
+        undoneID = id
         super.init(exchange, tenant, writes: writes)
         part = [fence.draft(for: tenant)]
     }
@@ -101,10 +105,13 @@ class FencedUndoJob: RemovalJob {
     private func survey(after last: Dot?, on worker: WorkerContext) throws {
         let page: [(Dot, DotTarget)] = try worker.view.read { try $0.indexPage(after: last) }
         for (dot, target) in page {
-            guard let change = try change(in: target), let note = try ImportRepeats(change) else {
-                continue
+            guard let change = try change(in: target) else { continue }
+            if let note = try ImportRepeats(change) { repeated.survey(note, at: dot) }
+            if case .list(let list) = change.body, list.tenant == tenant, let undoneID,
+                list.origin?.id == undoneID
+            {
+                lastLists[dot.origin] = dot.sequence
             }
-            repeated.survey(note, at: dot)
         }
         phase =
             page.last.map { .surveying(after: $0.0) } ?? .reading(repeated.activeNotes, after: nil)

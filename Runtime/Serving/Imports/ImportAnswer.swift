@@ -43,6 +43,11 @@ enum RowRefusal: Error, CustomStringConvertible {
     case unreadable
     /// The row is an exported domain rule, and the request did not ask for those.
     case domainRule
+    /// The row is an exception, which this key or this node may not write.
+    case mayNotExcept
+    /// The row is an exception, and something other than this import stops its mail.
+    case otherOptOut
+    case tooManyExceptions(Int)
 
     var description: String {
         switch self {
@@ -60,6 +65,14 @@ enum RowRefusal: Error, CustomStringConvertible {
         case .domainRule:
             "a domain rule is imported only with --domain-rules (`domain_rules=true`), and its "
                 + "`domain` must match its hash"
+        case .mayNotExcept:
+            "an exception allows mail, so it needs a key with the scope consent and a node that "
+                + "is no cache node; its mail stays stopped"
+        case .otherOptOut:
+            "the exception is left out: its suppression is not in this file, or another source "
+                + "or import stops the same mail"
+        case .tooManyExceptions(let most):
+            "a request takes at most \(most) exceptions; use `quell import`"
         case .exported: "an exported row cannot be undone by time; pass the import's ID"
         case .unreadable: "this node cannot read the suppression records; try another node"
         }
@@ -72,6 +85,8 @@ enum RowOutcome {
     /// Its mark has ended, or was lifted.
     case skipped
     case already, accepted
+    /// An exception, which is counted at the end.
+    case postponed
 }
 
 extension KnownTenant {
@@ -131,6 +146,7 @@ extension ImportSession {
         json.field("refs_left_out", refsLeftOut)
         json.field("before_consent", beforeConsent)
         json.field("expiring", expiring)
+        json.field("exceptions", restoredExceptions)
         json.field("stops_transactional", transactional)
         // Also with a count of 0: it tells the caller that this node knows the parameter.
         json.field("resubscribed", resubscribed, evenIfNone: plan.skipsResubscribed)

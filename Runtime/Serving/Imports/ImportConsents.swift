@@ -57,12 +57,10 @@ extension ImportService {
         guard worker.view.mayAllow(now),
             let known = try? worker.view.records(of: key.person, now: now)
         else { return false }
-        return known.records.contains { wide in
-            guard wide.key.scope.includes(key.scope), wide.key.reason.isSameOptOut(as: key.reason),
-                wide.mark?.end(atSeconds: known.nowSeconds) == nil
-            else { return false }
-            let exceptions: [MarkKey] = known.exceptionsInEffect(to: wide.key, within: key.scope)
-            return !exceptions.isEmpty && exceptions.allSatisfy(later.contains)
+        return known.ruling(on: key.scope, key.reason.strictestClass).stops.contains { stop in
+            stop.key.scope.includes(key.scope) && stop.key.reason.isSameOptOut(as: key.reason)
+                && stop.untilSeconds == nil && !stop.exceptions.isEmpty
+                && stop.exceptions.allSatisfy(later.contains)
         }
     }
 }
@@ -83,6 +81,7 @@ extension Proof {
         guard let text = try? ring.openEvidence(evidence, of: key),
             let json = try? JSONValue(parsing: text)
         else { return false }
-        return !["undo", "import taken back", "probation"].contains(json["method"]?.string ?? "")
+        let others: [String] = ["undo", "import taken back", "imported exception", "probation"]
+        return !others.contains(json["method"]?.string ?? "")
     }
 }

@@ -161,7 +161,8 @@ final class ImportService {
             pepper: hexText(tenant.digester.fingerprint),
             identifies: call.parameter("identify") != nil,
             undo: undo,
-            origin: try importOrigin(call, by: asker)
+            origin: try importOrigin(call, by: asker),
+            exceptionEvidence: exceptionEvidence(by: asker)
         )
     }
 
@@ -262,13 +263,22 @@ final class ImportService {
         var reason = row.reason ?? session.plan.reason
         if let person = row.person {
             session.isExport = true
-            guard person.isSuppressed else { return .skipped }
+            guard person.isSuppressed || reason.isException else { return .skipped }
             do throws(RowRefusal) {
                 let text = session.batch.text
                 let pepper = session.plan.pepper
                 scope = try tenant.scope(of: person, text.span, pepper: pepper) ?? scope
             } catch { return .refused(error) }
             // A reason of a newer version stops all mail, and `import` does not.
+            if row.reason == nil { reason = .manual }
+        } else if let names = row.scope {
+            session.isExport = true
+            let text = session.batch.text
+            scope = try? tenant.recordPlace(
+                stream: text.span.extracting(names.stream),
+                topic: text.span.extracting(names.topic)
+            ).scope
+            if scope == nil || names.stream.isEmpty { return .refused(.unknownScope) }
             if row.reason == nil { reason = .manual }
         } else if session.plan.isOfTransactional, let scope {
             reason = tenant.heard(reason, in: scope)
@@ -288,9 +298,12 @@ final class ImportService {
             scope: scope,
             reason: reason
         )
+        if reason.isException {
+            return row.isAlternative ? .skipped : postpone(exception: key, line: row.line, session)
+        }
         var end: UInt64 = 0
         // An export states every expiry, so its row without one is permanent.
-        if let life = reason.defaultLifeSeconds, row.person == nil || row.untilMillis != nil {
+        if let life = reason.defaultLifeSeconds, !row.isExported || row.untilMillis != nil {
             end = row.untilMillis.map { ($0 + 999) / 1_000 } ?? seconds + life
             if end <= seconds { return .skipped }
             end = notBefore(end, key, atSeconds: seconds)
@@ -302,7 +315,9 @@ final class ImportService {
             if !row.isAlternative { session.resubscribed.add(line: row.line) }
             return .skipped
         }
-        if session.plan.isOfTransactional, reason == .complaint {
+        let alsoStopsStream: Bool =
+            session.plan.isOfTransactional && reason == .complaint && !row.isExported
+        if alsoStopsStream {
             // Written for all marketing, which leaves the mail that was complained of.
             let manual = MarkKey(person: key.person, scope: scope, reason: .manual)
             let row = ImportRow(key: manual, millis: millis)
@@ -322,7 +337,7 @@ final class ImportService {
         if !row.isAlternative {
             if end > 0 { session.expiring.add(line: row.line) }
             if reason.blocks(.transactional) && tenant.hasTransactionalMail(in: key.scope)
-                || session.plan.isOfTransactional && reason == .complaint
+                || alsoStopsStream
             {
                 session.transactional.add(line: row.line)
             }
@@ -438,6 +453,7 @@ final class ImportService {
                     continue
                 }
                 for part in session.refused { offer(part, session) }
+                if !session.exceptions.isEmpty { finishIfDone(session) }
             }
             if session.isPaused, session.hasRoom {
                 session.isPaused = false
@@ -451,6 +467,8 @@ final class ImportService {
         guard session.hasEnded, session.inFlight.isEmpty, session.staged == 0,
             session.openRepeatsCount == 0
         else { return }
+        if !session.exceptions.isEmpty { restoreExceptions(session) }
+        guard session.exceptions.isEmpty, session.inFlight.isEmpty else { return }
         imports[session.exchange] = nil
         jobs[session.exchange] = nil
         let suppressed = session.accepted + session.already

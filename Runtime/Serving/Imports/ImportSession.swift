@@ -31,6 +31,7 @@ private struct ImportGroup {
     let hasTooManyImports: Bool
     var recipients: [Recipient] = []
     var millis: [UInt64] = []
+    var shownSources: [Source] = []
     /// Seconds since 1970 after which each mark ends; empty where none does.
     var ends: [UInt64] = []
 
@@ -45,7 +46,8 @@ private struct ImportGroup {
             return recipients.indices.map { n in
                 let person = Person(tenant: tenant, recipient: recipients[n])
                 let key = MarkKey(person: person, scope: scope, reason: reason)
-                return .suppress(key, source: source, expiresSeconds: ends[n])
+                let stored: Source = source.showing(shownSources[n])
+                return .suppress(key, source: stored, expiresSeconds: ends[n])
             }
         }
         let list = SuppressionList(
@@ -55,8 +57,11 @@ private struct ImportGroup {
             source: source,
             recipients: recipients,
             millis: millis.contains { $0 > 0 } ? millis : [],
-            origin: hasTooManyImports
-                ? origin.map { ListOrigin(id: .several, actor: $0.actor) } : origin
+            origin: origin.map {
+                let id: ImportID = hasTooManyImports ? .several : $0.id
+                return ListOrigin(id: id, actor: $0.actor, keepsWriteTime: $0.keepsWriteTime)
+            },
+            shownSources: origin?.keepsWriteTime == true ? shownSources : []
         )
         return [.list(list)]
     }
@@ -84,6 +89,8 @@ struct ImportPlan {
     let undo: ImportUndoPlan?
     /// The import's ID; nil for an undo, and before format 4.
     let origin: ListOrigin?
+    /// The evidence of the exceptions that the import restores; nil if it may restore none.
+    var exceptionEvidence: [UInt8]?
 }
 
 /// The body of a client that may have taken its line ends out, as curl's `-d @FILE` does: the whole
@@ -158,6 +165,9 @@ final class ImportSession {
     var expiring = ListTally()
     var transactional = ListTally()
     var resubscribed = ListTally()
+    /// The exceptions of an export that wait for the end (ImportedExceptions.swift).
+    var exceptions: [(key: MarkKey, line: Int)] = []
+    var restoredExceptions: ListTally = ListTally()
     private var unacknowledged: UnacknowledgedRecords = UnacknowledgedRecords()
     /// `fatal` asks the caller to say which rows are opt-outs.
     private(set) var needsChoice = false
@@ -197,7 +207,9 @@ final class ImportSession {
         let (recipient, scope, reason) = (row.key.person.recipient, row.key.scope, row.key.reason)
         let end: UInt64 = row.end
         if !row.ref.isEmpty { named[row.key] = row.ref }
-        let source = standing?.source ?? .imported
+        let (source, shown): (Source, Source) =
+            standing?.sources(keepingWriteTime: plan.origin?.keepsWriteTime == true)
+            ?? (.imported, .imported)
         let millis = standing?.since(row.millis) ?? row.millis
         var hasTooManyImports: Bool = false
         if let mark = standing?.mark, let id = plan.origin?.id, !reason.mayExpire {
@@ -225,6 +237,7 @@ final class ImportSession {
         staged += 1
         groups[at].recipients.append(recipient)
         groups[at].millis.append(millis)
+        groups[at].shownSources.append(shown)
         if reason.mayExpire { groups[at].ends.append(end) }
         return true
     }
@@ -297,6 +310,7 @@ final class ImportSession {
         case .accepted: accepted += 1
         case .already: already += 1
         case .skipped: skipped.add(line: line)
+        case .postponed: break
         case .refused(let why): reject(line, why.description)
         }
     }

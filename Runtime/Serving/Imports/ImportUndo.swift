@@ -37,6 +37,22 @@ struct ImportUndoNote {
         summary = json
     }
 
+    /// The evidence of an exception that the undo extends to these writes.
+    ///
+    /// A history needs them, because such an exception may leave a newer write uncovered.
+    func evidence(covering writes: [Dot]) -> [UInt8] {
+        var member: [UInt8] = []
+        member.appendJSON { json in
+            json.beginObject()
+            json.key("covers")
+            json.beginArray()
+            for write in writes { json.string(write.historyID) }
+            json.endArray()
+            json.endObject()
+        }
+        return evidence.dropLast() + [UInt8(ascii: ",")] + member.dropFirst()
+    }
+
     func auditEntry(atMillis millis: UInt64) -> Draft { .undoAct(summary, atMillis: millis) }
 }
 
@@ -79,8 +95,9 @@ extension ImportService {
             try refuseFuture(given)
             id = given
         }
-        return worker.catalog.has(.provenance)
-            ? ListOrigin(id: id, actor: asker.key.principal) : nil
+        guard worker.catalog.has(.provenance) else { return nil }
+        let keepsWriteTime: Bool = worker.catalog.has(.importWrites)
+        return ListOrigin(id: id, actor: asker.key.principal, keepsWriteTime: keepsWriteTime)
     }
 
     /// An undo's fence includes its import and never moves back, so a mistyped ID must not set it.
@@ -163,7 +180,7 @@ extension ImportService {
         _ row: ListRow,
         _ session: ImportSession
     ) -> RowOutcome {
-        guard let scope = session.plan.scope, row.person == nil else { return .refused(.exported) }
+        guard let scope = session.plan.scope, !row.isExported else { return .refused(.exported) }
         let person = Person(tenant: session.plan.tenant, recipient: recipient)
         let millis: UInt64 = worker.now().wallMillis
         var records: [Reason: Mark] = [:]

@@ -19,10 +19,14 @@ import Wire
 final class ImportUndoJob: FencedUndoJob {
     /// The records that one import's restated suppressions have in common.
     private struct Restated: Hashable {
+        /// Lower turns are written first.
+        let turn: Int
         let id: ImportID
         let scope: Scope
         let reason: Reason
     }
+
+    private typealias RestatedRow = (recipient: Recipient, millis: UInt64, shown: Source)
 
     private let id: ImportID
     private let note: ImportUndoNote
@@ -33,7 +37,12 @@ final class ImportUndoJob: FencedUndoJob {
     private var isRead: Bool = false
     private var isLogged: Bool = false
     /// What other imports wrote, and the consents must not remove.
-    private var restated: [Restated: [(recipient: Recipient, millis: UInt64)]] = [:]
+    private var restated: [Restated: [RestatedRow]] = [:]
+    /// Skipped rows of records with exceptions, which the walk writes together with the others.
+    private var skipped: [MarkKey: [KeptExceptions.SkippedRow]] = [:]
+    /// The records whose exceptions are extended once `restated` is durable.
+    private var kept: [(MarkKey, KeptExceptions, UndoneImports, removed: [Dot])] = []
+    private var isRecorded: Bool = false
     private var consents: [Draft] = []
     /// The recipient that was counted last; a recipient's records lie side by side.
     private var counted: (person: Person, remains: Bool)?
@@ -60,17 +69,21 @@ final class ImportUndoJob: FencedUndoJob {
             offerPart()
         } else if !isWalking {
             if !restated.isEmpty {
-                part = nextPart(on: worker)
+                part = try nextPart(on: worker)
             } else if let dot = lists?.popLast() {
                 try restateRepeats(of: dot, on: worker)
             } else {
                 part = repeated.withdrawals
                 isWalking = true
             }
-        } else if !isRead, consents.count < Limits.exportPerTurnCount {
+        } else if !isRead, consents.count + kept.count < Limits.exportPerTurnCount {
             try walk(on: worker)
-        } else if !consents.isEmpty {
-            part = nextPart(on: worker)
+        } else if !consents.isEmpty || !kept.isEmpty {
+            part = try nextPart(on: worker)
+        } else if !isRecorded, !lastLists.isEmpty, worker.catalog.has(.importWrites) {
+            isRecorded = true
+            let dots: [Dot] = lastLists.map { Dot(origin: $0.key, sequence: $0.value) }
+            part = [UndoneImports.draft(id, of: tenant, lastWrites: dots, atMillis: fence.millis)]
         } else {
             worker.completeHTTP(exchange) { self.write(into: &$0) }
             return true
@@ -97,18 +110,44 @@ final class ImportUndoJob: FencedUndoJob {
                 // If repair mended it later, the undo would remove rows that others skipped.
                 throw StorageError.corrupt("a suppression record is damaged")
             }
-            let outcome = repeated.outcome(for: imports, restingOn: dot, in: mark)
+            let outcome = repeated.outcome(
+                for: imports,
+                restingOn: dot,
+                isOwnList: list.origin?.id == id && worker.catalog.has(.importWrites),
+                in: mark
+            )
             if outcome.isKept { keptCount += 1 }
-            restate(outcome.restated, key, mark, atSeconds: seconds)
+            guard !outcome.restated.isEmpty else { continue }
+            if try exceptions(to: key, on: worker).isEmpty {
+                restate(outcome.restated, key, mark, atSeconds: seconds)
+            } else {
+                skipped[key, default: []] += outcome.restated.map { ($0, dot) }
+            }
         }
     }
 
-    private func restate(_ ids: [ImportID], _ key: MarkKey, _ mark: Mark, atSeconds now: UInt64) {
-        for other in ids {
-            let group = Restated(id: other, scope: key.scope, reason: key.reason)
-            let millis: UInt64 = mark.since(atSeconds: now)?.wallMillis ?? 0
-            restated[group, default: []].append((key.person.recipient, millis))
+    /// Queues the suppressions of other imports; with `inOrder`, each follows the one before it.
+    private func restate(
+        _ ids: [ImportID],
+        _ key: MarkKey,
+        _ mark: Mark,
+        inOrder: Bool = false,
+        atSeconds now: UInt64
+    ) {
+        let millis: UInt64 = mark.since(atSeconds: now)?.wallMillis ?? 0
+        for (place, other) in ids.enumerated() {
+            let turn: Int = inOrder ? place : 0
+            let group = Restated(turn: turn, id: other, scope: key.scope, reason: key.reason)
+            restated[group, default: []].append((key.person.recipient, millis, mark.shownSource))
         }
+    }
+
+    /// The exceptions to a record that an erasure has not ended.
+    private func exceptions(to key: MarkKey, on worker: WorkerContext) throws
+        -> [(key: MarkKey, mark: Mark)]
+    {
+        guard key.scope.topic == .any else { return [] }
+        return try worker.view.records(of: key.person, now: worker.now()).exceptions(to: key)
     }
 
     private func walk(on worker: WorkerContext) throws {
@@ -119,36 +158,79 @@ final class ImportUndoJob: FencedUndoJob {
         last = marks.last?.key
         isRead = marks.count < Limits.exportPerTurnCount
         let seconds: UInt64 = worker.now().wallMillis / 1_000
+        let undone: UndoneImports = worker.catalog.undoneImports(of: tenant)
         for (key, stored) in marks {
-            if let stored, !stored.suppressions.contains(where: { $0.importID != nil }) { continue }
+            let rows: [KeptExceptions.SkippedRow] = skipped.removeValue(forKey: key) ?? []
+            if rows.isEmpty, stored?.suppressions.contains(where: { $0.importID != nil }) == false {
+                continue
+            }
             // Includes consents since the checkpoint, whose recipients must not be restated.
-            guard let mark = try worker.view.mark(key) else {
+            let known: RecipientRecords = try worker.view.records(of: key.person, now: worker.now())
+            guard let mark = known.records.first(where: { $0.key == key })?.mark else {
+                guard rows.isEmpty else { throw StorageError.corrupt("a record is damaged") }
                 damagedCount += 1
                 continue
             }
-            let removal = ImportRemoval(of: id, in: mark, fence: fence, nowSeconds: seconds)
-            guard removal.isListed else { continue }
-            let remains: Bool = try removal.remains || isStopped(beside: key, seconds, on: worker)
-            count(key.person, remains: remains)
-            restate(removal.restated, key, mark, atSeconds: seconds)
+            let removal: ImportRemoval = removal(in: mark, undone, atSeconds: seconds)
+            guard removal.isListed || !rows.isEmpty else { continue }
+            if removal.isListed {
+                let isKept: Bool = removal.remains || !rows.isEmpty
+                count(key.person, remains: isKept || isStopped(beside: key, in: known, undone))
+            }
+            let exceptions: [(key: MarkKey, mark: Mark)] = known.exceptions(to: key)
+            if exceptions.isEmpty, rows.isEmpty {
+                restate(removal.restated, key, mark, atSeconds: seconds)
+            } else {
+                let gone: UndoneImports = undone.adding(id, in: mark)
+                let plan = KeptExceptions(
+                    mark,
+                    exceptions: exceptions,
+                    restating: removal.restated,
+                    skipped: rows.filter { !mark.covers($0.basis) },
+                    undone: gone
+                )
+                restate(plan.restated, key, mark, inOrder: true, atSeconds: seconds)
+                kept.append((key, plan, gone, removal.covers))
+            }
             if !removal.covers.isEmpty {
                 consents.append(.consent(key, covers: removal.covers, evidence: note.evidence))
             }
         }
+        if isRead, !skipped.isEmpty { throw StorageError.corrupt("a record has vanished") }
+    }
+
+    private func removal(in mark: Mark, _ undone: UndoneImports, atSeconds now: UInt64)
+        -> ImportRemoval
+    {
+        ImportRemoval(of: id, in: mark, fence: fence, undone: undone, nowSeconds: now)
     }
 
     /// Whether another record, such as a click, still stops some of the mail that this one stops.
-    private func isStopped(beside key: MarkKey, _ seconds: UInt64, on worker: WorkerContext) throws
+    private func isStopped(beside key: MarkKey, in known: RecipientRecords, _ undone: UndoneImports)
         -> Bool
     {
-        var isStopped: Bool = false
-        try worker.view.forEachMark(of: key.person) { other, mark in
-            guard let mark, other.scope.includes(key.scope) || key.scope.includes(other.scope)
-            else { return }
-            let removal = ImportRemoval(of: id, in: mark, fence: fence, nowSeconds: seconds)
-            if removal.remains { isStopped = true }
+        var after: RecipientRecords = known
+        for record in known.records {
+            guard let mark = record.mark else { continue }
+            let removal: ImportRemoval = removal(in: mark, undone, atSeconds: known.nowSeconds)
+            if !removal.remains { after = after.removing(removal.covers, from: record.key) }
         }
-        return isStopped
+        return after.ruling(on: key.scope, .marketing).isStopped
+    }
+
+    /// Extends the exceptions to the writes that replaced those which they covered.
+    private func extendExceptions(on worker: WorkerContext) throws -> [Draft] {
+        defer { kept = [] }
+        var drafts: [Draft] = []
+        for (key, plan, undone, removed) in kept {
+            guard var mark = try worker.view.mark(key) else { continue }
+            mark.merge(Mark(covering: removed))
+            for (exception, covers) in plan.extensions(in: mark, undone: undone) {
+                let evidence: [UInt8] = note.evidence(covering: covers)
+                drafts.append(.consent(exception, covers: covers, evidence: evidence))
+            }
+        }
+        return drafts
     }
 
     private func count(_ person: Person, remains: Bool) {
@@ -161,8 +243,11 @@ final class ImportUndoJob: FencedUndoJob {
     }
 
     /// The consents come last, so that no replica allows mail that another import stopped.
-    private func nextPart(on worker: WorkerContext) -> [Draft] {
-        if let (group, people) = restated.popFirst() {
+    private func nextPart(on worker: WorkerContext) throws -> [Draft] {
+        if let group = restated.keys.min(by: { $0.turn < $1.turn }),
+            let people = restated.removeValue(forKey: group)
+        {
+            let keepsWriteTime: Bool = worker.catalog.has(.importWrites)
             let list = SuppressionList(
                 tenant: tenant,
                 scope: group.scope,
@@ -170,14 +255,23 @@ final class ImportUndoJob: FencedUndoJob {
                 source: .imported,
                 recipients: people.map(\.recipient),
                 millis: people.map(\.millis),
-                origin: ListOrigin(id: group.id, actor: note.actor, isRestated: true)
+                origin: ListOrigin(
+                    id: group.id,
+                    actor: note.actor,
+                    isRestated: true,
+                    keepsWriteTime: keepsWriteTime
+                ),
+                shownSources: keepsWriteTime ? people.map(\.shown) : []
             )
             return [.list(list)]
         }
+        consents += try extendExceptions(on: worker)
+        guard !consents.isEmpty else { return [] }
         let entry: [Draft] = isLogged ? [] : [note.auditEntry(atMillis: worker.now().wallMillis)]
         isLogged = true
-        defer { consents = [] }
-        return entry + consents
+        let next: [Draft] = Array(consents.prefix(2 * Limits.exportPerTurnCount))
+        consents.removeFirst(next.count)
+        return entry + next
     }
 
     private func write(into answer: inout HTTPAnswer) {

@@ -2,7 +2,7 @@
 //
 //     {"history":[{"at","event":"suppressed","stream","topic","reason","id","source",
 //                                                       "import","stands","lifted","until",
-//                                                       "feedback"},
+//                                                       "feedback","written","tag","provider"},
 //                 {"at","event":"lifted","stream","topic","reason","id","evidence"}],
 //      "node","whole_since","expired_before","incomplete"}
 //
@@ -30,7 +30,7 @@ import Wire
 private struct Happening {
     let key: MarkKey
     let dot: Dot
-    let millis: UInt64
+    var millis: UInt64
     /// Nil for a consent.
     var suppression: SuppressingDot?
     var stands = false
@@ -42,6 +42,8 @@ private struct Happening {
     /// The exceptions that cover a suppression, and since when; 0 if that is not known.
     var exceptions: [(scope: Scope, millis: UInt64)] = []
     var domain: RuleDomain?
+    /// The names of the campaign in whose message the recipient opted out.
+    var tags: [String]?
 }
 
 /// Reads a recipient's history, for this route and for signed reports.
@@ -82,6 +84,9 @@ struct HistoryRoute {
         }
         all.sort { ($0.millis, $0.dot, $0.key) < ($1.millis, $1.dot, $1.key) }
         if missing.isTruncated { fromMillis = nil }
+        let tags: Set<TagHash> = Set(all.compactMap { $0.suppression?.label.tag })
+        let names: [TagHash: [String]] = try worker.names(of: tags, tenant.id)
+        for at in all.indices { all[at].tags = all[at].suppression.flatMap { names[$0.label.tag] } }
         var expiredMillis: UInt64 = 0
         let nowMillis = worker.now().wallMillis
         for person in hashes {
@@ -170,13 +175,14 @@ struct HistoryRoute {
             line.proof = proof
             all.append(line)
         }
-        let exceptions = marks.filter { $0.key.reason.isException }.sorted { $0.key < $1.key }
+        let known: RecipientRecords = try worker.view.records(of: person, now: worker.now())
         for (at, one) in all.enumerated() {
             all[at].actor = try actor(of: one)
             all[at].domain = domain
-            for (key, mark) in exceptions
-            where one.suppression != nil && key.overridden == one.key && mark.covers(one.dot) {
-                let later: [Proof] = proofs.filter { $0.key == key && $0.millis >= one.millis }
+            guard let write = one.suppression else { continue }
+            all[at].millis = write.dateMillis(of: one.key, after: proofs)
+            for (key, mark) in known.exceptions(to: one.key) where mark.covers(one.dot) {
+                let later: [Proof] = proofs.filter { $0.key == key && $0.mayCover(write) }
                 all[at].exceptions.append((key.scope, later.map(\.millis).min() ?? 0))
             }
         }
@@ -235,7 +241,14 @@ extension JSONWriter {
         case nil: break
         }
         if let suppression = one.suppression {
-            field("source", suppression.source.name)
+            field("source", suppression.shownSource.name)
+            if suppression.keepsWriteTime, suppression.writtenMillis != one.millis {
+                key("written")
+                time(millis: suppression.writtenMillis)
+            }
+            if one.tags != nil { tag(one.tags) }
+            let provider: MailProvider = suppression.label.provider
+            if provider != .unknown { field("provider", provider.name) }
             if let id = suppression.importID { field("import", hexText(id.raw)) }
             field("stands", one.stands)
             if suppression.expiresSeconds > 0 {

@@ -251,7 +251,7 @@ struct RecordRoutes {
             json.string(worker.consentID(tenant: tenant.id, key, suppression.dot).span)
         }
         json.endArray()
-        json.field("source", mark?.suppressions.last?.source.name)
+        json.field("source", mark?.suppressions.last?.shownSource.name)
     }
 }
 

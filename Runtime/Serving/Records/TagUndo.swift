@@ -56,13 +56,18 @@ struct TagUndo {
                 !record.covers($0.dot) && $0.isLive(atSeconds: seconds)
             }
         guard writes.contains(where: isSelectedPress) else { return .unrelated }
-        guard writes.allSatisfy(isSelectedPress) else { return .keep }
+        let undone: UndoneImports = worker.catalog.undoneImports(of: key.person.tenant)
+        // The history keeps every import only if it keeps its write time.
+        let isUndone = { (one: SuppressingDot) -> Bool in
+            one.keepsWriteTime && undone.contains(one.writes[0], of: one.dot.origin)
+        }
+        guard writes.allSatisfy({ isSelectedPress($0) || isUndone($0) }) else { return .keep }
         // Erasure, retention or an absence may have left gaps in the history of repeats.
         let isComplete: Bool = active.allSatisfy { one in
             one.repeatsSinceMillis == 0
                 || past.suppressions.count < PastSuppression.perRecordCount
                     && past.wholeSinceMillis ?? .max <= one.repeatsSinceMillis
-                    && writes.contains { $0.time.wallMillis == one.repeatsSinceMillis }
+                    && writes.contains { $0.writtenMillis == one.repeatsSinceMillis }
         }
         return isComplete ? .remove : .keep
     }

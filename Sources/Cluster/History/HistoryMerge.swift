@@ -87,7 +87,7 @@ extension HistoryRow {
             return PastFields(
                 dot: dot,
                 millis: time.wallMillis,
-                isImport: source == .imported,
+                isImport: source == .imported || source.shownByImport != nil,
                 expiresSeconds: expiresSeconds,
                 removedMillis: try cursor.u64(value.span)
             )

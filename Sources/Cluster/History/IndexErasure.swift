@@ -94,6 +94,7 @@ package struct IndexErasure: Sendable {
         _ erased: (MarkKey, Dot?) throws -> Mark?
     ) rethrows -> SuppressionList? {
         var (recipients, millis): ([Recipient], [UInt64]) = (list.recipients, list.millis)
+        var sources: [Source] = list.shownSources
         var removed: Set<Int> = []
         for row in 0..<list.count {
             guard let mark = try erased(list.key(row), dot), !mark.isOverfull else { continue }
@@ -101,6 +102,7 @@ package struct IndexErasure: Sendable {
                 removed.insert(row)
             } else if !millis.isEmpty, mark.hasSeen(dot), forgets(dot, in: mark) {
                 millis[row] = 0
+                if !sources.isEmpty { sources[row] = .imported }
             }
         }
         guard let first = (0..<list.count).first(where: { !removed.contains($0) }) else {
@@ -110,6 +112,7 @@ package struct IndexErasure: Sendable {
             let other: Int = max(row - 1, first)
             recipients[row] = recipients[other]
             if !millis.isEmpty { millis[row] = millis[other] }
+            if !sources.isEmpty { sources[row] = sources[other] }
         }
         return SuppressionList(
             tenant: list.tenant,
@@ -118,7 +121,8 @@ package struct IndexErasure: Sendable {
             source: list.source,
             recipients: recipients,
             millis: millis,
-            origin: list.origin
+            origin: list.origin,
+            shownSources: sources
         )
     }
 }

@@ -87,13 +87,21 @@ package struct RepeatedLists: Sendable {
     }
 
     /// Decides about a recipient of the list at `dot` whom these imports repeated.
-    package func outcome(for imports: [ImportID], restingOn dot: Dot, in mark: Mark) -> Outcome {
+    ///
+    /// `isOwnList` says that the undone import wrote the list. Its write then stops counting even
+    /// if a click has replaced it in the record (`UndoneImports`).
+    package func outcome(
+        for imports: [ImportID],
+        restingOn dot: Dot,
+        isOwnList: Bool = false,
+        in mark: Mark
+    ) -> Outcome {
         // A consent to the list's write has removed its repeats with it.
         guard let undone, !mark.covers(dot), rules.bug != .undoIgnoresRepeats else {
             return Outcome()
         }
         let writes: [SuppressingWrite] = mark.suppressions.flatMap(\.writes)
-        guard writes.contains(where: { $0.importID == undone }) else {
+        guard isOwnList || writes.contains(where: { $0.importID == undone }) else {
             return Outcome(isKept: imports.contains(undone))
         }
         if rules.bug == .undoIgnoresReplacedBasis,

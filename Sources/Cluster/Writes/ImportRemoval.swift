@@ -20,7 +20,14 @@ public struct ImportRemoval: Equatable, Sendable {
     /// Undoes the import with this ID.
     ///
     /// Keeps a suppression that also stands for an import that started after this undo did.
-    package init(of id: ImportID, in mark: Mark, fence: UndoFence, nowSeconds: UInt64) {
+    /// Writes that earlier undos had to leave are removed with the import's own.
+    package init(
+        of id: ImportID,
+        in mark: Mark,
+        fence: UndoFence,
+        undone: UndoneImports = .none,
+        nowSeconds: UInt64
+    ) {
         let live: [SuppressingDot] = mark.suppressions.filter { $0.isLive(atSeconds: nowSeconds) }
         // A list cannot carry an expiry, and must not replace a recipient's own opt-out.
         let mayRestate: Bool = live.allSatisfy { suppression in
@@ -28,14 +35,18 @@ public struct ImportRemoval: Equatable, Sendable {
         }
         for suppression in live {
             let writes: [SuppressingWrite] = suppression.liveWrites(atSeconds: nowSeconds)
-            let others: [SuppressingWrite] = writes.filter { $0.importID != id }
-            if !others.isEmpty { remains = true }
-            guard others.count < writes.count else { continue }
+            let rest: [SuppressingWrite] = writes.filter { $0.importID != id }
+            let others: [SuppressingWrite] = rest.filter {
+                !undone.contains($0, of: suppression.dot.origin)
+            }
+            let mayHideOthers: Bool = others.count < rest.count && suppression.mayHaveReplacedMore
+            if !others.isEmpty || mayHideOthers || rest.count == writes.count { remains = true }
+            guard rest.count < writes.count else { continue }
             isListed = true
             let isComplete: Bool =
                 !suppression.mayHaveReplacedMore
                 && others.compactMap(\.importID).allSatisfy(fence.includes)
-            guard others.isEmpty || mayRestate && isComplete else { continue }
+            guard others.isEmpty && !mayHideOthers || mayRestate && isComplete else { continue }
             covers.append(suppression.dot)
             for other in others.compactMap(\.importID) where !restated.contains(other) {
                 restated.append(other)
@@ -63,7 +74,7 @@ public struct ImportRemoval: Equatable, Sendable {
         // All that is known of imports without an ID, and of the later pieces of a resumed one.
         func isDatedSince(_ suppression: SuppressingDot, _ reason: Reason) -> Bool {
             reason == .imported && suppression.source == .imported
-                && suppression.time.wallMillis >= millis
+                && suppression.dateMillis >= millis
         }
         var recent: Set<ImportID> = []
         for each in records.keys {

@@ -51,9 +51,10 @@ extension Fact {
     fileprivate init(_ key: ArraySlice<UInt8>, _ suppression: SuppressingDot) {
         var content: [UInt8] = []
         content.append(bigEndian: suppression.time.raw)
-        content.append(suppression.source.raw)
+        content.append(suppression.storedSource.raw)
         content.append(bigEndian: suppression.evidence)
         content.append(bigEndian: suppression.expiresSeconds)
+        if suppression.keepsWriteTime { content.append(bigEndian: suppression.repeatsSinceMillis) }
         self.init(
             kind: suppression.source == .imported ? .imported : .suppression,
             place: Array(key.prefix(MarkKey.encodedBytes)) + suppression.dot.key,

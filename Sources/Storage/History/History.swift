@@ -4,6 +4,7 @@
 //     value   hybrid time u64 | source u8 | evidence u64 | expires u64
 //                 | when a consent lifted it u64, ms since 1970, 0 for not known or for not lifted
 //                 | since format 4, if the suppression has one: label u32
+//                 | since format 5, of an import that keeps its write time: its date u64, or 0
 //
 // A mark keeps the newest suppression of each life of a node, with its time and its door, until a
 // consent covers it. So the first opt-out of a person, which is nearly all there are, is its own
@@ -48,12 +49,16 @@ public struct PastSuppression: Equatable, Sendable {
             key = try MarkKey(span, at: &cursor)
             let dot = try Dot(span, at: &cursor)
             var end = ByteCursor(at: cursor.offset + PastSuppression.fixedBytes)
+            let time = HybridTime(raw: try cursor.u64(span))
+            let source = Source(raw: try cursor.u8(span))
+            let dateMillis: UInt64 = source.shownByImport == nil ? 0 : try end.u64(span)
             suppression = SuppressingDot(
                 dot: dot,
-                time: HybridTime(raw: try cursor.u64(span)),
-                source: Source(raw: try cursor.u8(span)),
+                time: time,
+                source: source,
                 evidence: try cursor.u64(span),
                 expiresSeconds: try cursor.u64(span),
+                repeatsSinceMillis: dateMillis,
                 label: end.remaining(span) >= 4 ? try CountLabel(span, at: &end) : CountLabel()
             )
             liftedMillis = try cursor.u64(span)
@@ -67,10 +72,11 @@ public struct PastSuppression: Equatable, Sendable {
         }
         record.seal {
             $0.append(bigEndian: suppression.time.raw)
-            $0.append(suppression.source.raw)
+            $0.append(suppression.storedSource.raw)
             $0.append(bigEndian: suppression.evidence)
             $0.append(bigEndian: suppression.expiresSeconds)
             $0.append(bigEndian: liftedMillis)
+            if suppression.keepsWriteTime { $0.append(bigEndian: suppression.repeatsSinceMillis) }
             suppression.label.encode(into: &$0)
         }
     }
@@ -142,6 +148,7 @@ extension Checkpoint {
     ///
     /// A replay drops the same again and finds it there. A list that is imported every night would
     /// fill the disk: of its repeats, the first that stands is kept, and the mark has the last.
+    /// Since format 5, so is each of the few imports that can be undone separately.
     /// Beyond a limit, repeats are left out, except for one soft bounce a day, because those are
     /// counted by day. `exceptions` are the ones to this record that arrive in the same checkpoint.
     mutating func keepPast(
@@ -157,8 +164,8 @@ extension Checkpoint {
         var (count, kept) = try past(of: passage.key, transaction)
         func isStandingImport(_ one: SuppressingDot) -> Bool {
             one.source == .imported && !passage.after.covers(one.dot)
+                && (!one.keepsWriteTime || one.importID == .several)
         }
-        var isImported: Bool = kept.contains(where: isStandingImport)
         var days: Set<UInt64> = Set(kept.compactMap(\.bounceExpiryDay))
         var covered: Mark = passage.before
         var named: [Dot] = []
@@ -178,9 +185,10 @@ extension Checkpoint {
             {
                 continue
             }
-            if isStandingImport(suppression) {
-                if isImported { continue }
-                isImported = true
+            if isStandingImport(suppression), let last = kept.last(where: isStandingImport) {
+                // After an exception, an import is a change.
+                let all: [Mark] = try storedExceptions(to: passage.key, transaction) + exceptions
+                if !all.contains(where: { $0.covers(last.dot) }) { continue }
             }
             one.write(into: &record)
             try transaction.putIfAbsent(record, in: tables.history)

@@ -1,0 +1,139 @@
+"""The feed, both exports, erasure and the access report agree with the check about exceptions."""
+
+import json
+
+import pytest
+
+from api import Api, one_click
+from cluster import Cluster, address, eventually
+from feeds import changes
+from imports import post, undo
+from subscriber import put, run
+
+MAIL = [("marketing", "news"), ("marketing", "offers"), ("transactional", "receipts")]
+
+
+@pytest.fixture(scope="module", name="own")
+def _own(tmp_path_factory):
+    with Cluster(tmp_path_factory.mktemp("readers") / "dev", "--loops", "1") as made:
+        yield made
+
+
+def leave_but_news(api, reader, stream="marketing"):
+    api.suppress(reader, stream=stream, topic="*")
+    assert put(api, reader, {"news": True}).status == 200
+    assert api.decision(reader) == "allow"
+
+
+def test_the_feed_says_when_an_exception_ends_or_returns(own):
+    api, reader = Api(own.node), address()
+    cursor, active = changes(own.node, own.api_key, "$")[1], None
+
+    def wait_for(expected):
+        def follow():
+            nonlocal cursor, active
+            lines, cursor = changes(own.node, own.api_key, cursor, include="exceptions")
+            active = [active, *(line["active"] for line in lines if "active" in line)][-1]
+            return active is expected
+        eventually(follow, f"active: {expected}")
+
+    for _ in range(2):
+        leave_but_news(api, reader)
+        wait_for(True)
+        api.suppress(reader, topic="*")
+        wait_for(False)
+    leave_but_news(api, reader)
+    wait_for(True)
+    id = post(own.node, [reader], "stream=marketing&reason=unsubscribe")
+    wait_for(False)
+    undo(own.node, id)
+    wait_for(True)
+    api.suppress(reader, stream="*", topic="*", reason="erasure")
+    wait_for(False)
+
+
+def test_an_erasure_ends_an_exception_for_good(own):
+    api, reader = Api(own.node), address()
+    leave_but_news(api, reader, "*")
+    run(own, "erase", reader)
+    page = run(own, "report", reader, "--format", "html").stdout
+    assert "You can get this mail again" not in page
+    erasure = api.ids(reader, "*", "erasure")
+    assert api.consent(reader, erasure, "*", "*", "erasure").status == 200
+    assert [api.decision(reader, *mail) for mail in MAIL] == ["deny", "deny", "allow"]
+    assert put(api, reader, {"news": True}).status == 200
+    assert [api.decision(reader, *mail) for mail in MAIL] == ["allow", "deny", "allow"]
+
+
+def test_the_report_has_the_campaign_and_the_provider(own):
+    api, reader = Api(own.node), address().split("@")[0] + "@gmail.com"
+    assert one_click(own.node, api.token(reader, tag="debt-advice")).status == 200
+    for flags in ([], ["--format", "html"], ["--json"]):
+        text = eventually(lambda flags=flags: "debt-advice" in (
+            out := run(own, "report", reader, *flags).stdout) and out, "the campaign")
+        assert "gmail" in text.replace(reader, "")
+
+
+def test_the_report_has_the_count_of_a_frequency_cap(fresh):
+    one, reader = fresh(), address()
+    run(one, "fn", "deploy", "--shipped", "cap")
+    eventually(lambda: [Api(one.node).decision(reader) for _ in range(4)][-1] == "deny"
+               and "frequency cap: 3" in run(one, "report", reader).stdout, "three messages")
+    assert "3 counted" in run(one, "report", reader, "--format", "html").stdout
+    assert "frequency cap" not in run(one, "report", address()).stdout
+
+
+def answers(api, people):
+    return [(result["decision"], result["reason"])
+            for mail in MAIL for result in api.check_many(people, *mail)]
+
+
+def fill(api):
+    """Gives seven recipients a different state each."""
+    people = [f"{name}@old.example.com" for name in "abcdefg"]
+    api.ok("POST", "/v1/suppressions",
+           {"address": people[0], "stream": "marketing", "topic": "news", "ref": "=1"})
+    api.suppress(people[1], topic="*", reason="manual")
+    api.suppress(people[2], stream="transactional", topic="*", reason="manual")
+    api.suppress(people[3], stream="*", topic="*", reason="erasure")
+    api.suppress(people[4], topic="offers", reason="pause")
+    leave_but_news(api, people[5])
+    leave_but_news(api, people[6], "*")
+    return people
+
+
+def test_the_export_of_addresses_imports_with_the_same_answers(fresh):
+    one = fresh()
+    api = Api(one.node)
+    people = fill(api)
+    listed = "\n".join(people)
+    plain = run(one, "export", "--addresses", "-", stdin=listed)
+    assert "2 exceptions are left out" in plain.stderr and ",exception," not in plain.stdout
+    rows = run(one, "export", "--addresses", "-", "--include", "exceptions", stdin=listed).stdout
+    for at, flags in enumerate([[], ["--stream", "*"], ["--stream", "transactional"]]):
+        done = run(one, "import", "-", *flags, stdin=rows.replace("@old.", f"@new{at}."))
+        assert "2 exceptions restored" in done.stderr
+        moved = [each.replace("@old.", f"@new{at}.") for each in people]
+        assert answers(api, moved) == answers(api, people)
+        assert api.marks(moved[0])[0]["ref"] == "=1"
+        assert api.marks(moved[4])[0]["until"] == api.marks(people[4])[0]["until"]
+
+    done = run(one, "import", "-", code=65, stdin=rows.replace(",offers,", ",unknown,"))
+    assert "a stream or topic that this tenant does not have" in done.stderr
+
+
+def test_an_imported_exception_overrides_only_its_own_import(fresh):
+    one = fresh()
+    api = Api(one.node)
+    people = fill(api)
+    before = answers(api, people)
+    rows = run(one, "export", "--include", "exceptions").stdout
+    assert json.loads(run(one, "import", "-", "--json", stdin=rows).stdout)["exceptions"] == 2
+    assert answers(api, people) == before
+
+    api.suppress(people[5], topic="*")
+    assert "another source" in run(one, "import", "-", code=65, stdin=rows).stderr
+    assert [api.decision(each) for each in people[5:]] == ["deny", "allow"]
+    done = Api(one.node, one.add_key("import")).ok(
+        "POST", "/v1/import", rows, media_type="application/x-ndjson")
+    assert done["invalid"] == 2 and "scope consent" in done["rejected"][0]["why"]
