@@ -6,6 +6,7 @@
 // Output to a pipe is escaped too, because it often ends in `less` or a CI log.
 
 import Foundation
+import Synchronization
 
 /// Prints a line to standard error.
 package func note(_ line: String) {
@@ -14,6 +15,13 @@ package func note(_ line: String) {
 }
 
 package enum Terminal {
+    private static let noted: Mutex<Set<String>> = Mutex([])
+
+    /// Prints a line to standard error, unless this process has done so before.
+    package static func noteOnce(_ line: String) {
+        if noted.withLock({ $0.insert(line).inserted }) { note(line) }
+    }
+
     /// Prints to standard output; libraries call this instead of the standard library's `print`.
     package static func write(_ text: String, terminator: String = "\n") {
         Swift.print(escaped(text), terminator: terminator)

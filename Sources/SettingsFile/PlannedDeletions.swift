@@ -7,12 +7,19 @@ package import Client
 import Cluster
 package import CommandSupport
 
+extension QuellClient {
+    /// Whether a tenant, stream or topic that is deleted now can be added again.
+    package func canRestoreDeletions() throws(ClientError) -> Bool {
+        try has(format: Feature.restoring.firstFormat)
+    }
+}
+
 extension SettingsPlan {
     /// Asks the node how many opt-outs each deletion affects, and whether it can be undone.
     package mutating func measureDeletions(with client: QuellClient) throws(Failure) {
         guard !deletions.isEmpty else { return }
         do throws(ClientError) {
-            let isPermanent: Bool = try !client.has(format: Feature.restoring.firstFormat)
+            let isPermanent: Bool = try !client.canRestoreDeletions()
             let byTenant = Dictionary(grouping: deletions.indices) { deletions[$0].names[0] }
             for (tenant, places) in byTenant {
                 let totals: [OptOutTotal]? = try client.optOutTotals(of: tenant)

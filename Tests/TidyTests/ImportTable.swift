@@ -29,7 +29,7 @@ enum ImportTable {
             "Suppression", "Address", "Lists", "Wire", "CLLHTTP", "CTLS", "Foundation",
         ]),
         "Sources/CommandSupport": platform.union([
-            "Client", "Disk", "Foundation", "Unpack", "Wire",
+            "Client", "Disk", "Foundation", "Synchronization", "Unpack", "Wire",
         ]),
         "Sources/BulkLists": platform.union(["Client", "CommandSupport", "Foundation"]),
         "Sources/Forwarding": platform.union([

@@ -95,7 +95,14 @@ extension AdminService {
                         + "\(known.streamClass.name)."
                 )
             }
-            try refuseOther(text(known.name) == name && known.streamClass == streamClass, "stream")
+            try refuseOther(text(known.name) == name, "stream")
+            guard known.streamClass == streamClass else {
+                throw Refused(
+                    .conflict,
+                    "This stream exists with the class \(known.streamClass.name), which cannot be "
+                        + "changed."
+                )
+            }
         }
         let setting = Setting.stream(tenant.id, id, name: name, streamClass: streamClass)
         return try add(setting, request) { json in

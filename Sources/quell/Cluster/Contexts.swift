@@ -167,6 +167,7 @@ struct ContextAdd: ParsableCommand {
         file.current = name
         try file.write()
         print(json ? file.json : "\(name) is the current context")
+        Target.noteOverride(of: file)
     }
 
     /// The file's absolute path, or the key from standard input; never a key from the command line.
@@ -197,6 +198,7 @@ struct ContextUse: ParsableCommand {
         file.current = name
         try file.write()
         print(json ? file.json : "\(name) is the current context")
+        Target.noteOverride(of: file)
     }
 }
 
@@ -211,6 +213,7 @@ struct ContextList: ParsableCommand {
 
     func run() throws {
         let file = try ContextFile.read()
+        Target.noteOverride(of: file)
         if json { return print(file.json) }
         for (name, context) in file.contexts.sorted(by: { $0.key < $1.key }) {
             let nodes = context.nodes + context.adminNodes

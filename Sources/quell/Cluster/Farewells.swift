@@ -20,8 +20,13 @@ struct Leave: ParsableCommand {
     @Argument(help: "Name of the node.")
     var name: String
     @OptionGroup var options: RegisterOptions
+    @OptionGroup var confirmation: Confirmation
 
     func run() throws {
+        try confirmation.require(
+            "This will permanently remove the node \(name) from the cluster, and shut it down.",
+            on: options.target
+        )
         let doors: Endpoints = try options.target.adminDoors()
         var others: [QuellClient] = []
         var missed: String = "no configured node is a member of the cluster"
@@ -74,8 +79,13 @@ struct Evict: ParsableCommand {
     @Argument(help: "Name of the node, or its ID as 16 hexadecimal digits.")
     var name: String
     @OptionGroup var options: RegisterOptions
+    @OptionGroup var confirmation: Confirmation
 
     func run() throws {
+        try confirmation.require(
+            "This will permanently remove the node \(name). It can rejoin only with an empty disk.",
+            on: options.target
+        )
         let isID = name.count == 16 && name.allSatisfy(\.isHexDigit)
         let done = try options.call { client throws(ClientError) in
             try client.evict(name, isID: isID)

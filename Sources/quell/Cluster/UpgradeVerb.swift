@@ -51,8 +51,13 @@ struct UpgradeVerb: ParsableCommand {
                 """
         )
         @OptionGroup var options: RegisterOptions
+        @OptionGroup var confirmation: Confirmation
 
         func run() throws {
+            try confirmation.require(
+                "This will switch every node to the new format. You cannot downgrade afterwards.",
+                on: options.target
+            )
             let done = try options.call { client throws(ClientError) in
                 try client.finalizeUpgrade()
             }

@@ -83,10 +83,16 @@ struct Erase: ParsableCommand {
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
+    @OptionGroup var confirmation: Confirmation
 
     func run() throws {
         let doors = try target.publicDoors()
         let address = try given.one()
+        try confirmation.require(
+            "This will permanently erase the data of \(address.text), and suppress all their mail.",
+            on: target,
+            isAdmin: false
+        )
         var signed = try SignedReport(doors, about: address)
         try signed.refuseTaken(out) { !$0.erased.isEmpty && !$0.unerased.isEmpty }
         // Once more would move the date of the request.

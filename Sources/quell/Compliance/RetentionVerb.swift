@@ -25,10 +25,21 @@ struct RetentionVerb: ParsableCommand {
     )
     var rules: [String] = []
     @OptionGroup var options: TenantOptions
+    @OptionGroup var confirmation: Confirmation
 
     func run() throws {
         let tenant: String = try options.name()
         let changes: [(reason: String, days: Int?)] = try rules.map(RetentionVerb.rule)
+        let limits: [String] = changes.compactMap { rule in
+            rule.days.map { "\(rule.reason) after \($0) days" }
+        }
+        if !limits.isEmpty {
+            try confirmation.require(
+                "This will permanently delete the history of \(tenant), starting now: "
+                    + limits.joined(separator: ", ") + ".",
+                on: options.register.target
+            )
+        }
         let kept: Listing<RetentionRow>
         do throws(Failure) {
             kept = try options.register.call { client throws(ClientError) in

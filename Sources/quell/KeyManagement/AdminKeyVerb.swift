@@ -90,8 +90,13 @@ struct AdminKeyVerb: ParsableCommand {
         @Argument(help: "ID of the key, from `quell admin-key list`.")
         var id: String
         @OptionGroup var options: RosterOptions
+        @OptionGroup var confirmation: Confirmation
 
         func run() throws {
+            try confirmation.require(
+                "This will permanently revoke the admin key \(id).",
+                on: options.register.target
+            )
             let signed = try options.sign { $0.retire(id: id) }
             let done = try options.register.call { client throws(ClientError) in
                 try client.retireAdminKey(

@@ -101,8 +101,14 @@ struct ClusterKeyVerb: ParsableCommand {
         )
         var leaked = false
         @OptionGroup var options: RegisterOptions
+        @OptionGroup var confirmation: Confirmation
 
         func run() throws {
+            try confirmation.require(
+                "This will permanently revoke the cluster key \(id)."
+                    + (leaked ? " Nodes that lack the current key will be disconnected." : ""),
+                on: options.target
+            )
             let done = try options.call { client throws(ClientError) in
                 try client.retireClusterKey(id: id, isLeaked: leaked)
             }

@@ -60,9 +60,15 @@ struct LinkKeyVerb: ParsableCommand {
         @Argument(help: "ID of the key, from `quell link-key list`.")
         var id: String
         @OptionGroup var options: TenantOptions
+        @OptionGroup var confirmation: Confirmation
 
         func run() throws {
             let tenant = try options.name()
+            try confirmation.require(
+                "This will permanently retire the link key \(id) of \(tenant). Its links can then "
+                    + "only unsubscribe.",
+                on: options.register.target
+            )
             let done = try options.register.call { client throws(ClientError) in
                 try client.retireLinkKey(tenant: tenant, id: id)
             }

@@ -53,8 +53,14 @@ struct LinkSecretVerb: ParsableCommand {
         @Argument(help: "ID of the secret, from `quell link-secret list`.")
         var id: String
         @OptionGroup var options: RegisterOptions
+        @OptionGroup var confirmation: Confirmation
 
         func run() throws {
+            try confirmation.require(
+                "This will permanently retire the link secret \(id) for every tenant. Its links "
+                    + "can then only unsubscribe.",
+                on: options.target
+            )
             let done = try options.call { client throws(ClientError) in
                 try client.retireLinkSecret(id: id)
             }

@@ -111,8 +111,13 @@ struct RecoveryKeyVerb: ParsableCommand {
         @Argument(help: "ID of the key, from `quell recovery-key list`.")
         var id: String
         @OptionGroup var options: RosterOptions
+        @OptionGroup var confirmation: Confirmation
 
         func run() throws {
+            try confirmation.require(
+                "This will permanently stop the recovery key \(id) and older ones from signing.",
+                on: options.register.target
+            )
             let signed = try options.sign { _ in }
             let done = try options.register.call { client throws(ClientError) in
                 try client.retireRecoveryKey(

@@ -131,10 +131,13 @@ enum Given {
             .trimmingCharacters(in: .whitespacesAndNewlines)
     }
 
+    /// Read once, because a command may look up its cluster several times.
+    private static let standardInputKey: [UInt8]? = KeyFile.read(KeyFile.path("-"))
+
     /// The bytes of a key's file; no error repeats a key that was given in the place of its file.
     static func keyFile(_ word: String, in place: String) throws(Failure) -> [UInt8] {
         let path = KeyFile.path(word)
-        guard let bytes = KeyFile.read(path) else {
+        guard let bytes = word == "-" ? standardInputKey : KeyFile.read(path) else {
             throw Failure(
                 .configuration,
                 "\(place): \(KeyFile.spoken(path)) contains no readable key; pass the path "

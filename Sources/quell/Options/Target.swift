@@ -4,6 +4,9 @@
 //         ►  QUELL_URL + QUELL_API_KEY (QUELL_ADMIN_URL + QUELL_ADMIN_KEY)
 //         ►  .quell/dev/cluster.json  ►  the current context  ►  the node of this machine
 //
+// Without one of the two flags, a command that could have meant another cluster names the one it
+// uses on standard error.
+//
 // A variable holds the key, or says where it is: `@FILE`, `-` for standard input (Given.swift).
 // Of several nodes the first that is ready is asked, and the next one when it cannot be reached. So
 // none speaks for the others that was evicted, or is cut off from them.
@@ -31,15 +34,14 @@ struct Target: ParsableArguments {
     @OptionGroup var tls: TLSOptions
 
     private static let localPath = ".quell/dev/cluster.json"
+    private static let installed: String = "the node of this machine"
 
     /// The file that is looked into when no variable names a node.
     var clusterPath: String { cluster ?? Target.localPath }
 
     /// The public listeners.
     func publicDoors() throws(Failure) -> Endpoints {
-        let nodes: Endpoints = try doors(url: "QUELL_URL", key: "QUELL_API_KEY") { file in
-            Endpoints(addresses: file.urls(\.http), key: file.apiKey, tenant: file.tenant)
-        }
+        let nodes: Endpoints = try announced(isAdmin: false)
         try nodes.requireOneCluster()
         return nodes
     }
@@ -52,10 +54,42 @@ struct Target: ParsableArguments {
     }
 
     /// The admin listeners, which may belong to different clusters.
-    func listedAdminNodes() throws(Failure) -> Endpoints {
-        try doors(url: "QUELL_ADMIN_URL", key: "QUELL_ADMIN_KEY") { file in
-            Endpoints(addresses: file.urls(\.admin), key: file.adminKey, tenant: file.tenant)
+    func listedAdminNodes() throws(Failure) -> Endpoints { try announced(isAdmin: true) }
+
+    /// Where the cluster was named, and its addresses.
+    func description(isAdmin: Bool) throws(Failure) -> String {
+        let (nodes, source) = try selected(isAdmin: isAdmin)
+        return "\(source) (\(nodes.addresses.joined(separator: ", ")))"
+    }
+
+    /// Warns if commands will ignore the current context.
+    static func noteOverride(of file: ContextFile) {
+        guard let current = file.current else { return }
+        let environment: [String: String] = ProcessInfo.processInfo.environment
+        var sources: [String] = ["QUELL_URL", "QUELL_ADMIN_URL"].filter { environment[$0] != nil }
+        if FileManager.default.fileExists(atPath: localPath) { sources.append(localPath) }
+        guard !sources.isEmpty else { return }
+        note(
+            "note: commands here use \(sources.joined(separator: " or ")), not the context "
+                + "\(current), unless you pass --context \(current)"
+        )
+    }
+
+    private func announced(isAdmin: Bool) throws(Failure) -> Endpoints {
+        let (nodes, source) = try selected(isAdmin: isAdmin)
+        guard cluster == nil, context == nil else { return nodes }
+        // A damaged file of contexts must not stop a command that does not use it.
+        let file: ContextFile = (try? ContextFile.read()) ?? ContextFile()
+        var sources: [String] = file.contexts.keys.sorted().map { "the context \($0)" }
+        if FileManager.default.fileExists(atPath: Target.localPath) {
+            sources.append(Target.localPath)
         }
+        if isAdmin, (try? InstalledNode.admin()) != nil { sources.append(Target.installed) }
+        guard sources.contains(where: { $0 != source }) else { return nodes }
+        let current: String? = file.current.map { "the context \($0)" }
+        let ignored: String = current.flatMap { $0 == source ? nil : ", not \($0)" } ?? ""
+        Terminal.noteOnce("note: using \(source)\(ignored)")
+        return nodes
     }
 
     /// `n1:8100,n2:8100`, by commas or blanks.
@@ -63,18 +97,24 @@ struct Target: ParsableArguments {
         (text ?? "").split { $0 == "," || $0.isWhitespace }.map(String.init)
     }
 
-    private func doors(
-        url: String,
-        key: String,
-        _ from: (ClusterFile) -> Endpoints
-    ) throws(Failure) -> Endpoints {
-        func listed(in path: String) throws(Failure) -> Endpoints {
+    /// The nodes, and where they were named.
+    private func selected(isAdmin: Bool) throws(Failure) -> (Endpoints, source: String) {
+        let url: String = isAdmin ? "QUELL_ADMIN_URL" : "QUELL_URL"
+        let key: String = isAdmin ? "QUELL_ADMIN_KEY" : "QUELL_API_KEY"
+        func listed(in path: String) throws(Failure) -> (Endpoints, String) {
             let file = try ClusterFile.read(path)
-            return try tls.apply(to: from(file), saved: ClientTLS(caFile: file.caFile))
+            let nodes: Endpoints = Endpoints(
+                addresses: file.urls { isAdmin ? $0.admin : $0.http },
+                key: isAdmin ? file.adminKey : file.apiKey,
+                tenant: file.tenant
+            )
+            return (try tls.apply(to: nodes, saved: ClientTLS(caFile: file.caFile)), path)
         }
         if let cluster { return try listed(in: cluster) }
-        let isAdmin = url == "QUELL_ADMIN_URL"
-        if let context { return try doors(of: context, try ContextFile.read(), isAdmin: isAdmin) }
+        if let context {
+            let nodes: Endpoints = try doors(of: context, try ContextFile.read(), isAdmin: isAdmin)
+            return (nodes, "the context \(context)")
+        }
         let environment = ProcessInfo.processInfo.environment
         if let text = environment[url] {
             guard let secret = environment[key] else {
@@ -85,7 +125,7 @@ struct Target: ParsableArguments {
                 throw Failure(.configuration, "\(url) lists no node; write n1:8100,n2:8100")
             }
             let own: String = try Given.key(secret, in: key)
-            return try tls.apply(to: Endpoints(addresses: addresses, key: own, tenant: nil))
+            return (try tls.apply(to: Endpoints(addresses: addresses, key: own, tenant: nil)), url)
         }
         if FileManager.default.fileExists(atPath: Target.localPath) {
             return try listed(in: Target.localPath)
@@ -101,12 +141,13 @@ struct Target: ParsableArguments {
                 )
             }
             let found = try doors(of: current, file, isAdmin: isAdmin)
-            guard let secret = environment[key] else { return found }
+            let source: String = "the context \(current)"
+            guard let secret = environment[key] else { return (found, source) }
             let own = try Given.key(secret, in: key)
-            return Endpoints(addresses: found.addresses, key: own, tenant: nil)
+            return (Endpoints(addresses: found.addresses, key: own, tenant: nil), source)
         }
         if isAdmin, let own = try InstalledNode.admin() {
-            return try tls.apply(to: own.nodes, saved: own.tls)
+            return (try tls.apply(to: own.nodes, saved: own.tls), Target.installed)
         }
         throw Failure(
             .configuration,

@@ -4,6 +4,7 @@ import ArgumentParser
 import Client
 import CommandSupport
 import Foundation
+import SettingsFile
 
 /// Options of every register verb.
 struct RegisterOptions: ParsableArguments {
@@ -14,6 +15,13 @@ struct RegisterOptions: ParsableArguments {
     /// Runs a call on an admin listener.
     func call<R>(_ body: (QuellClient) throws(ClientError) -> R) throws(Failure) -> R {
         try target.adminDoors().call(body)
+    }
+
+    /// The effect of deleting a tenant, stream or topic.
+    func deletion(of subject: String) throws(Failure) -> String {
+        try call { client throws(ClientError) in try client.canRestoreDeletions() }
+            ? "This will delete \(subject). Checks that name it will fail until you add it again."
+            : "This will permanently delete \(subject). Checks that name it will fail."
     }
 
     /// Says what was done.
@@ -105,8 +113,17 @@ struct TenantVerb: ParsableCommand {
         )
         var erase: Bool = false
         @OptionGroup var options: RegisterOptions
+        @OptionGroup var confirmation: Confirmation
 
         func run() throws {
+            let erasure: String =
+                "This will permanently delete the tenant \(name), and erase its recipients' "
+                + "consent evidence, external IDs and history."
+            try confirmation.require(
+                try erase ? erasure : options.deletion(of: "the tenant \(name)"),
+                on: options.target,
+                typing: name
+            )
             let done = try options.call { client throws(ClientError) in
                 try erase ? client.eraseTenant(name) : client.removeTenant(name)
             }
@@ -134,18 +151,27 @@ struct StreamVerb: ParsableCommand {
         var name: String
         @Option(
             name: .customLong("class"),
-            help: "Class of the stream: marketing or transactional."
+            help: ArgumentHelp(
+                "Class of the stream: marketing or transactional. (default: marketing)",
+                valueName: "class"
+            )
         )
-        var streamClass = "marketing"
+        var givenClass: String?
         @OptionGroup var options: TenantOptions
 
         func run() throws {
             let tenant = try options.name()
+            let streamClass: String = givenClass ?? "marketing"
             let done = try options.register.call { client throws(ClientError) in
                 try client.addStream(tenant: tenant, name: name, streamClass: streamClass)
             }
             let subject: String = "stream \(name) (\(streamClass)) of \(tenant)"
             options.register.say(done, "\(subject) is \(done.outcomeOfAdding)")
+            guard givenClass == nil, !done.isRestored else { return }
+            note(
+                "note: a stream's class cannot be changed; for mail such as password resets, add "
+                    + "a stream with --class transactional"
+            )
         }
     }
 
@@ -172,9 +198,15 @@ struct StreamVerb: ParsableCommand {
         @Argument(help: "Name of the stream.")
         var name: String
         @OptionGroup var options: TenantOptions
+        @OptionGroup var confirmation: Confirmation
 
         func run() throws {
             let tenant = try options.name()
+            try confirmation.require(
+                try options.register.deletion(of: "the stream \(tenant)/\(name)"),
+                on: options.register.target,
+                typing: name
+            )
             let done = try options.register.call { client throws(ClientError) in
                 try client.removeStream(tenant: tenant, name: name)
             }

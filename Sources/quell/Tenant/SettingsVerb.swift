@@ -138,15 +138,13 @@ struct SettingsVerb: ParsableCommand {
             guard file != "-", isatty(STDIN_FILENO) == 1 else {
                 throw Failure(.usage, "nothing was changed; pass --yes to \(what)")
             }
-            note("This will \(what).")
+            var lines: [String] = ["This will \(what)."]
             if plan.deletesPermanently {
-                note("Checks that name them will fail, and their names cannot be used again.")
+                lines.append("Checks that name them will fail; their names cannot be used again.")
             } else if !plan.deleted.isEmpty {
-                note("Checks that name them will fail until you add them again.")
+                lines.append("Checks that name them will fail until you add them again.")
             }
-            note("Type yes to continue:")
-            let typed: String = (readLine() ?? "").trimmingCharacters(in: .whitespaces)
-            guard typed.lowercased() == "yes" else { throw Failure(.no, "nothing was changed") }
+            try Confirmation.ask(lines, on: options.target)
         }
     }
 }

@@ -83,6 +83,7 @@ struct DomainRulesVerb: ParsableCommand {
     @Argument(help: "`on` enables domain rules; cannot be undone.")
     var state: String?
     @OptionGroup var options: RegisterOptions
+    @OptionGroup var confirmation: Confirmation
 
     func run() throws {
         guard let state else {
@@ -92,6 +93,13 @@ struct DomainRulesVerb: ParsableCommand {
             return print(options.json ? json : isOn ? "on" : "off")
         }
         guard ["on", "off"].contains(state) else { throw Failure(.usage, "the state must be `on`") }
+        if state == "on" {
+            try confirmation.require(
+                "This will permanently turn on domain rules for \(name). Exports will then "
+                    + "require --match all.",
+                on: options.target
+            )
+        }
         let done = try options.call { client throws(ClientError) in
             try client.setDomainRules(tenant: name, isOn: state == "on")
         }

@@ -59,9 +59,15 @@ struct TopicVerb: ParsableCommand {
         @Option(name: .long, help: "Stream that the topic belongs to.")
         var stream: String
         @OptionGroup var options: TenantOptions
+        @OptionGroup var confirmation: Confirmation
 
         func run() throws {
             let tenant = try options.name()
+            try confirmation.require(
+                try options.register.deletion(of: "the topic \(tenant)/\(stream)/\(name)"),
+                on: options.register.target,
+                typing: name
+            )
             let done = try options.register.call { client throws(ClientError) in
                 try client.removeTopic(tenant: tenant, stream: stream, name: name)
             }
@@ -148,9 +154,14 @@ struct KeyVerb: ParsableCommand {
         @Argument(help: "Name of the key.")
         var name: String
         @OptionGroup var options: TenantOptions
+        @OptionGroup var confirmation: Confirmation
 
         func run() throws {
             let tenant = try options.name()
+            try confirmation.require(
+                "This will permanently revoke the key \(name) of \(tenant).",
+                on: options.register.target
+            )
             let done = try options.register.call { client throws(ClientError) in
                 try client.removeKey(tenant: tenant, name: name)
             }

@@ -363,8 +363,14 @@ struct FnRemove: ParsableCommand {
     @Argument(help: "Name of the function.")
     var name: String
     @OptionGroup var change: FnChange
+    @OptionGroup var confirmation: Confirmation
 
     func run() throws {
+        try confirmation.require(
+            "This will deactivate the function \(name) on every node. Its routes or rules will "
+                + "stop applying until `quell fn rollback \(name)`.",
+            on: change.options.target
+        )
         try change.run { client throws(ClientError) in try client.removeFunction(name) }
     }
 }
@@ -385,8 +391,14 @@ struct FnBan: ParsableCommand {
     @Argument(help: "Digest of the version, at least 8 digits.")
     var digest: String
     @OptionGroup var look: FnLook
+    @OptionGroup var confirmation: Confirmation
 
     func run() throws {
+        try confirmation.require(
+            "This will permanently block the version \(digest). If it is active, the previous "
+                + "version takes over.",
+            on: look.target
+        )
         let done = try look.target.adminDoors().call { client throws(ClientError) in
             try client.banFunction(digest: digest)
         }

@@ -113,9 +113,14 @@ struct FnSecret: ParsableCommand {
         @Argument(help: "Name of the secret.")
         var name: String
         @OptionGroup var options: TenantOptions
+        @OptionGroup var confirmation: Confirmation
 
         func run() throws {
             let tenant = try options.name()
+            try confirmation.require(
+                "This will delete the secret \(name) of \(tenant). Calls that need it will fail.",
+                on: options.register.target
+            )
             let done = try options.register.call { client throws(ClientError) in
                 try client.removeSecret(tenant: tenant, name: name)
             }

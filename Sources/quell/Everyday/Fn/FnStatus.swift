@@ -463,8 +463,13 @@ struct DeployerVerb: ParsableCommand {
         @Argument(help: "The public key, as 64 hexadecimal digits.")
         var key: String
         @OptionGroup var options: RegisterOptions
+        @OptionGroup var confirmation: Confirmation
 
         func run() throws {
+            try confirmation.require(
+                "This will permanently revoke the deployer key \(key).",
+                on: options.target
+            )
             let done = try options.call { client throws(ClientError) in
                 try client.removeDeployer(key: key)
             }
