@@ -123,6 +123,16 @@ public struct Artifact: Sendable {
         try manifest.check()
     }
 
+    /// Makes it a function of one tenant, which changes its digest.
+    public mutating func assign(to tenant: String) throws(LoadError) {
+        let name: FunctionName = FunctionName(manifest.spec.name)
+        guard name.tenant != tenant else { return }
+        if let owner = name.tenant { throw .artifact("its function.yaml has `tenant: \(owner)`") }
+        guard signatures.isEmpty else { throw .artifact("it is already signed") }
+        manifest.spec.name = FunctionName(tenant: tenant, local: name.local).text
+        try manifest.check()
+    }
+
     /// Adds a signature.
     public mutating func sign(_ deployer: DeployerKey) throws(LoadError) {
         signatures.append(try deployer.signature(over: Artifact.message(digest)))

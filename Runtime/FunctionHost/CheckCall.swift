@@ -6,6 +6,7 @@
 // One batch may go to several versions: a canary, the active one, a shadow. Addresses and names
 // are therefore kept beside the items, and added to the request only for a version that sees them.
 // Likewise, a version is called only for the stream classes that it governs, and allows the others.
+// Nor is it called for a message without an attribute that it requires, which is not allowed.
 
 public import FunctionKit
 import Glibc
@@ -25,6 +26,10 @@ public struct CheckCall: Sendable {
     /// What its author is told of a function that counts and has nothing to count in.
     public static let withoutState =
         "a frequency cap denies every check unless function.yaml has `state: {lifetime: 24h}`"
+
+    /// What its author is told of a function that denies with a reason that it has not declared.
+    public static let undeclaredReason: String =
+        "it denies with a reason that is not listed under `reasons` in function.yaml"
 
     /// No questions yet.
     public init() {}
@@ -66,6 +71,9 @@ public struct CheckCall: Sendable {
         details.append(item.scope, address: address, names: names)
     }
 
+    /// Gives the item that was added last, with its address and names, the sender's context.
+    public mutating func attach(_ context: CheckContext) { details.attach(context) }
+
     /// The request for a version with these grants; nil if the batch needs more than one call.
     public mutating func encoded(for grants: Grants, nowMillis: UInt64) -> [UInt8]? {
         Abi.writeCheckHeader(count: count, nowMillis: nowMillis, into: &request)
@@ -87,15 +95,15 @@ public struct CheckCall: Sendable {
         Abi.writeCheckHeader(count: count, nowMillis: nowMillis, into: &request)
         if !unanswered.isEmpty { unanswered = [] }
         mayCount = guest.version.spec.stateMinutes > 0
-        let only: StreamClass? = guest.version.grants.onlyClass
+        let version: FunctionVersion = guest.version
         do throws(CallFailure) {
             var answers: CheckAnswers = CheckAnswers()
             while answers.count < count {
                 let first: Int = answers.count
-                var end: Int = only == nil ? count : first
-                while end < count, streamClass(end) == only { end += 1 }
+                var end: Int = version.isAskedAboutAll ? count : first
+                while end < count, isAsked(end, version) { end += 1 }
                 guard end > first else {
-                    answers.append(.allow)
+                    answers.append(version.grants.governs(streamClass(first)) ? .deny : .allow)
                     continue
                 }
                 let answered: Int = try call(guest, about: first..<end, tenant: tenant)
@@ -124,8 +132,8 @@ public struct CheckCall: Sendable {
         var answers: CheckAnswers = CheckAnswers()
         var (nanos, works): (UInt64, Bool) = (0, false)
         for index in 0..<count {
-            guard guest.version.grants.governs(streamClass(index)) else {
-                answers.append(.allow)
+            guard isAsked(index, guest.version) else {
+                answers.append(guest.version.grants.governs(streamClass(index)) ? .deny : .allow)
                 continue
             }
             guard nanos < Limits.separateChecksNanos else {
@@ -143,30 +151,38 @@ public struct CheckCall: Sendable {
             }
             nanos = nanosecondsNow(CLOCK_THREAD_CPUTIME_ID) - started
         }
-        skip(after: answers, guest.version.grants)
+        skip(after: answers, guest.version)
         return (nanos, works)
     }
 
-    /// Leaves all items that a version governs unanswered, without calling it.
+    /// Leaves all items that a version would be asked about unanswered, without calling it.
     public mutating func skip(_ version: FunctionVersion) {
         unanswered = []
-        skip(after: CheckAnswers(), version.grants)
+        skip(after: CheckAnswers(), version)
     }
 
-    private mutating func skip(after known: CheckAnswers, _ grants: Grants) {
+    private mutating func skip(after known: CheckAnswers, _ version: FunctionVersion) {
         var answers: CheckAnswers = known
         for index in known.count..<count {
-            let isGoverned: Bool = grants.governs(streamClass(index))
-            answers.append(isGoverned ? .deny : .allow)
-            if isGoverned { unanswered.append(index) }
+            answers.append(version.grants.governs(streamClass(index)) ? .deny : .allow)
+            if isAsked(index, version) { unanswered.append(index) }
         }
         response = answers.encoded
     }
 
-    /// The class of the first item that a version governs; nil if it governs none.
+    /// The class of the first item that a version is asked about; nil if there is none.
     public func firstClass(governedBy version: FunctionVersion) -> StreamClass? {
-        guard let only = version.grants.onlyClass else { return count > 0 ? streamClass(0) : nil }
-        return (0..<count).contains { streamClass($0) == only } ? only : nil
+        (0..<count).first { version.isAskedAboutAll || isAsked($0, version) }.map(streamClass)
+    }
+
+    private func isAsked(_ index: Int, _ version: FunctionVersion) -> Bool {
+        version.grants.governs(streamClass(index)) && missingAttribute(index, version) == nil
+    }
+
+    /// The reason if an item lacks an attribute that a version requires.
+    public func missingAttribute(_ index: Int, _ version: FunctionVersion) -> DenialReason? {
+        guard !version.grants.terms.requires.isEmpty else { return nil }
+        return version.grants.terms.missing(in: details.context(of: index).attributes)
     }
 
     private func streamClass(_ index: Int) -> StreamClass {
@@ -214,19 +230,30 @@ public struct CheckCall: Sendable {
         return (details.request, end)
     }
 
-    /// Whether an answer has a word for each item and, behind them, the times of those with one.
+    /// Whether an answer has a word for each item and, behind them, their times and reasons.
     static func isWhole(_ response: [UInt8], count: Int) -> Bool {
         if response.count == count { return true }
-        let later = response.prefix(count).count { $0 == Abi.later }
-        return response.count == count + 4 * later
+        return response.count == count + 4 * response.prefix(count).count(where: Abi.hasNumber)
     }
 
     /// When the function wants to be asked about an item again, in milliseconds since 1970; nil
     /// where it did not say.
     public func notBefore(_ index: Int) -> UInt64? {
-        guard response[index] == Abi.later, response.count > count else { return nil }
-        let place = count + 4 * response.prefix(index).count { $0 == Abi.later }
-        return (0..<4).reduce(0) { $0 | UInt64(response[place + $1]) << UInt64(8 * $1) } * 1_000
+        response[index] == Abi.later ? number(index).map { UInt64($0) * 1_000 } : nil
+    }
+
+    /// The code of the reason for which the function denies an item; nil if it gave none.
+    public func reasonCode(_ index: Int) -> UInt32? {
+        response[index] == Abi.deniedWithReason ? number(index) : nil
+    }
+
+    private func number(_ index: Int) -> UInt32? { CheckCall.number(index, in: response, count) }
+
+    /// The time or the reason's code of an item that has one, in a whole response.
+    static func number(_ index: Int, in response: [UInt8], _ count: Int) -> UInt32? {
+        guard response.count > count else { return nil }
+        let place: Int = count + 4 * response.prefix(index).count(where: Abi.hasNumber)
+        return (0..<4).reduce(0) { $0 | UInt32(response[place + $1]) << UInt32(8 * $1) }
     }
 
     /// The function's word about an item, once `ask` has returned.
@@ -239,6 +266,13 @@ public struct CheckCall: Sendable {
 
     /// The whole request, for tests.
     var encoded: [UInt8] { request }
+}
+
+extension FunctionVersion {
+    /// Whether neither a message's class nor its attributes keep it from being called.
+    fileprivate var isAskedAboutAll: Bool {
+        grants.onlyClass == nil && grants.terms.requires.isEmpty
+    }
 }
 
 /// Joins the responses of several calls into one.
@@ -256,7 +290,7 @@ private struct CheckAnswers {
     mutating func append(_ response: [UInt8], count: Int) {
         // "Not before" without a time is a plain denial.
         let isTimed: Bool = response.count > count
-        words += response.prefix(count).map { $0 == Abi.later && !isTimed ? 2 : $0 }
+        words += response.prefix(count).map { Abi.hasNumber($0) && !isTimed ? 2 : $0 }
         times += response.dropFirst(count)
     }
 }

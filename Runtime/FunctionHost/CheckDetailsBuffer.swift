@@ -1,7 +1,7 @@
-// The addresses and names of a batch of checks, and the request that includes them.
+// The addresses, names and contexts of a batch of checks, and the request that includes them.
 //
-// FunctionKit's CheckDetails.swift has the bytes. Addresses are only held in memory, until the next
-// batch replaces them; nothing here is logged or counted.
+// FunctionKit's CheckDetails.swift and CheckContext.swift have the bytes. Addresses are only held
+// in memory, until the next batch replaces them; nothing here is logged or counted.
 
 import FunctionKit
 
@@ -12,10 +12,13 @@ struct CheckDetailsBuffer: Sendable {
         let address: Range<Int>
         let localBytes: Int
         let names: Range<Int>
+        /// Its place in `contexts`.
+        var context: Int = -1
     }
 
     private var text: [UInt8] = []
     private var items: [Item] = []
+    private var contexts: [CheckContext] = []
     private var lastScope: Scope?
     /// What `encode` made last.
     private(set) var request: [UInt8] = []
@@ -24,6 +27,18 @@ struct CheckDetailsBuffer: Sendable {
         guard !items.isEmpty else { return }
         text.removeAll(keepingCapacity: true)
         items.removeAll(keepingCapacity: true)
+        if !contexts.isEmpty { contexts.removeAll(keepingCapacity: true) }
+    }
+
+    /// Gives the last item its context; neighbors mostly share one.
+    mutating func attach(_ context: CheckContext) {
+        if contexts.last != context { contexts.append(context) }
+        items[items.count - 1].context = contexts.count - 1
+    }
+
+    func context(of index: Int) -> CheckContext {
+        guard index < items.count, items[index].context >= 0 else { return CheckContext() }
+        return contexts[items[index].context]
     }
 
     mutating func append(
@@ -65,10 +80,12 @@ struct CheckDetailsBuffer: Sendable {
         let last: Int = flags == 0 ? range.upperBound : min(range.upperBound, items.count)
         let hasAddresses: Bool = flags & Abi.addressesFlag != 0
         let hasNames: Bool = flags & Abi.namesFlag != 0
+        let hasContext: Bool = flags & Abi.contextFlags != 0
         var (end, size): (Int, Int) = (first, Abi.requestHeaderBytes)
         while end < last, !hasAddresses || !items[end].address.isEmpty {
             size += Abi.checkItemBytes + (hasAddresses ? items[end].address.count : 0)
             if hasNames, isNewScope(end, from: first) { size += items[end].names.count }
+            if hasContext { size += 2 + contextBytes(end, from: first) }
             guard size <= mostBytes else { break }
             end += 1
         }
@@ -78,6 +95,7 @@ struct CheckDetailsBuffer: Sendable {
         request.append(contentsOf: plain[offset(first)..<offset(end)])
         put(end - first, at: 44)
         request[Abi.flagsOffset] = flags
+        if hasContext { appendContexts(first..<end, flags) }
         var namesOffset: Int = 0
         for index in first..<end where flags != 0 {
             let (item, at): (Item, Int) = (items[index], offset(index - first))
@@ -95,6 +113,28 @@ struct CheckDetailsBuffer: Sendable {
             put(namesOffset, at: at + 30)
         }
         return end
+    }
+
+    /// At most the bytes that an item's context adds to a request.
+    private func contextBytes(_ index: Int, from first: Int) -> Int {
+        guard index == first || items[index].context != items[index - 1].context else { return 0 }
+        let context: CheckContext = context(of: index)
+        return 4 + context.tenant.count + context.tag.count + context.attributes.bytes.count
+    }
+
+    /// Appends the table of offsets, and the contexts that it points to.
+    private mutating func appendContexts(_ range: Range<Int>, _ flags: UInt8) {
+        let table: Int = request.count
+        request.append(contentsOf: repeatElement(0, count: 2 * range.count))
+        var offset: Int = 0
+        for index in range {
+            if index == range.lowerBound || items[index].context != items[index - 1].context {
+                offset = request.count
+                let context: CheckContext = context(of: index)
+                context.encode(flags, into: &request)
+            }
+            put(offset, at: table + 2 * (index - range.lowerBound))
+        }
     }
 
     private func isNewScope(_ index: Int, from first: Int) -> Bool {

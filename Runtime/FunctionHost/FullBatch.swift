@@ -33,11 +33,14 @@ extension Guest {
         let address: [UInt8] = details.localPart + [UInt8(ascii: "@")] + details.domain
         // The length of an address is encoded in single bytes.
         guard address.count <= UInt8.max else { throw .malformed }
+        var context: CheckContext = CheckContext()
+        try context.read(request.span, item: 0, of: try Abi.decodeCheckCount(request.span).count)
         var batch: CheckCall = CheckCall()
         while !batch.isFull {
             batch.append(item, address: address.span) { _ in
                 (details.streamName, details.topicName)
             }
+            batch.attach(context)
         }
         return batch.firstRequest(to: self, nowMillis: nowMillis)
     }

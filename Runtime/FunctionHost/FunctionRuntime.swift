@@ -6,6 +6,8 @@
 // Made once at the start, read by every loop. Whatever fails, the node serves its built-ins and
 // says so: a node without functions is a node, a node without an engine that aborts is none.
 
+import FunctionKit
+
 /// A version that is tried beside the one that serves.
 public struct FunctionTrial: Sendable {
     /// Which.
@@ -42,6 +44,16 @@ public struct FunctionState: Sendable {
     public var trial: FunctionTrial?
     /// Voters wrote this generation, because the one before was broken.
     public var isReverted = false
+    /// The activation says that it is a rule, which matters while its version is missing.
+    public var isNamedRule: Bool = false
+
+    /// Whether checks depend on it.
+    public var isRule: Bool {
+        guard let version = version ?? trial?.version else {
+            return isNamedRule || name == FunctionSpec.check.name
+        }
+        return version.spec.kind == .check
+    }
 
     /// What the node came with.
     public init(name: String, version: FunctionVersion?, problem: String?) {

@@ -30,7 +30,7 @@ public enum Capability: String, CaseIterable, Sendable {
 /// The rules of one function.
 public struct FunctionSpec: Equatable, Sendable {
     /// Its name, which is also the module's file name.
-    public let name: String
+    public internal(set) var name: String
     /// What it is asked.
     public let kind: AbiKind
     /// How its calls are kept apart.

@@ -9,6 +9,7 @@
 //     forms: true                             a page has its own forms, and may attach feedback
 //     classes: marketing                      the one stream class that a check governs
 //     use_previous: true                      the previous version may replace one that suppresses
+//     context, requires, reasons              of a check (RuleTerms.swift)
 //
 // These lines stand behind the sixteen that every manifest has, in this order, each only where it
 // says something. So the manifests of earlier releases are as they were, to the byte.
@@ -51,6 +52,8 @@ public struct Grants: Equatable, Sendable {
     public var onlyClass: StreamClass?
     /// The previous version may replace this one after a failure, although this one can suppress.
     public var usesPrevious: Bool = false
+    /// What a check sees of the sender's context, what it requires, and its reasons.
+    public var terms: RuleTerms = RuleTerms()
 
     /// The tenant for which the function verifies its own callers; nil if the node verifies them.
     public var callerTenant: String? { callers.first?.tenant }
@@ -67,7 +70,7 @@ public struct Grants: Equatable, Sendable {
 
     /// The flags of its batches of checks.
     var seesFlags: UInt8 {
-        (seesAddress ? Abi.addressesFlag : 0) | (seesNames ? Abi.namesFlag : 0)
+        (seesAddress ? Abi.addressesFlag : 0) | (seesNames ? Abi.namesFlag : 0) | terms.contextFlags
     }
 
     /// None.
@@ -80,11 +83,12 @@ public struct Grants: Equatable, Sendable {
         let forms: [String] = hasForms ? ["true"] : []
         let classes: [String] = onlyClass.map { [$0.name] } ?? []
         let previous: [String] = usesPrevious ? ["true"] : []
-        return [
+        let all: [(String, [String])] = [
             ("callers", callers.map(\.words)), ("headers", headers), ("variables", variables),
             ("secrets", secrets), ("routes", routes.map(\.pattern)), ("sees", sees),
             ("forms", forms), ("classes", classes), ("use_previous", previous),
-        ].compactMap { name, words in
+        ]
+        return (all + terms.lines).compactMap { name, words in
             words.isEmpty ? nil : "\(name): \(words.joined(separator: ","))\n"
         }
     }
@@ -105,6 +109,7 @@ public struct Grants: Equatable, Sendable {
             case "forms": hasForms = true
             case "classes": onlyClass = words == ["marketing"] ? .marketing : .transactional
             case "use_previous": usesPrevious = true
+            case "context", "requires", "reasons": terms.read(parts.first, words.map(String.init))
             default: throw .artifact("`\(parts.first ?? "")` of its manifest is not known")
             }
         }
@@ -168,6 +173,7 @@ public struct Grants: Equatable, Sendable {
             }
             if Set(routes).count != routes.count { return ("routes", "write each path once") }
         }
+        if let fault = terms.fault(kind) { return fault }
         if seesFlags != 0, kind != .check {
             return ("sees", "only a function of kind check can have it")
         }
@@ -188,8 +194,10 @@ public struct Grants: Equatable, Sendable {
         if seesAddress, spec.capabilities.contains(.log) {
             return "a function that sees addresses cannot log; remove `log` from `capabilities`"
         }
-        guard seesFlags != 0, spec.requestBytes < Limits.detailedCheckBytes else { return nil }
-        return "it needs `limits.request_bytes` of at least \(Limits.detailedCheckBytes)"
+        let least: Int =
+            terms.contextFlags == 0 ? Limits.detailedCheckBytes : Limits.contextCheckBytes
+        guard seesFlags != 0, spec.requestBytes < least else { return nil }
+        return "it needs `limits.request_bytes` of at least \(least)"
     }
 
     /// The first secret that a function needs to verify its callers, and that has no value.

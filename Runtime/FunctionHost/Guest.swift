@@ -30,6 +30,8 @@ import FunctionKit
     private var residentCalls = 0
     private var lastTenant: UInt64 = 0
     private let isScript: Bool
+    /// Limits the instances of this guest and others together; nil if it has a slot of its own.
+    public var budget: InstanceBudget?
     /// What a script threw in the latest call that failed; nil if that call ended otherwise.
     private(set) var exception: ScriptException?
 
@@ -171,9 +173,13 @@ import FunctionKit
         return min(Int(request[44]) | Int(request[45]) << 8, FunctionKit.Limits.checkBatchCount)
     }
 
+    /// Frees the shared instance; the next call makes a new one.
+    func dropInstance() { resident = nil }
+
     /// The shared instance, out of its place, so that a failure cannot put it back.
     private func taken() throws(CallFailure) -> Instance {
         if let instance = resident.take() { return instance }
+        budget?.admit(self)
         let instance = try Instance(linkage, limits)
         if image.bytesCount == 0 { image = MemoryImage(instance.image()) }
         if isScript { try instance.start(from: image) }

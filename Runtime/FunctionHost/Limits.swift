@@ -26,7 +26,23 @@ enum Limits {
     static let nativeStackBytes = 1_048_576
     /// Slots of the pool for each serving loop: two functions, a resident and a fresh instance of
     /// each, before and after a switch of version; and the resident ones of deployed functions.
-    static let slotsPerLoopCount = 8 + 2 * functionsCount
+    static let slotsPerLoopCount = 8 + 2 * functionsCount + ownedInstancesCount
+    /// Instances that tenants' functions keep on one loop: 100 rules, and some canaries and pages.
+    static let ownedInstancesCount: Int = 128
+    /// Bytes of `TENANT/NAME`, as a register holds a name.
+    static let ownedNameBytes: Int = 64
+    /// Reasons that one rule may declare; each is a series of a metric.
+    static let ruleReasonsCount: Int = 32
+    /// Bytes of the name of a reason or an attribute.
+    static let ruleNameBytes: Int = 32
+    /// Attributes of one message.
+    static let attributesCount: Int = 16
+    /// Bytes of an attribute's value: an ID or a time zone, not a document.
+    static let attributeValueBytes: Int = 128
+    /// Bytes of the names and values of one message's attributes.
+    static let attributesBytes: Int = 1_024
+    /// Bytes of a batch of one check with its context: 512, and 1,190 for that, rounded up.
+    static let contextCheckBytes: Int = 2_048
     /// Address space that a slot reserves where there is plenty: what 32-bit addresses reach, so
     /// that the code needs no bounds checks.
     static let wideReservationBytes: UInt64 = 4_294_967_296

@@ -33,8 +33,13 @@ public enum FunctionKind: String, CaseIterable, Sendable {
         }
     }
 
-    /// The name that a function of this kind must have; nil for any but those.
-    public var fixedName: String? { self == .http || self == .forward ? nil : rawValue }
+    /// What to do if a function of this kind cannot have this name; nil if it can.
+    public func nameFault(_ name: String) -> String? {
+        guard name != rawValue else { return nil }
+        if abi == .link { return "a function of kind \(rawValue) is named \(rawValue)" }
+        let reserved: [FunctionKind] = [.check, .unsubscribe, .preferences]
+        return reserved.contains { $0.rawValue == name } ? "that name belongs to kind \(name)" : nil
+    }
 }
 
 /// What a request gets when the active version fails.
@@ -60,7 +65,7 @@ public enum FunctionMethod: String, CaseIterable, Sendable {
 /// The signed rules of a function.
 public struct Manifest: Equatable, Sendable {
     /// What the host enforces in each call.
-    public private(set) var spec: FunctionSpec
+    public internal(set) var spec: FunctionSpec
     /// What it is for.
     public let kind: FunctionKind
     /// What its author calls this version; only for people.
@@ -220,11 +225,12 @@ public struct Manifest: Equatable, Sendable {
 
     /// What no manifest may say, whoever signed it.
     func check() throws(LoadError) {
-        guard Manifest.isName(spec.name) else { throw .artifact("invalid function name") }
-        let fixed = FunctionKind.allCases.compactMap(\.fixedName)
-        guard kind.fixedName.map({ $0 == spec.name }) ?? !fixed.contains(spec.name) else {
+        let name: FunctionName = FunctionName(spec.name)
+        guard Manifest.isName(name.local) else { throw .artifact("invalid function name") }
+        guard kind.nameFault(name.local) == nil else {
             throw .artifact("a function of kind \(kind.rawValue) cannot be named \(spec.name)")
         }
+        if let fix = name.tenantFault(kind) { throw .artifact(fix) }
         let isFailureRight =
             switch kind {
             case .check, .forward: failure == .closed
@@ -261,6 +267,12 @@ extension Manifest {
     /// Whether it permits a larger page than nodes of release 0.3.0 do.
     public var hasLargePages: Bool {
         spec.kind == .link && spec.responseBytes > FunctionKit.Limits.responseBytes
+    }
+
+    /// Whether it has a tenant, or is a rule that nodes of release 0.3.0 refuse.
+    public var needsRulesFeature: Bool {
+        FunctionName(spec.name).tenant != nil
+            || kind == .check && (spec.name != FunctionSpec.check.name || !grants.terms.isEmpty)
     }
 
     /// Whether it has a limit, a caller or a feature that nodes of release 0.2.0 refuse.

@@ -151,6 +151,9 @@ extension Guest {
         {
             return CheckCall.withoutState
         }
+        if version.spec.kind == .check, hasUndeclaredReason(response, count: words(smoke)) {
+            return CheckCall.undeclaredReason
+        }
         guard !smoke.expected.isEmpty, smoke.expected != response else { return nil }
         guard version.spec.kind == .check else { return difference(response, smoke.expected) }
         guard let found = word(response), let wanted = word(smoke.expected) else {
@@ -167,8 +170,22 @@ extension Guest {
         } catch { return 0 }
     }
 
+    private func hasUndeclaredReason(_ response: [UInt8], count: Int) -> Bool {
+        (0..<count).contains { index in
+            guard response[index] == Abi.deniedWithReason,
+                let code = CheckCall.number(index, in: response, count)
+            else { return false }
+            return version.grants.terms.reason(code: code) == nil
+        }
+    }
+
     /// What an answer about one message says; nil for one about several.
     private func word(_ answer: [UInt8]) -> String? {
+        if answer.count == 5, answer[0] == Abi.deniedWithReason {
+            let terms: RuleTerms = version.grants.terms
+            let found: DenialReason? = CheckCall.number(0, in: answer, 1).flatMap(terms.reason)
+            return "deny " + (found.map { terms.reasonNames[$0.index] } ?? "for an unlisted reason")
+        }
         guard let byte = answer.first, answer.count == (byte == Abi.later ? 5 : 1) else {
             return nil
         }

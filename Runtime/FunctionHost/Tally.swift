@@ -50,6 +50,8 @@ public final class Tally: Sendable {
     private let loosenedCount = Atomic<UInt64>(0)
     private let nanos = Atomic<UInt64>(0)
     private let events = InlineArray<8, Atomic<UInt64>> { _ in Atomic<UInt64>(0) }
+    /// By `DenialReason`: three of Quell's, 32 declared ones and 16 missing attributes.
+    private let denials = InlineArray<51, Atomic<UInt64>> { _ in Atomic<UInt64>(0) }
     private let last = Atomic<UInt8>(.max)
     /// Who was answered first; 0 for nobody.
     private let firstSender = Atomic<UInt64>(0)
@@ -98,6 +100,14 @@ public final class Tally: Sendable {
     public func postponed(_ times: Int) {
         postponedCount.wrappingAdd(UInt64(times), ordering: .relaxed)
     }
+
+    /// Counts messages that a rule has denied or postponed.
+    public func denied(_ times: Int, for reason: DenialReason) {
+        if times > 0 { denials[reason.index].wrappingAdd(UInt64(times), ordering: .relaxed) }
+    }
+
+    /// Those messages, for the reason at this place in `RuleTerms.reasonNames`.
+    public func denials(at index: Int) -> UInt64 { denials[index].load(ordering: .relaxed) }
 
     /// Counts a loop's word that the version is broken.
     public func opened() { openings.wrappingAdd(1, ordering: .relaxed) }

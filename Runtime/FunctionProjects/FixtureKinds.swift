@@ -10,6 +10,7 @@
 //     Date: 2026-12-22T22:30:00Z          marketing. Answers: `allow`, `deny`, `at most 3`,
 //                                         `not before 2026-12-23T07:00:00Z`
 //     ...&topic=news&address=a@b.example  what a function sees with `sees`
+//     ...&tenant=demo&tag=spring&attributes.country=DE
 
 import Address
 import FunctionHost
@@ -81,7 +82,8 @@ extension FixtureText {
     }
 
     /// A question about one message.
-    static func check(_ head: [String], _ grants: Grants) throws(ConfigError) -> [UInt8] {
+    static func check(_ head: [String], _ manifest: Manifest) throws(ConfigError) -> [UInt8] {
+        let grants: Grants = manifest.grants
         guard let (_, target) = asked(head), target[0] == "/v1/check", target.count == 2 else {
             throw ConfigError(
                 "line 1 is not a check request; write `GET /v1/check?stream=marketing`"
@@ -107,6 +109,9 @@ extension FixtureText {
         let address: [UInt8] = grants.seesAddress ? try address(in: query) : []
         var call: CheckCall = CheckCall()
         call.append(item, address: address.span) { _ in (stream, topic) }
+        if grants.terms.contextFlags != 0 {
+            call.attach(try context(in: query, manifest, item.streamClass))
+        }
         guard let encoded = call.encoded(for: grants, nowMillis: now) else {
             throw ConfigError("exceeds the size limit of a check request")
         }
@@ -119,9 +124,43 @@ extension FixtureText {
             return nil
         }
         let unknown: Substring? = target[1].split(separator: "&").first { field in
-            !["stream=", "topic=", "address="].contains { field.hasPrefix($0) }
+            !["stream=", "topic=", "address=", "tenant=", "tag=", CheckAttributes.queryPrefix]
+                .contains { field.hasPrefix($0) }
         }
-        return unknown.map { "`\($0)` is not known; write `stream=`, `topic=` or `address=`" }
+        return unknown.map {
+            "`\($0)` is not known; write `stream=`, `topic=`, `address=`, `tenant=`, `tag=` or "
+                + "`attributes.NAME=`"
+        }
+    }
+
+    /// The tenant, tag and attributes of a check.
+    private static func context(
+        in query: [Substring],
+        _ manifest: Manifest,
+        _ streamClass: StreamClass
+    ) throws(ConfigError) -> CheckContext {
+        let owner: [UInt8]? = FunctionName(manifest.spec.name).tenant.map { Array($0.utf8) }
+        var context: CheckContext = CheckContext(
+            tenant: try value(of: "tenant", in: query) ?? owner ?? claims.tenantName,
+            tag: try value(of: "tag", in: query) ?? []
+        )
+        let most: Int = Suppression.Limits.tagBytes
+        guard max(context.tenant.count, context.tag.count) <= most else {
+            throw ConfigError("`tenant` and `tag` have \(most) bytes at most")
+        }
+        for field in query where field.hasPrefix(CheckAttributes.queryPrefix) {
+            let key: String = String(field.prefix { $0 != "=" })
+            let name: [UInt8] = Array(key.utf8.dropFirst(CheckAttributes.queryPrefix.utf8.count))
+            let value: [UInt8] = try value(of: key, in: [field]) ?? []
+            if let problem = context.attributes.admit(name: name, value: value) {
+                throw ConfigError(problem)
+            }
+        }
+        let terms: RuleTerms = manifest.grants.terms
+        guard manifest.grants.governs(streamClass), terms.missing(in: context.attributes) != nil
+        else { return context }
+        let wanted: String = terms.requires.map { "&attributes.\($0)=VALUE" }.joined()
+        throw ConfigError("lacks an attribute that the function requires; add `\(wanted)`")
     }
 
     /// The address of a check, in the form in which a node passes it to the function.
@@ -150,6 +189,11 @@ extension FixtureText {
     static func permission(_ line: String) throws(ConfigError) -> [UInt8] {
         if line == "allow" { return [Abi.byte(permission: .allow)] }
         if line == "deny" { return [Abi.byte(permission: .deny)] }
+        if line.hasPrefix("deny ") {
+            let code: UInt32 = Abi.reasonCode(line.utf8.dropFirst(5))
+            return [Abi.deniedWithReason]
+                + (0..<4).map { UInt8(truncatingIfNeeded: code >> (8 * $0)) }
+        }
         let (often, later) = ("at most ", "not before ")
         if line.hasPrefix(often), let most = Int(line.dropFirst(often.count)), most > 0 {
             return [Abi.byte(permission: .atMost(most))]
@@ -160,8 +204,8 @@ extension FixtureText {
                 + (0..<4).map { UInt8(truncatingIfNeeded: seconds >> (8 * $0)) }
         }
         throw ConfigError(
-            "`\(line)` is not a decision; write `allow`, `deny`, `at most 3` or `not before "
-                + "2026-12-23T07:00:00Z`"
+            "`\(line)` is not a decision; write `allow`, `deny`, `deny REASON`, `at most 3` or "
+                + "`not before 2026-12-23T07:00:00Z`"
         )
     }
 }

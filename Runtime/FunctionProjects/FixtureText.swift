@@ -34,7 +34,7 @@ enum FixtureText {
         switch manifest.kind {
         case .http: return try direct(head, body, manifest.spec.name, manifest.grants)
         case .unsubscribe, .preferences: return try link(head, body, manifest)
-        case .check: return try check(head, manifest.grants)
+        case .check: return try check(head, manifest)
         case .forward: return try change(bytes)
         }
     }

@@ -98,6 +98,13 @@ public struct PackedFunction: Sendable {
         }
     }
 
+    /// Makes it a function of one tenant; it has another digest from then on.
+    public mutating func assign(to tenant: String) throws(NodeFailure) {
+        do throws(LoadError) { try artifact.assign(to: tenant) } catch {
+            throw .configuration("--tenant \(tenant): \(error.description)")
+        }
+    }
+
     /// Signs it with the text of deployer.key.
     public mutating func sign(_ deployerKey: [UInt8]) throws(NodeFailure) {
         do throws(LoadError) {
@@ -115,8 +122,8 @@ public struct FunctionProject {
     public let folder: String
     private let file: ManifestFile
 
-    /// The function's name.
-    public var name: String { file.manifest.spec.name }
+    /// The function's name, without its tenant.
+    public var name: String { FunctionName(file.manifest.spec.name).local }
     /// What its author calls this version.
     public var version: String { file.manifest.version }
     /// Folder of its Swift sources.
@@ -220,9 +227,11 @@ public struct FunctionProject {
     public func packed(
         _ wasm: [UInt8],
         message: String? = nil,
+        tenant: String? = nil,
         deployerKey: [UInt8]?
     ) throws(NodeFailure) -> PackedFunction {
         var packed = PackedFunction(try artifact(wasm))
+        if let tenant { try packed.assign(to: tenant) }
         if let message { try packed.say(message) }
         if let deployerKey { try packed.sign(deployerKey) }
         return packed

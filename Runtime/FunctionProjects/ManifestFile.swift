@@ -59,7 +59,7 @@ struct ManifestFile {
     private static let topKeys = [
         "name", "version", "abi", "kind", "isolation", "limits", "routes", "capabilities",
         "failure", "smoke", "build", "callers", "headers", "variables", "secrets", "state", "sees",
-        "classes",
+        "classes", "tenant", "requires", "reasons",
     ]
 
     private init(_ top: ManifestSection) throws(ConfigError) {
@@ -69,12 +69,12 @@ struct ManifestFile {
         }
         _ = try top.number("abi", 1...1, otherwise: 1)
         let kind = try top.word("kind", FunctionKind.allCases, otherwise: nil)
-        if let fixed = kind.fixedName, fixed != name {
-            throw top.wrong("name", "is `\(name)`", "a function of kind \(fixed) is named \(fixed)")
-        }
-        if kind.fixedName == nil, FunctionKind.allCases.contains(where: { $0.fixedName == name }) {
-            throw top.wrong("name", "is `\(name)`", "that name belongs to kind \(name)")
-        }
+        if let fix = kind.nameFault(name) { throw top.wrong("name", "is `\(name)`", fix) }
+        let fullName: FunctionName = FunctionName(
+            tenant: top.has("tenant") ? try top.text("tenant") : nil,
+            local: name
+        )
+        if let fix = fullName.tenantFault(kind) { throw top.wrong("tenant", "is not valid", fix) }
         let isolation = try top.word(
             "isolation",
             [Isolation.strict, .reset, .warm],
@@ -95,7 +95,7 @@ struct ManifestFile {
         if entry != nil, kind == .check { grants.seesNames = true }
         var manifest = Manifest(
             spec: limits.spec(
-                name,
+                fullName.text,
                 kind,
                 isolation,
                 capabilities,

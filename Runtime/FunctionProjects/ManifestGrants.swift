@@ -26,7 +26,13 @@ enum ManifestGrants {
         }
         grants.secrets = try top.texts("secrets")
         grants.routes = routes
-        let sees: [String] = try top.list("sees", among: ["address", "names"])
+        let parts: [String] = ["address", "names"] + RuleTerms.contextWords.map(\.word)
+        let sees: [String] = try top.list("sees", among: parts)
+        grants.terms = RuleTerms(
+            sees: sees,
+            requires: try top.texts("requires"),
+            reasons: try top.texts("reasons")
+        )
         grants.seesAddress = sees.contains("address")
         grants.seesNames = sees.contains("names")
         grants.hasForms =

@@ -19,6 +19,7 @@ extension PackedFunction {
     package static func shipped(
         _ name: String,
         message: String?,
+        tenant: String?,
         deployerKey: [UInt8]
     ) throws(Failure) -> PackedFunction {
         let shim: String = try FunctionKitSources.find().shim
@@ -36,7 +37,7 @@ extension PackedFunction {
         let wasm: [UInt8] = try Files.read(path, limitBytes: Toolchain.moduleBytes)
         do throws(NodeFailure) {
             return try FunctionProject(folder: folder)
-                .packed(wasm, message: message, deployerKey: deployerKey)
+                .packed(wasm, message: message, tenant: tenant, deployerKey: deployerKey)
         } catch { throw Failure(.configuration, error.description) }
     }
 }

@@ -7,8 +7,12 @@
 #include "engine.h"
 
 enum { ITEM_BYTES = 32, HAS_ADDRESSES = 1, HAS_NAMES = 2 };
-enum { ALLOW = 1, DENY = 2, NOT_BEFORE = 3, LARGEST_CAP = 64 };
-enum { STREAM, TOPIC, CLASS, RECIPIENT, ADDRESS, LOCAL, DOMAIN, NOW, LATER, CAP, KEY_COUNT };
+enum { HAS_TENANT = 4, HAS_TAG = 8, HAS_ATTRIBUTES = 16 };
+enum { ALLOW = 1, DENY = 2, NOT_BEFORE = 3, LARGEST_CAP = 64, DENY_WITH_REASON = 68 };
+enum {
+    STREAM, TOPIC, CLASS, RECIPIENT, ADDRESS, LOCAL, DOMAIN, NOW, LATER, CAP, REASON, TENANT, TAG,
+    ATTRIBUTES, KEY_COUNT
+};
 
 static JSAtom keys[KEY_COUNT];
 static JSValue handlers, handler, prototype, marketing, transactional, allow, deny;
@@ -33,7 +37,7 @@ static JSValue object(JSContext *context, JSValue empty, int first, int count, J
 void prepare_checks(JSContext *context, JSValueConst exported, JSValueConst message_prototype) {
     static const char *const names[KEY_COUNT] = {
         "stream", "topic", "class", "recipient", "address", "local", "domain", "now", "notBefore",
-        "atMost"};
+        "atMost", "deny", "tenant", "tag", "attributes"};
     for (int at = 0; at < KEY_COUNT; at++) keys[at] = JS_NewAtom(context, names[at]);
     handlers = exported;
     handler = JS_GetPropertyStr(context, exported, "check");
@@ -87,6 +91,55 @@ static JSValue message(JSContext *context, const uint8_t *item) {
     return object(context, JS_NewObjectProto(context, prototype), STREAM, count, values);
 }
 
+/* An object without a prototype, so that no attribute seems present that is not. */
+static JSValue attributes(JSContext *context, const uint8_t *next, const uint8_t *end) {
+    JSValue all = JS_NewObjectProto(context, JS_NULL);
+    for (; next < end && !JS_IsException(all); next += 2 + next[0] + next[1]) {
+        JSValue value = text(context, next + 2 + next[0], next[1]);
+        JSAtom key = JS_NewAtomLen(context, (const char *)next + 2, next[0]);
+        if (JS_IsException(value) || key == JS_ATOM_NULL) return JS_EXCEPTION;
+        if (JS_DefinePropertyValue(context, all, key, value, JS_PROP_C_W_E) < 0) {
+            return JS_EXCEPTION;
+        }
+        JS_FreeAtom(context, key);
+    }
+    return all;
+}
+
+/* Adds the tenant, the tag and the attributes that the function sees. Takes over the message. */
+static JSValue with_context(JSContext *context, JSValue message, const uint8_t *offset) {
+    uint8_t flags = call.request[48];
+    const uint8_t *lengths = call.request + little_endian(offset, 2);
+    const uint8_t *tenant = lengths + 4, *tag = tenant + lengths[0], *first = tag + lengths[1];
+    if (flags & HAS_TENANT) {
+        JSValue value = text(context, tenant, lengths[0]);
+        message = object(context, message, TENANT, 1, &value);
+    }
+    if (flags & HAS_TAG) {
+        JSValue value = lengths[1] ? text(context, tag, lengths[1]) : JS_NULL;
+        message = object(context, message, TAG, 1, &value);
+    }
+    if (flags & HAS_ATTRIBUTES) {
+        JSValue value = attributes(context, first, first + little_endian(lengths + 2, 2));
+        message = object(context, message, ATTRIBUTES, 1, &value);
+    }
+    return message;
+}
+
+/* Reads the code of `deny`, which is FNV-1a of its text. Returns as `number` does. */
+static int reason(JSContext *context, JSValueConst verdict, uint32_t *code) {
+    JSValue value = JS_GetProperty(context, verdict, keys[REASON]);
+    if (!JS_IsString(value)) return JS_IsException(value) ? -1 : 0;
+    size_t count;
+    const char *name = JS_ToCStringLen(context, &count, value);
+    if (!name) return -1;
+    *code = 2166136261u;
+    for (size_t at = 0; at < count; at++) *code = (*code ^ (uint8_t)name[at]) * 16777619u;
+    JS_FreeCString(context, name);
+    JS_FreeValue(context, value);
+    return 1;
+}
+
 /* Reads a number, or a Date, from a property. Returns 1, 0 if it is absent, or -1 if that threw. */
 static int number(JSContext *context, JSValueConst verdict, int key, double *result) {
     JSValue value = JS_GetProperty(context, verdict, keys[key]);
@@ -98,8 +151,9 @@ static int number(JSContext *context, JSValueConst verdict, int key, double *res
     return failed ? -1 : 1;
 }
 
-/* The byte for a verdict, or THREW. Anything unclear is an error, never an allow. */
-static int encoded(JSContext *context, JSValueConst verdict, uint32_t *seconds) {
+/* The byte for a verdict, or THREW. Anything unclear is an error, never an allow.
+ * `detail` receives the time in seconds, or the code of the reason. */
+static int encoded(JSContext *context, JSValueConst verdict, uint32_t *detail) {
     if (JS_IsString(verdict)) {
         if (JS_StrictEq(context, verdict, allow)) return ALLOW;
         if (JS_StrictEq(context, verdict, deny)) return DENY;
@@ -111,7 +165,7 @@ static int encoded(JSContext *context, JSValueConst verdict, uint32_t *seconds) 
         if (has_time && !has_cap) {
             /* Unix seconds would be read as a day in January 1970, and retried at once. */
             if (millis >= 1e11 && millis <= UINT32_MAX * 1e3) {
-                *seconds = (uint32_t)ceil(millis / 1e3);
+                *detail = (uint32_t)ceil(millis / 1e3);
                 return NOT_BEFORE;
             }
             JS_ThrowRangeError(context, "notBefore must be a Date or Unix milliseconds");
@@ -123,8 +177,11 @@ static int encoded(JSContext *context, JSValueConst verdict, uint32_t *seconds) 
             JS_ThrowRangeError(context, "atMost must be an integer from 0 to %d", LARGEST_CAP);
             return THREW;
         }
+        int has_reason = has_time ? 0 : reason(context, verdict, detail);
+        if (has_reason) return has_reason < 0 ? THREW : DENY_WITH_REASON;
     }
-    JS_ThrowTypeError(context, "check must return \"allow\", \"deny\", {notBefore} or {atMost}");
+    JS_ThrowTypeError(
+        context, "check must return \"allow\", \"deny\", {deny}, {notBefore} or {atMost}");
     return THREW;
 }
 
@@ -132,25 +189,28 @@ int answer_checks(JSContext *context, uint8_t *response, uint32_t capacity) {
     uint32_t count = little_endian(call.request + 44, 4), length = count;
     if (count > (call.request_bytes - HEADER_BYTES) / ITEM_BYTES) return UNREADABLE;
     if (count > capacity) return TOO_LARGE;
+    bool has_context = call.request[48] & (HAS_TENANT | HAS_TAG | HAS_ATTRIBUTES);
+    const uint8_t *offsets = call.request + HEADER_BYTES + count * ITEM_BYTES;
     JSValue now = JS_NewFloat64(context, call.now_millis);
     JSValue arguments[] = {JS_NULL, object(context, JS_NewObject(context), NOW, 1, &now)};
     if (JS_IsException(arguments[1])) return THREW;
     /* The host discards the instance after a failure, so the early returns free nothing. */
     for (uint32_t at = 0; at < count; at++) {
         arguments[0] = message(context, call.request + HEADER_BYTES + at * ITEM_BYTES);
+        if (has_context) arguments[0] = with_context(context, arguments[0], offsets + 2 * at);
         if (JS_IsException(arguments[0])) return THREW;
         JSValue verdict = settled(context, JS_Call(context, handler, handlers, 2, arguments));
         if (JS_IsException(verdict)) return THREW;
-        uint32_t seconds;
-        int byte = encoded(context, verdict, &seconds);
+        uint32_t detail;
+        int byte = encoded(context, verdict, &detail);
         if (byte == THREW) return THREW;
         JS_FreeValue(context, verdict);
         JS_FreeValue(context, arguments[0]);
         response[at] = byte;
-        if (byte != NOT_BEFORE) continue;
-        if (capacity - length < sizeof seconds) return TOO_LARGE;
-        memcpy(response + length, &seconds, sizeof seconds);
-        length += sizeof seconds;
+        if (byte != NOT_BEFORE && byte != DENY_WITH_REASON) continue;
+        if (capacity - length < sizeof detail) return TOO_LARGE;
+        memcpy(response + length, &detail, sizeof detail);
+        length += sizeof detail;
     }
     JS_FreeValue(context, arguments[1]);
     return length;

@@ -13,10 +13,20 @@ declare module "quell" {
     readonly recipient: string;
     /** In lower case. Throws unless function.yaml has `sees: [address]`. */
     readonly address: { readonly local: string; readonly domain: string };
+    /** The tenant's name. Throws unless `sees` lists `tenant`. */
+    readonly tenant: string;
+    /** The campaign tag, or null. Throws unless `sees` lists `tag`. */
+    readonly tag: string | null;
+    /** From the sender. Throws unless `sees` lists `attributes` or function.yaml has `requires`. */
+    readonly attributes: Readonly<Record<string, string>>;
   }
 
-  /** `notBefore` is a Date or Unix milliseconds. `atMost` needs `state` in function.yaml. */
-  export type Verdict = "allow" | "deny" | { notBefore: Date | number } | { atMost: number };
+  /**
+   * `deny` is one of the `reasons` in function.yaml. `notBefore` is a Date or Unix milliseconds.
+   * `atMost` needs `state` in function.yaml.
+   */
+  export type Verdict =
+    "allow" | "deny" | { deny: string } | { notBefore: Date | number } | { atMost: number };
 
   export type Reason =
     | "unsubscribe" | "complaint" | "hard_bounce" | "soft_bounce" | "manual" | "import" | "legal"

@@ -433,12 +433,12 @@ package final class Catalog: Sendable {
     /// Whoever presents a key that deploys functions.
     package func deployer(_ text: [UInt8]) -> FunctionAsker? {
         guard let key = ApiKey(text: text.span), let known = self.key(hash: key.hash),
-            let right = known.deploys, tenant(known.tenant)?.isDeleted == false,
+            let right = known.deploys, let owner = tenant(known.tenant), !owner.isDeleted,
             let register = registers[
                 Setting.key(known.tenant, name: known.name, hash: [], scopes: []).registerName
             ]
         else { return nil }
-        return FunctionAsker(key, right, register, tenant: known.tenant)
+        return FunctionAsker(key, right, register, tenant: owner)
     }
 
     /// Whether this key opens the admin port.

@@ -15,40 +15,51 @@ package struct FunctionAsker: Sendable {
     package let signer: SettingSigner
     /// The tenant of the key; nil for an admin.
     package let tenant: TenantID?
+    /// That tenant's name; empty for an admin.
+    package let tenantName: String
     /// The register of the key; empty for an admin.
     private let grant: [UInt8]
     /// What it may change; nil: every function.
-    private let functions: [String]?
+    private let right: DeployRight?
 
     package init(_ admin: AdminKey) {
         signer = admin.signer
         tenant = nil
+        tenantName = ""
         grant = []
-        functions = nil
+        right = nil
     }
 
     /// A key with its own register, as an admin signed it.
-    package init(_ key: ApiKey, _ right: DeployRight, _ register: Register, tenant: TenantID) {
+    package init(_ key: ApiKey, _ right: DeployRight, _ register: Register, tenant: KnownTenant) {
         signer = key.signer
-        self.tenant = tenant
+        self.tenant = tenant.id
+        tenantName = String(decoding: tenant.name, as: UTF8.self)
         var bytes: [UInt8] = []
         register.encode(into: &bytes)
         grant = bytes
-        functions = right.functions
+        self.right = right
     }
 
     /// Whether it may activate whatever a deployer has signed.
-    package var isAdmin: Bool { functions == nil }
+    package var isAdmin: Bool { right == nil }
+
+    /// Whether it may change what other tenants' mail depends on.
+    package var isForAllTenants: Bool { right?.isForAllTenants ?? true }
 
     /// Whether a function is one of its own.
-    package func changes(_ name: String) -> Bool { functions?.contains(name) ?? true }
+    package func changes(_ name: String) -> Bool { right?.covers(name) ?? true }
 
     /// Refuses a function that is not.
     package func mayChange(_ name: String) throws(Refused) {
-        guard let functions, !changes(name) else { return }
+        guard let right, !changes(name) else { return }
+        let isTooOld: Bool = right.functions.contains { "\(tenantName)/\($0)" == name }
         throw Refused(
             .forbidden,
-            "This key deploys \(functions.joined(separator: ", ")) and nothing else."
+            isTooOld
+                ? "This key is from before tenants had functions of their own; create a new one."
+                : "This key deploys \(right.functions.joined(separator: ", ")) and nothing else."
+                    + (name.contains("/") ? " It belongs to the tenant \(tenantName)." : "")
         )
     }
 

@@ -107,6 +107,8 @@ final class CheckJob: Job {
     private var reply: CheckReply
     private let readings: [OtherReading]
     private let message: [UInt8]?
+    private let context: SenderContext
+    private let isPreview: Bool
     private let key: KnownKey
     private let scope: Scope
     private let streamClass: StreamClass
@@ -130,6 +132,8 @@ final class CheckJob: Job {
         self.reply = reply
         readings = question.readings
         message = question.message
+        context = question.context
+        isPreview = question.isPreview
         self.key = key
         (scope, streamClass) = place
         verdicts.reserveCapacity(reply.addresses.count)
@@ -182,6 +186,7 @@ extension CheckJob {
             piece,
             readings: readings,
             hashed: hashed?.queries.count == piece.count ? hashed : nil,
+            context: context,
             scope,
             streamClass,
             tenant,
@@ -207,6 +212,7 @@ extension CheckJob {
             of: queries,
             tenant,
             message: message,
+            isPreview: isPreview,
             .job(self, first: first)
         )
         return true

@@ -17,6 +17,10 @@ public struct CheckResult: Equatable, Sendable {
     public let since: String?
     /// When to ask again, RFC 3339, where a function withholds the message until then.
     public let notBefore: String?
+    /// The check function that denied or postponed the message.
+    public private(set) var rule: String?
+    /// That function's reason, or Quell's, such as `frequency_cap`; nil if it gave none.
+    public private(set) var ruleReason: String?
 
     /// Positively allowed; anything else means do not send.
     public var mayBeSent: Bool { decision == .allow }
@@ -58,6 +62,8 @@ public struct CheckResult: Equatable, Sendable {
         reason = json["reason"]?.string
         since = json["since"]?.string
         notBefore = json["not_before"]?.string
+        rule = json["rule"]?.string
+        ruleReason = json["rule_reason"]?.string
     }
 }
 

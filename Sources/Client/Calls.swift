@@ -20,20 +20,33 @@ extension QuellClient {
     ///   - message: your name for what you want to send, where a deployed function counts messages:
     ///     asked about again under that name it counts once.
     ///   - tag: the campaign under which the allows are counted.
+    ///   - attributes: values for the cluster's rules.
+    ///   - preview: spends no frequency cap and counts no allows; do not send on its results.
     public func check(
         stream: String,
         topic: String = "*",
         addresses: [String],
         message: String? = nil,
-        tag: String? = nil
+        tag: String? = nil,
+        attributes: MessageAttributes = MessageAttributes(),
+        preview: Bool = false
     ) -> CheckAnswer {
+        precondition(attributes.fits(addresses.count), "one entry of attributes for each address")
         var answer = CheckAnswer(results: [])
         answer.results.reserveCapacity(addresses.count)
         var rest = addresses[...]
         while !rest.isEmpty {
-            let batch = rest.prefix(ClientLimits.batchAddressesCount)
+            let batch = rest.prefix(attributes.batchCount)
             do throws(ClientError) {
-                try check(stream, topic, batch, message, tag, into: &answer)
+                try check(batch, into: &answer) { json in
+                    json.field("stream", stream)
+                    json.field("topic", topic)
+                    json.strings("addresses", batch)
+                    if let message { json.field("message", message) }
+                    if let tag { json.field("tag", tag) }
+                    attributes.picking(batch.indices).write(into: &json)
+                    if preview { json.field("preview", true) }
+                }
             } catch {
                 answer.failure = error
                 break
@@ -45,22 +58,11 @@ extension QuellClient {
     }
 
     private func check(
-        _ stream: String,
-        _ topic: String,
         _ addresses: ArraySlice<String>,
-        _ message: String?,
-        _ tag: String?,
-        into answer: inout CheckAnswer
+        into answer: inout CheckAnswer,
+        _ members: (inout JSONWriter) -> Void
     ) throws(ClientError) {
-        let json = try ask(
-            Request(post: "/v1/check") { json in
-                json.field("stream", stream)
-                json.field("topic", topic)
-                json.strings("addresses", addresses)
-                if let message { json.field("message", message) }
-                if let tag { json.field("tag", tag) }
-            }
-        )
+        let json = try ask(Request(post: "/v1/check", members))
         guard let results = json["results"]?.array, results.count == addresses.count else {
             throw unexpected("result for each address")
         }

@@ -39,7 +39,8 @@ extension QuellClient {
         addresses: [String],
         refs: [String?]? = nil,
         message: String? = nil,
-        tag: String? = nil
+        tag: String? = nil,
+        attributes: MessageAttributes = MessageAttributes()
     ) throws(ClientError) -> [PrepareResult] {
         let request = Request(post: "/v1/prepare") { json in
             json.field("stream", stream)
@@ -48,6 +49,7 @@ extension QuellClient {
             if let message { json.field("message", message) }
             if let tag { json.field("tag", tag) }
             if let refs { json.refs(refs) }
+            attributes.write(into: &json)
         }
         let json: JSONValue
         do throws(ClientError) { json = try ask(request) } catch {

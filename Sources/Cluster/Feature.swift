@@ -45,6 +45,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case narrowScopes = "narrow_scopes"
     case observations
     case importWrites = "import_writes"
+    case rules
 
     /// The first format, and version of the peer protocol, that has the feature.
     public var firstFormat: UInt16 { row.format }
@@ -97,6 +98,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .narrowScopes: (5, "the scopes `webhook` and `resubscribe`")
         case .observations: (5, "observe mode")
         case .importWrites: (5, "undo of imports that repeat another source")
+        case .rules: (5, "named rules, tenants' functions, and rules' attributes and reasons")
         }
     }
 }

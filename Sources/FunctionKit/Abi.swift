@@ -34,7 +34,8 @@
 //               check   a byte an item: 1 allow, 2 deny, 3 not before; an untouched 0 is no allow.
 //                       3 + n with n up to 64 allows n messages and denies the next, where the
 //                       manifest has `state`; to any other host it is no allow either.
-//                       Then for each 3, in their order, seconds since 1970 u32
+//                       68 denies with a reason (Ruling.swift). Then a u32 for each 3 and 68, in
+//                       their order: seconds since 1970, or the code of the reason
 //
 // Little-endian, as wasm memory is. Unknown fields are skipped, so a newer host may tell an older
 // guest more. The host trusts nothing of a response: every length is checked against what is there.

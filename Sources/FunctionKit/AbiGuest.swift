@@ -182,9 +182,13 @@ struct PermissionWriter {
         out[item] = Abi.byte(permission: permission)
         guard case .notBefore(let millis) = permission else { return }
         // Rounded up, so that nothing is sent too early.
-        let seconds = UInt32(truncatingIfNeeded: (millis &+ 999) / 1_000)
+        append(UInt32(truncatingIfNeeded: (millis &+ 999) / 1_000), into: &out)
+    }
+
+    /// Appends an item's time or the code of its reason.
+    mutating func append(_ number: UInt32, into out: inout MutableSpan<UInt8>) {
         for shift in 0..<4 {
-            out[count] = UInt8(truncatingIfNeeded: seconds >> (8 * shift))
+            out[count] = UInt8(truncatingIfNeeded: number >> (8 * shift))
             count += 1
         }
     }

@@ -57,7 +57,7 @@ extension Abi {
 }
 
 extension AbiCursor {
-    fileprivate mutating func read(
+    mutating func read(
         _ bytes: Span<UInt8>,
         _ count: Int,
         into text: inout [UInt8]

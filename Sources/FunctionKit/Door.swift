@@ -124,13 +124,41 @@
             var out = unsafe MutableSpan(_unsafeStart: windowOut(), count: Int(windowOutBytes()))
             do {
                 let (count, now) = try Abi.decodeCheckCount(bytes)
-                guard bytes[Abi.flagsOffset] != 0 else { return -1 }
+                guard bytes[Abi.flagsOffset] & ~Abi.contextFlags != 0 else { return -1 }
                 var writer: PermissionWriter = PermissionWriter(items: count)
                 var details: CheckDetails = CheckDetails()
                 for i in 0..<count {
                     try details.read(bytes, item: i)
                     let item: CheckItem = try Abi.decodeCheckItem(bytes, i)
                     writer.write(rule(item, details, now), i, into: &out)
+                }
+                return Int32(writer.count)
+            } catch {
+                return -1
+            }
+        }
+
+        /// The same for a rule that reads the sender's context, or denies with a reason.
+        ///
+        /// - Returns: bytes of the answer; -1 for what is no batch.
+        public static func rule(
+            _ kind: Int32,
+            _ length: Int32,
+            _ rule: (CheckItem, CheckDetails, CheckContext, _ nowMillis: UInt64) -> Ruling
+        ) -> Int32 {
+            guard begins(kind, length, as: .check) else { return -1 }
+            let bytes = unsafe Span(_unsafeStart: UnsafePointer(window()), count: Int(length))
+            var out = unsafe MutableSpan(_unsafeStart: windowOut(), count: Int(windowOutBytes()))
+            do {
+                let (count, now) = try Abi.decodeCheckCount(bytes)
+                var writer: PermissionWriter = PermissionWriter(items: count)
+                var details: CheckDetails = CheckDetails()
+                var context: CheckContext = CheckContext()
+                for i in 0..<count {
+                    try details.read(bytes, item: i)
+                    try context.read(bytes, item: i, of: count)
+                    let item: CheckItem = try Abi.decodeCheckItem(bytes, i)
+                    rule(item, details, context, now).write(i, with: &writer, to: &out)
                 }
                 return Int32(writer.count)
             } catch {

@@ -18,6 +18,8 @@ package struct MilterCheck: Equatable, Sendable {
     package let ownsRef: Bool
     /// Whether the message is sent if Quell cannot decide, which marketing mail must not be.
     package let failsOpen: Bool
+    /// The value of X-Quell-Attributes; empty for none.
+    package var attributes: [UInt8] = []
 }
 
 /// What an allowed message gets.
@@ -38,7 +40,7 @@ package struct MilterLink: Sendable {
 package struct MessagePlan {
     private static let prefix: String = "x-quell-"
     private static let instructions: [String] = [
-        "stream", "topic", "tag", "message", "ref", "user",
+        "stream", "topic", "tag", "message", "ref", "user", "attributes",
     ]
 
     /// Nil if the message passes without a check.
@@ -54,7 +56,7 @@ package struct MessagePlan {
             guard Self.instructions.contains(String(field.name.dropFirst(Self.prefix.count))) else {
                 throw MilterError(
                     "unknown header \(field.name.prefix(40)); use X-Quell-Stream, X-Quell-Topic, "
-                        + "X-Quell-Tag, X-Quell-Ref or X-Quell-Message"
+                        + "X-Quell-Tag, X-Quell-Attributes, X-Quell-Ref or X-Quell-Message"
                 )
             }
         }
@@ -86,7 +88,8 @@ package struct MessagePlan {
             message: messageID.isEmpty ? message.identity : messageID,
             ref: try message.instruction("x-quell-ref") ?? [],
             ownsRef: message.isForAddressee,
-            failsOpen: message.options.failsOpen
+            failsOpen: message.options.failsOpen,
+            attributes: try message.instruction("x-quell-attributes") ?? []
         )
     }
 

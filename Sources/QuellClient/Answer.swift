@@ -20,6 +20,10 @@ public struct Answer: Sendable {
     public let address: String
     /// What went wrong, and where, while nobody can say; else empty.
     public let cause: String
+    /// The check function that denied or postponed the message.
+    public internal(set) var rule: String?
+    /// That function's reason, or Quell's, such as `frequency_cap`; nil if it gave none.
+    public internal(set) var ruleReason: String?
     private let said: Next
     private let freshUntil: ContinuousClock.Instant
 

@@ -53,6 +53,8 @@ extension Quell {
     ///   - refs: your external ID for each address, or nil.
     ///   - message: your ID for the message, so that a frequency cap counts it once.
     ///   - tag: the campaign under which allows and opt-outs are counted.
+    ///   - attributes: values for the cluster's rules, such as a country, for all addresses.
+    ///   - attributesByAddress: further ones, with an entry for each address.
     /// - Returns: a result for each address, in their order; `.keep` if no node could decide.
     /// - Throws: `QuellError` if repeating the call cannot help: an unknown stream or topic, an
     ///   invalid ref or tag, or a refused key.
@@ -62,17 +64,21 @@ extension Quell {
         topic: String = "*",
         refs: [String?]? = nil,
         message: String? = nil,
-        tag: String? = nil
+        tag: String? = nil,
+        attributes: [String: String] = [:],
+        attributesByAddress: [[String: String]]? = nil
     ) throws(QuellError) -> [Prepared] {
         guard refs == nil || refs?.count == addresses.count else {
             throw QuellError(["`refs` must have one entry for each address"])
         }
+        let given: MessageAttributes = MessageAttributes(attributes, each: attributesByAddress)
+        guard given.fits(addresses.count) else { throw QuellError([Quell.attributesMismatch]) }
         let bare: [String] = addresses.map(bareAddress)
         var all: [Prepared] = []
         while all.count < addresses.count {
             let asked: ContinuousClock.Instant = .now
             let batch: [Int] = Array(
-                addresses.indices[all.count...].prefix(ClientLimits.batchAddressesCount)
+                addresses.indices[all.count...].prefix(given.batchCount)
             )
             let (results, failure) = askInTurn(about: batch, since: asked, by: \.check) {
                 client,
@@ -83,7 +89,8 @@ extension Quell {
                     addresses: open.map { bare[$0] },
                     refs: refs.map { refs in open.map { refs[$0] } },
                     message: message,
-                    tag: tag
+                    tag: tag,
+                    attributes: given.picking(open)
                 )
             }
             if failure.status != nil { throw failure }
@@ -115,7 +122,9 @@ extension Quell {
         topic: String = "*",
         refs: [String?]? = nil,
         message: String? = nil,
-        tag: String? = nil
+        tag: String? = nil,
+        attributes: [String: String] = [:],
+        attributesByAddress: [[String: String]]? = nil
     ) async throws(QuellError) -> [Prepared] {
         try await aside { () throws(QuellError) in
             try self.prepare(
@@ -124,7 +133,9 @@ extension Quell {
                 topic: topic,
                 refs: refs,
                 message: message,
-                tag: tag
+                tag: tag,
+                attributes: attributes,
+                attributesByAddress: attributesByAddress
             )
         }
     }

@@ -90,20 +90,31 @@ public final class Quell: Sendable {
     ///   - stream: of the message.
     ///   - topic: of the stream; `*` asks about any mail of it.
     ///   - message: your name for it, where a function counts messages: asked again it counts once.
+    ///   - tag: the campaign under which allows are counted.
+    ///   - attributes: values for the cluster's rules, such as a country, for all addresses.
+    ///   - attributesByAddress: further ones, with an entry for each address.
+    ///   - preview: spends no frequency cap and counts no allows; do not send on its results.
     /// - Returns: an answer for each address, in their order.
     public func check(
         _ addresses: [String],
         stream: String,
         topic: String = "*",
-        message: String? = nil
+        message: String? = nil,
+        tag: String? = nil,
+        attributes: [String: String] = [:],
+        attributesByAddress: [[String: String]]? = nil,
+        preview: Bool = false
     ) -> [Answer] {
+        let all: MessageAttributes = MessageAttributes(attributes, each: attributesByAddress)
+        guard all.fits(addresses.count) else {
+            return addresses.map { Answer($0, .keep(until: nil), cause: Quell.attributesMismatch) }
+        }
         var answers: [Answer] = []
         answers.reserveCapacity(addresses.count)
-        var rest = addresses[...]
-        while !rest.isEmpty {
-            let batch = Array(rest.prefix(ClientLimits.batchAddressesCount))
-            rest = rest.dropFirst(batch.count)
-            answers += checkBatch(batch, stream, topic, message)
+        while answers.count < addresses.count {
+            let batch: ArraySlice<String> = addresses[answers.count...].prefix(all.batchCount)
+            let own: MessageAttributes = all.picking(batch.indices)
+            answers += checkBatch(Array(batch), stream, topic, message, tag, own, preview: preview)
         }
         return answers
     }
@@ -113,22 +124,43 @@ public final class Quell: Sendable {
         _ addresses: [String],
         stream: String,
         topic: String = "*",
-        message: String? = nil
+        message: String? = nil,
+        tag: String? = nil,
+        attributes: [String: String] = [:],
+        attributesByAddress: [[String: String]]? = nil,
+        preview: Bool = false
     ) async -> [Answer] {
-        await aside { self.check(addresses, stream: stream, topic: topic, message: message) }
+        await aside {
+            self.check(
+                addresses,
+                stream: stream,
+                topic: topic,
+                message: message,
+                tag: tag,
+                attributes: attributes,
+                attributesByAddress: attributesByAddress,
+                preview: preview
+            )
+        }
     }
+
+    static let attributesMismatch: String =
+        "`attributesByAddress` must have one entry for each address"
 
     private func checkBatch(
         _ addresses: [String],
         _ stream: String,
         _ topic: String,
-        _ message: String?
+        _ message: String?,
+        _ tag: String?,
+        _ attributes: MessageAttributes,
+        preview: Bool
     ) -> [Answer] {
         let asked = ContinuousClock.now
         let bare: [String] = addresses.map(bareAddress)
         var found = KeptAllows.Found()
         // RESP has no room for a message's name, and would count it each time.
-        if let kept, message == nil {
+        if let kept, message == nil, tag == nil, attributes.isEmpty, !preview {
             let patience = min(patience(for: addresses.count) * 2, deadline / 2)
             found = kept.look(bare, stream, topic, patience: patience)
         }
@@ -141,7 +173,10 @@ public final class Quell: Sendable {
                 stream: stream,
                 topic: topic,
                 addresses: open.map { bare[$0] },
-                message: message
+                message: message,
+                tag: tag,
+                attributes: attributes.picking(open),
+                preview: preview
             )
             if let failure = found.failure { throw failure }
             return found.results
@@ -369,5 +404,6 @@ extension Answer {
         } else {
             self.init(address, .drop(reason: result.reason ?? "function"))
         }
+        (rule, ruleReason) = (result.rule, result.ruleReason)
     }
 }

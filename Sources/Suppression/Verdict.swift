@@ -90,6 +90,8 @@ public struct Verdict: Equatable, Sendable {
     public let decision: Decision
     /// The winning reason of a deny; nil otherwise.
     public let reason: Reason?
+    /// Which rule denied the message and why, as the worker thread numbers that; 0 for no rule.
+    public let ruleCause: UInt32
     /// When the winning mark's oldest live dot was minted; nil when not known.
     public let since: HybridTime?
     /// A function withholds the message until then, in milliseconds since 1970; nil otherwise.
@@ -100,8 +102,10 @@ public struct Verdict: Equatable, Sendable {
         decision: Decision,
         reason: Reason? = nil,
         since: HybridTime? = nil,
-        notBeforeMillis: UInt64? = nil
+        notBeforeMillis: UInt64? = nil,
+        ruleCause: UInt32 = 0
     ) {
+        self.ruleCause = ruleCause
         self.notBeforeMillis = notBeforeMillis
         self.decision = decision
         self.reason = reason

@@ -51,7 +51,7 @@ import Wire
                     var long = short
                     let nanos = time ?? 7_000_000
                     checks.answer(verdict, of: address.span, stalenessNanos: nanos, into: &short)
-                    long.checks([address], [(verdict, true)], nanos, node: node)
+                    long.checks([address], [(verdict, true)], RuleCauses(), nanos, node: node)
                     let (one, other) = (short.finish(), long.finish())
                     #expect(one == other, "\(verdict)")
                 }

@@ -23,13 +23,17 @@ extension AdminService {
     /// not the asker's own, what they are called and which version serves.
     func functions(for asker: FunctionAsker, into answer: inout HTTPAnswer) {
         let runtime = deploys.runtime
-        let notices = deploys.machine.notices.filter { asker.changes($0.name) }
+        let notices = deploys.machine.notices.filter { isAuthorized(asker, $0.name) }
         let nodes: [KnownPeer] = presentPeers
         let caches: [CacheVersions] = cluster.cacheVersions
         let machine = deploys.machine
-        let activations = catalog.activations.filter { asker.changes($0.activation.name) }
+        let activations = catalog.activations.filter { isAuthorized(asker, $0.activation.name) }
             .sorted { $0.activation.name < $1.activation.name }
-        let bans = catalog.bans
+        // A key learns nothing about the functions of other tenants.
+        func isVisible(_ name: String) -> Bool {
+            asker.isAdmin || [nil, asker.tenantName].contains(FunctionName(name).tenant)
+        }
+        let bans = catalog.bans.filter { isVisible($0.name) }
         let (deployers, labels) = (catalog.deployers, deploys.labels)
         let ownName = config.name
         answer.json { json in
@@ -38,8 +42,8 @@ extension AdminService {
             json.field("engine", runtime.engine)
             json.key("functions")
             json.beginArray()
-            for state in runtime.states {
-                let detail: FunctionDetail = asker.changes(state.name) ? .all : .name
+            for state in runtime.states where isVisible(state.name) {
+                let detail: FunctionDetail = isAuthorized(asker, state.name) ? .all : .name
                 json.function(state, detail, kept: deploys.ready(state.name))
             }
             json.endArray()
@@ -92,7 +96,7 @@ extension AdminService {
             json.beginArray()
             for (node, all) in monitor.functionFigures.sorted(by: { $0.key < $1.key }) {
                 let name: String = node == cluster.origin.node ? ownName : cluster.name(of: node)
-                for figures in all where asker.changes(figures.name) {
+                for figures in all where isAuthorized(asker, figures.name) {
                     json.beginObject()
                     json.field("node", name)
                     json.field("name", figures.name)

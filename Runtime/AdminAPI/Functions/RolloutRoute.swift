@@ -44,7 +44,8 @@ extension AdminService {
             throw Refused(.forbidden, "The artifact is refused: \(error.description).")
         }
         let name = artifact.manifest.spec.name
-        try asker.mayChange(name)
+        try authorize(asker, name, kind: artifact.manifest.kind)
+        if artifact.manifest.needsRulesFeature { try catalog.require(.rules) }
         if artifact.manifest.javaScriptLevel > 0 { try catalog.require(.javaScript) }
         if artifact.manifest.hasLargePages { try catalog.require(.largePages) }
         if artifact.manifest.needsFormat4 { try catalog.require(.functionOptions) }
@@ -59,10 +60,7 @@ extension AdminService {
         guard let digest = ArtifactDigest(artifact.digest) else {
             throw Refused(.badRequest, "The artifact has no digest.")
         }
-        guard deploys.machine.hasRoom(for: name) else {
-            let most = Cluster.Limits.deployedFunctionsCount
-            throw Refused(.conflict, "The limit of \(most) functions has been reached.")
-        }
+        try requireRoom(for: name)
         for case let same? in [digest, ArtifactDigest(artifact.bareDigest)]
         where catalog.banned.contains(same) { throw banned(same) }
         guard deploys.publish(artifact, digest, for: exchange) else {
@@ -84,7 +82,7 @@ extension AdminService {
     ) throws -> Disposition {
         let body = try call.json()
         let name = try body.required("name")
-        try asker.mayChange(name)
+        try authorize(asker, name)
         let digest = try published(name, try body.required("digest"))
         return try propose(name, .serve(digest), by: asker, exchange)
     }
@@ -97,7 +95,7 @@ extension AdminService {
     ) throws -> Disposition {
         let body = try call.json()
         let name = try body.required("name")
-        try asker.mayChange(name)
+        try authorize(asker, name)
         if let text = try body.optional("to") {
             return try propose(name, .goBack(try published(name, text)), by: asker, exchange)
         }
@@ -174,6 +172,7 @@ extension AdminService {
             }
         if let digest {
             if !asker.isAdmin { try refuseMore(than: name, digest) }
+            try requireSameRole(name, digest)
             try refuseTaken(by: name, digest, isBack: isBack)
         }
         try refuseOtherCallers(of: name, digest, proposal, by: asker)
@@ -214,8 +213,12 @@ extension AdminService {
             json.field("generation", generation)
             if let trial = activation.trial { json.trial(trial) }
         }
+        var whole: Activation = activation
+        whole.isNamedRule =
+            (activation.digest ?? activation.trial?.digest).flatMap { isNamedRule(whole.name, $0) }
+            ?? before?.activation.isNamedRule ?? false
         do {
-            let settings = [(asker.granted(activation, after: before?.activation), final: false)]
+            let settings = [(asker.granted(whole, after: before?.activation), final: false)]
             _ = try set(settings, signedBy: asker.signer, exchange, reply)
         } catch {
             let why = error as? Refused ?? Refused(.unavailable, "\(error)")
@@ -241,7 +244,7 @@ extension AdminService {
     ) throws -> Disposition {
         let body = try call.json()
         let name = try body.required("name")
-        try asker.mayChange(name)
+        try authorize(asker, name)
         let digest = try body.optional("digest")
         deploys.probe(name, digest, for: exchange)
         return .later

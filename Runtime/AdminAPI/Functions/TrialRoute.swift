@@ -27,7 +27,7 @@ extension AdminService {
     ) throws -> Disposition {
         let body = try call.json()
         let name = try body.required("name")
-        try asker.mayChange(name)
+        try authorize(asker, name)
         guard let percent = body["percent"]?.integer, (0...100).contains(percent) else {
             throw Refused(.badRequest, "`percent` must be a number from 0 to 100.")
         }
@@ -36,7 +36,9 @@ extension AdminService {
             guard now?.trial != nil else { throw noTrial(name) }
             return try propose(name, .endTrial, by: asker, exchange)
         }
-        guard now?.digest != nil || deploys.isBuiltIn(name) else {
+        // Without an active version, a rule allows everything, as the built-in check does.
+        let isRule: Bool = deploys.ready(name).first?.spec.kind == .check
+        guard now?.digest != nil || deploys.isBuiltIn(name) || isRule else {
             throw Refused(
                 .conflict,
                 "No version of \(name) is active yet, and a \(kind.word) runs beside one; deploy "
@@ -73,7 +75,7 @@ extension AdminService {
         _ exchange: Exchange
     ) throws -> Disposition {
         let name = try call.json().required("name")
-        try asker.mayChange(name)
+        try authorize(asker, name)
         guard let trial = catalog.activation(of: name)?.activation.trial else {
             throw noTrial(name)
         }

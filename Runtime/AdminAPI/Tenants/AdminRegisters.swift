@@ -175,6 +175,7 @@ extension AdminService {
             json.field("name", key.name)
             json.scopes(key.scopes)
             if let right = key.deploys { json.strings("functions", right.functions) }
+            if key.deploys?.isForAllTenants == true { json.field("all_tenants", true) }
             json.field("revoked", key.isRevoked)
             json.limits(key.limits)
             json.field("expired", key.expiry(at: self.now()) != nil)
@@ -211,7 +212,7 @@ extension AdminService {
         if scopes.contains(.support) { try catalog.require(.supportScope) }
         if !scopes.isDisjoint(with: [.webhook, .resubscribe]) { try catalog.require(.narrowScopes) }
         let key = ApiKey.random()
-        let right = try deployRight(of: key, scopes, body)
+        let right = try deployRight(of: key, tenant, scopes, body)
         let setting = Setting.key(
             tenant.id,
             name: name,
@@ -231,6 +232,7 @@ extension AdminService {
             let (old, new) = (known.limits.expiresMillis ?? 0, limits.expiresMillis ?? 0)
             let isSame =
                 known.scopes == scopes && known.deploys?.functions == right?.functions
+                && known.deploys?.isForAllTenants == right?.isForAllTenants
                 && !known.isRevoked && known.limits.rate == limits.rate
                 && max(old, new) - min(old, new) <= Limits.repeatedExpiryMillis
             guard let unsaid, isSame else {
@@ -249,6 +251,7 @@ extension AdminService {
             json.field("key", key.text)
             json.scopes(scopes)
             if let right { json.strings("functions", right.functions) }
+            if right?.isForAllTenants == true { json.field("all_tenants", true) }
             json.limits(limits)
             json.endObject()
         }
@@ -258,11 +261,18 @@ extension AdminService {
     /// What a key of scope `deploy` may change; nil for every other one.
     private func deployRight(
         of key: ApiKey,
+        _ tenant: KnownTenant,
         _ scopes: KeyScopes,
         _ body: JSONValue
     ) throws -> DeployRight? {
         let functions = body["functions"]?.array?.compactMap(\.string) ?? []
+        guard let isForAll = body["all_tenants"].map(\.bool) ?? false else {
+            throw Refused(.badRequest, "`all_tenants` must be true or false.")
+        }
         guard scopes.contains(.deploy) else {
+            guard !isForAll else {
+                throw Refused(.badRequest, "`all_tenants` is valid only with the scope deploy.")
+            }
             guard functions.isEmpty else {
                 throw Refused(.badRequest, "`functions` is valid only with the scope deploy.")
             }
@@ -274,17 +284,27 @@ extension AdminService {
                 "The scope deploy cannot be combined with other scopes; create two keys."
             )
         }
-        let areNames = functions.allSatisfy { name in
-            (1...32).contains(name.utf8.count)
+        let prefix: String = text(tenant.name) + "/"
+        let isNew: Bool = isForAll || functions.contains { $0.hasPrefix(prefix) }
+        if isNew { try catalog.require(.rules) }
+        let areNames = functions.allSatisfy { whole in
+            let name: Substring = whole.dropFirst(whole.hasPrefix(prefix) ? prefix.count : 0)
+            return whole.utf8.count <= Cluster.Limits.nameBytes
+                && (1...32).contains(name.utf8.count)
                 && name.allSatisfy { $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-") }
         }
         guard areNames, functions.count == body["functions"]?.array?.count,
-            let right = DeployRight(publicKey: key.signer.publicKey, functions: functions)
+            var right = DeployRight(publicKey: key.signer.publicKey, functions: functions)
         else {
             throw Refused(
                 .badRequest,
-                "`functions` must name what the key deploys, such as [\"greet\"]."
+                "`functions` must name what the key deploys, such as [\"greet\"], and no "
+                    + "function of another tenant."
             )
+        }
+        if catalog.has(.rules) {
+            right.tenant = text(tenant.name)
+            right.isForAllTenants = isForAll
         }
         return right
     }

@@ -37,6 +37,15 @@ for (const name of ["toLocaleString", "toLocaleDateString", "toLocaleTimeString"
 natives.message = {
   get address(): never { throw new TypeError("add `sees: [address]` to function.yaml"); },
 };
+for (const name of ["tenant", "tag", "attributes"]) {
+  Object.defineProperty(natives.message, name, {
+    get(): never { throw new TypeError(`add \`${name}\` to \`sees\` in function.yaml`); },
+    // Older scripts may keep values of their own under these names.
+    set(value: unknown): void {
+      Object.defineProperty(this, name, { value, writable: true, enumerable: true });
+    },
+  });
+}
 
 /** Throws unless the script's default export has this method. */
 export function requireMethod(handlers: unknown, name: string): undefined {

@@ -71,7 +71,8 @@ export function message(given: Entries & { address?: string } = {}): Entries {
   const address = given.address ?? "ada@example.com";
   const at = address.lastIndexOf("@");
   return {
-    stream: "marketing", topic: null, class: "marketing", recipient: "0".repeat(32), ...given,
+    stream: "marketing", topic: null, class: "marketing", recipient: "0".repeat(32),
+    tenant: "demo", tag: null, attributes: {}, ...given,
     address: { local: address.slice(0, at), domain: address.slice(at + 1) },
   };
 }

@@ -111,7 +111,7 @@ extension FunctionStart {
             } catch {
                 parts.log.warning("a deployed function cannot serve yet", error)
                 contents.running[name] = nil
-                let state = FunctionState(
+                var state = FunctionState(
                     name: name,
                     version: nil,
                     lastGood: nil,
@@ -119,6 +119,8 @@ extension FunctionStart {
                     isMissing: true,
                     problem: error.description
                 )
+                state.isNamedRule =
+                    parts.catalog.activation(of: name)?.activation.isNamedRule ?? false
                 runtime = runtime.with(state, nil)
             }
         }

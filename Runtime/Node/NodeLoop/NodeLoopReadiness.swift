@@ -31,8 +31,11 @@ extension NodeLoop {
             holders?.mayAllow(now: now)
             ?? lease.permitsAllow(now: now, boundNanos: config.stalenessBoundNanos)
         if mayAllow {
-            let check = metrics.functions.withLock { $0.state(FunctionSpec.check.name) }
-            return check?.isMissing == true ? .functions : nil
+            // A tenant's missing rule must not take the node away from the other tenants.
+            let lacksRule: Bool = metrics.functions.withLock { $0.states }.contains {
+                $0.isMissing && $0.isRule && FunctionName($0.name).tenant == nil
+            }
+            return lacksRule ? .functions : nil
         }
         if holders != nil { return .noHolder }
         if lease.asOfNanos != nil { return .stale }

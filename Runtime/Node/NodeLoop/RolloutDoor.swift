@@ -254,7 +254,7 @@ final class RolloutDoor: FunctionDeployments {
         case .activate(let activation, let running): activate(activation, running)
         case .lack(let name, let wanted):
             log.warning("an active function has not arrived yet", ["function": name])
-            let state = FunctionState(
+            var state = FunctionState(
                 name: name,
                 version: nil,
                 lastGood: nil,
@@ -262,6 +262,7 @@ final class RolloutDoor: FunctionDeployments {
                 isMissing: true,
                 problem: "its artifact has not arrived or cannot be prepared"
             )
+            state.isNamedRule = catalog.activation(of: name)?.activation.isNamedRule ?? false
             publish(state)
         case .record(let ticket, let activation, let generation):
             guard let (exchange, asker) = asking.removeValue(forKey: ticket) else { return }
@@ -351,11 +352,12 @@ final class RolloutDoor: FunctionDeployments {
             }
         }
         guard let digest = running.digest else {
-            guard let own = first.state(name) else {
+            // A rule's first version may be on trial, with no active one beside it.
+            guard first.state(name) != nil || running.trial != nil else {
                 metrics.functions.withLock { $0 = $0.without(name) }
                 return postFunctions()
             }
-            return publish(state(activation, running, own.version, lastGood: nil))
+            return publish(state(activation, running, first.state(name)?.version, lastGood: nil))
         }
         let before = activation.previous.flatMap { versions[$0] }
         publish(state(activation, running, versions[digest], lastGood: before))
@@ -466,7 +468,7 @@ final class RolloutDoor: FunctionDeployments {
 
     /// The versions of a function that are ready here, whether or not they serve.
     func ready(_ name: String) -> [FunctionVersion] {
-        machine.notices.filter { $0.name == name }.compactMap { versions[$0.digest] }
+        machine.notices(of: name).compactMap { versions[$0.digest] }
     }
 
     /// Copies what is new in the versions' logs to the node's log.

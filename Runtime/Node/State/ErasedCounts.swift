@@ -18,22 +18,22 @@ struct ErasedCounts {
     ) throws(StorageError) -> [StatePlace] {
         var marks = try store.reader()
         try marks.renew()
-        // A store is named by a digest of tenant and function, and `check` alone counts.
-        var tenants: [UInt64: TenantID] = [:]
+        var tenants: [UInt64: [TenantID]] = [:]
         for tenant in try marks.tenants() {
-            let id = StateStoreID(tenant: tenant, function: Array("check".utf8), minutes: 0)
-            tenants[id.raw >> 16] = tenant
+            let id = StateStoreID(tenant: tenant, rule: [], minutes: 0)
+            tenants[id.tenantBits, default: []].append(tenant)
         }
         var found: [StatePlace] = []
         try file.remove(lookingFrom: &position, limit: Limits.stateErasedSweepCount) { bytes in
             var cursor = ByteCursor()
             do {
                 let place = try StatePlace(bytes.span, at: &cursor)
-                guard let tenant = tenants[place.store.raw >> 16],
-                    try marks.isErased(Person(tenant: tenant, recipient: place.key))
-                else { return false }
-                found.append(place)
-                return true
+                for tenant in tenants[place.store.tenantBits] ?? []
+                where try marks.isErased(Person(tenant: tenant, recipient: place.key)) {
+                    found.append(place)
+                    return true
+                }
+                return false
             } catch { return false }  // the next round asks again
         }
         return found

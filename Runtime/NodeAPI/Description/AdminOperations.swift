@@ -450,14 +450,14 @@ extension AdminRoute: DescribedRoutes {
                     ["tenant": .text, "name": .name, "scopes": .scopes],
                     optional: [
                         "functions": .list(.text), "expires": Shape.time.orNull,
-                        "rate_limit": Shape.rateLimit.orNull,
+                        "rate_limit": Shape.rateLimit.orNull, "all_tenants": .flag,
                     ]
                 ),
                 .object(
                     ["tenant": .text, "name": .text, "key": .text, "scopes": .scopes],
                     optional: [
                         "functions": .list(.text), "expires": Shape.time.orNull,
-                        "rate_limit": Shape.text.orNull,
+                        "rate_limit": Shape.text.orNull, "all_tenants": .flag,
                     ]
                 )
             )
@@ -490,6 +490,7 @@ extension AdminRoute: DescribedRoutes {
                 optional: [
                     "functions": .list(.text), "expires": Shape.time.orNull, "expired": .flag,
                     "rate_limit": Shape.text.orNull, "last_used": Shape.time.orNull,
+                    "all_tenants": .flag,
                 ]
             )
         }

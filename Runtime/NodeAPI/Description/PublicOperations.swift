@@ -237,6 +237,7 @@ extension Operation {
             Parameter("address", .text, "The recipient. Can be repeated.", isRequired: true),
             Parameter("message", .text, "A message ID, so that a frequency cap counts it once."),
             Parameter("tag", .tag, "The campaign under which allows are counted."),
+            Parameter("preview", .flag, "Spend no frequency cap, and count no allows."),
             .signed,
         ],
         answer: .checked,
@@ -250,7 +251,10 @@ extension Operation {
         query: [.signed],
         json: .object(
             ["stream": .nameOrAll, "addresses": .list(.text, 1, Limits.batchAddressesCount)],
-            optional: ["topic": Shape.text.orNull, "message": .any, "tag": Shape.tag.orNull]
+            optional: [
+                "topic": Shape.text.orNull, "message": .any, "tag": Shape.tag.orNull,
+                "attributes": .attributes, "preview": .any,
+            ]
         ),
         answer: .checked,
         .notFound,
@@ -265,7 +269,7 @@ extension Operation {
             ["stream": .nameOrAll, "addresses": .list(.text, 1, Limits.batchAddressesCount)],
             optional: [
                 "topic": Shape.text.orNull, "refs": Shape.list(Shape.ref.orNull).orNull,
-                "message": .any, "tag": Shape.text.orNull,
+                "message": .any, "tag": Shape.text.orNull, "attributes": .attributes,
             ]
         ),
         answer: .object(
@@ -381,7 +385,7 @@ extension Shape {
     private static let decision = words(["allow", "deny", "unknown"]).named("Decision")
     private static let result = object(
         ["address": text, "decision": decision, "reason": text.orNull, "since": time.orNull],
-        optional: ["not_before": time]
+        optional: ["not_before": time, "rule": text, "rule_reason": text.orNull]
     ).named("CheckResult")
     fileprivate static let prepared = object(
         [
@@ -390,9 +394,11 @@ extension Shape {
         ],
         optional: [
             "not_before": time, "also": list(text), "url": text, "headers": mailHeaders,
-            "return_path": text,
+            "return_path": text, "rule": text, "rule_reason": text.orNull,
         ]
     ).named("PrepareResult")
+    /// Of all addresses, or of each.
+    fileprivate static let attributes: Shape = either(anyObject.orNull, list(anyObject.orNull))
     fileprivate static let checked = object(
         ["results": list(result), "staleness_ms": count.orNull, "node": text],
         optional: ["statement": text]

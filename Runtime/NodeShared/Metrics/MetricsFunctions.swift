@@ -29,6 +29,16 @@ extension MetricsPage {
                 )
             }
         }
+        head(.functionDenied, "counter")
+        for version in versions where version.spec.kind == .check {
+            for (index, reason) in version.grants.terms.reasonNames.enumerated() {
+                sample(
+                    .functionDenied,
+                    labels: version.labels + ",reason=\"\(reason)\"",
+                    "\(version.tally.denials(at: index))"
+                )
+            }
+        }
         counter(.functionPostponed, versions) { "\($0.tally.postponedTotal)" }
         counter(.functionTime, versions) { "\($0.tally.seconds)" }
         counter(.functionOverruled, versions) { "\($0.tally.overruled)" }

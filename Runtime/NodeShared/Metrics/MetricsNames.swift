@@ -86,6 +86,7 @@ enum MetricName: String, CaseIterable {
     case functionCompared = "quell_function_compared_total"
     case functionDiffering = "quell_function_differing_total"
     case functionLoosened = "quell_function_loosened_total"
+    case functionDenied = "quell_function_denied_total"
     case functionPostponed = "quell_function_postponed_total"
     case functionReverted = "quell_function_reverted_state"
     case keptBytes = "quell_function_kept_bytes"
@@ -269,6 +270,7 @@ enum MetricName: String, CaseIterable {
             "Responses of a shadow version that differed from those of the active version."
         case .functionLoosened:
             "Checks that a shadow version allowed and the active version denied."
+        case .functionDenied: "Messages that a check function denied or postponed, by reason."
         case .functionPostponed:
             "Messages postponed because the active check failed, and requests refused because "
                 + "a function that can suppress failed."

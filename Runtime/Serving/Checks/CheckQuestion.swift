@@ -5,6 +5,9 @@
 //     address   whom to; in JSON a list, `addresses`
 //     message   the sender's name for what it wants to send, where a function counts messages
 //     tag       the campaign under which the allows are counted
+//     uncounted_tag   a tag for the rules alone, in a repeated check of a counted message
+//     attributes   values for the rules (SenderContext.swift)
+//     preview   nothing is counted, because no message follows
 //
 // A sender acts on the answer, so a part of the question must not get lost on its way. Names are
 // read in any case. A name that stands twice with two values is refused, since either reading would
@@ -12,6 +15,7 @@
 // unless no topic was named and this may have been meant as one: the answer would be about more
 // mail than was asked, and nobody would see why.
 
+import FunctionHost
 import FunctionKit
 import NodeAPI
 import NodeCatalog
@@ -30,9 +34,15 @@ struct CheckQuestion {
     private(set) var message: [UInt8]?
     /// The campaign; nil or empty for none.
     private(set) var tag: [UInt8]?
+    /// What the rules see.
+    private(set) var context: SenderContext = SenderContext()
+    private var preview: Bool?
     private var stream: [UInt8]?
     private var topic: [UInt8]?
     private var others: [(name: [UInt8], value: [UInt8])] = []
+
+    /// Whether the check spends no frequency cap and counts no allows under its tag.
+    var isPreview: Bool { preview ?? false }
 
     /// Takes the query string over; nil is a malformed one.
     init(_ fields: QueryFields?) throws {
@@ -47,7 +57,13 @@ struct CheckQuestion {
                 }
                 addresses.append(value)
             } else if try !take(value, where: { fields.isNamed(place, $0) }) {
-                others.append((fields.name(place), value))
+                let name: [UInt8] = fields.name(place)
+                let prefix: [UInt8] = Array(CheckAttributes.queryPrefix.utf8)
+                if name.starts(with: prefix) {
+                    try context.add(name: Array(name.dropFirst(prefix.count)), value: value)
+                } else {
+                    others.append((name, value))
+                }
             }
         }
     }
@@ -55,11 +71,17 @@ struct CheckQuestion {
     /// Takes the members of a JSON body over; addresses stand here alone.
     mutating func take(_ body: JSONValue, except own: [String] = []) throws {
         var addresses: JSONValue?
+        var attributes: JSONValue?
         for member in body.members ?? [] where !own.contains(member.name) {
             let name = member.name.utf8.map(\.lowercasedASCII)
             if name.equals("addresses") {
                 guard addresses == nil else { throw ambiguous("addresses") }
                 addresses = member.value
+            } else if name.equals("attributes") {
+                guard attributes == nil else { throw ambiguous("attributes") }
+                attributes = member.value
+            } else if name.equals("preview"), member.value.string == nil, !member.value.isNull {
+                try take(preview: member.value.bool)
             } else if let text = member.value.string {
                 let value = Array(text.utf8)
                 if try !take(value, where: name.equals) { others.append((name, value)) }
@@ -77,6 +99,7 @@ struct CheckQuestion {
         var list: AddressList = []
         for address in try (addresses ?? .null).listOfAddresses() { list.append(address.utf8) }
         ask(about: list)
+        if let attributes { try context.add(attributes, addressCount: list.count) }
     }
 
     /// Replaces whom it is about.
@@ -129,10 +152,24 @@ struct CheckQuestion {
         } else if isNamed("tag") {
             guard tag == nil || tag == value else { throw ambiguous("tag") }
             tag = value
+            // Observe mode does not validate its tag.
+            context.tag = Array(value.prefix(Suppression.Limits.tagBytes))
+        } else if isNamed("uncounted_tag") {
+            if tag == nil { context.tag = Array(value.prefix(Suppression.Limits.tagBytes)) }
+        } else if isNamed("preview") {
+            let isYes: Bool = value.isEmpty || value.equals("true") || value.equals("1")
+            let isNo: Bool = value.equals("false") || value.equals("0")
+            try take(preview: isYes || isNo ? isYes : nil)
         } else {
             return false
         }
         return true
+    }
+
+    private mutating func take(preview value: Bool?) throws {
+        guard let value else { throw Refused(.badRequest, "`preview` must be true or false.") }
+        guard preview == nil || preview == value else { throw ambiguous("preview") }
+        preview = value
     }
 
     private func ambiguous(_ name: String) -> Refused {

@@ -21,6 +21,7 @@ struct CheckRecord {
     func signed(
         _ addresses: AddressList,
         _ verdicts: [(Verdict, isValid: Bool)],
+        _ causes: RuleCauses,
         _ stalenessNanos: UInt64?
     ) -> String {
         witness.states("check") { json in
@@ -28,7 +29,7 @@ struct CheckRecord {
             json.field("stream", String(decoding: stream, as: UTF8.self))
             json.field("topic", String(decoding: topic, as: UTF8.self))
             json.field("message", message.map { String(decoding: $0, as: UTF8.self) })
-            json.results(addresses, verdicts)
+            json.results(addresses, verdicts, causes)
             json.staleness(stalenessNanos)
         }
     }

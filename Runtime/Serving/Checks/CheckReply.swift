@@ -81,7 +81,7 @@ struct CheckReply {
             body += at == 0 ? #"{"results":["#.utf8 : ",".utf8
             body.appendJSON { json in
                 json.beginObject()
-                json.members(of: verdict, address, isValid: isValid)
+                json.members(of: verdict, address, isValid: isValid, worker.functions.causes)
                 json.hashes(of: query)
                 if let link { json.members(of: link) }
                 json.endObject()
@@ -100,11 +100,12 @@ struct CheckReply {
         do { try addResults(verdicts, on: worker) } catch { return answer.refuse(error) }
         worker.countAllows(addresses, verdicts, of: tagged)
         let node: String = worker.config.name
+        let causes: RuleCauses = worker.functions.causes
         switch form {
-        case .json: answer.checks(addresses, verdicts, stalenessNanos, node: node, record)
+        case .json: answer.checks(addresses, verdicts, causes, stalenessNanos, node: node, record)
         case .compact: answer.compactChecks(verdicts, stalenessNanos, node: node)
         case .prepared(_, let place, _):
-            let statement: String? = record?.signed(addresses, verdicts, stalenessNanos)
+            let statement: String? = record?.signed(addresses, verdicts, causes, stalenessNanos)
             var rest: [UInt8] = []
             rest.appendJSON { json in
                 json.beginObject()
@@ -129,17 +130,18 @@ extension HTTPAnswer {
     mutating func checks(
         _ addresses: AddressList,
         _ verdicts: [(Verdict, isValid: Bool)],
+        _ causes: RuleCauses,
         _ stalenessNanos: UInt64?,
         node: String,
         _ record: CheckRecord? = nil
     ) {
         json { json in
             json.beginObject()
-            json.results(addresses, verdicts)
+            json.results(addresses, verdicts, causes)
             json.staleness(stalenessNanos)
             json.field("node", node)
             if let record {
-                json.field("statement", record.signed(addresses, verdicts, stalenessNanos))
+                json.field("statement", record.signed(addresses, verdicts, causes, stalenessNanos))
             }
             json.endObject()
         }
@@ -148,20 +150,29 @@ extension HTTPAnswer {
 
 extension JSONWriter {
     /// The member `results` of a check.
-    mutating func results(_ addresses: AddressList, _ verdicts: [(Verdict, isValid: Bool)]) {
+    mutating func results(
+        _ addresses: AddressList,
+        _ verdicts: [(Verdict, isValid: Bool)],
+        _ causes: RuleCauses
+    ) {
         key("results")
         beginArray()
         addresses.each { at, address in
             beginObject()
-            members(of: verdicts[at].0, address, isValid: verdicts[at].isValid)
+            members(of: verdicts[at].0, address, isValid: verdicts[at].isValid, causes)
             endObject()
         }
         endArray()
     }
 
-    /// `address` as it was asked, `decision`, `reason` and `since`; and `not_before` where the
-    /// deployed `check` has said when to ask again.
-    fileprivate mutating func members(of verdict: Verdict, _ address: Span<UInt8>, isValid: Bool) {
+    /// `address` as it was asked, `decision`, `reason` and `since`; where a rule has denied the
+    /// message, `rule`, `rule_reason` and perhaps `not_before`.
+    fileprivate mutating func members(
+        of verdict: Verdict,
+        _ address: Span<UInt8>,
+        isValid: Bool,
+        _ causes: RuleCauses
+    ) {
         key("address")
         string(address)
         field("decision", verdict.decision.name)
@@ -179,6 +190,10 @@ extension JSONWriter {
         if let millis = verdict.notBeforeMillis {
             key("not_before")
             time(millis: millis)
+        }
+        if let cause = causes[verdict.ruleCause] {
+            field("rule", cause.rule)
+            field("rule_reason", cause.reason)
         }
     }
 

@@ -41,6 +41,9 @@ extension CheckService {
         if isCompact, call.asks(for: "signed") {
             throw Refused(.badRequest, "Only a JSON response can be `signed`; change `Accept`.")
         }
+        if question.isPreview, call.asks(for: "signed") {
+            throw Refused(.badRequest, "A preview permits no message, and cannot be `signed`.")
+        }
         let form: CheckReply.Form = isCompact ? .compact : .json
         return try respond(to: question, call, at: place, as: form, asker, exchange, &answer)
     }
@@ -56,6 +59,9 @@ extension CheckService {
         let body: JSONValue = try call.json()
         try question.take(body)
         let place: KnownTenant.Place = try question.place(in: asker.tenant)
+        guard !question.isPreview else {
+            throw Refused(.badRequest, "A preview gets no links; send it to /v1/check.")
+        }
         let refs: [[UInt8]]? = try worker.refs(body, count: question.addresses.count)
         let form: CheckReply.Form = .prepared(asker.tenant.id, place, refs: refs)
         return try respond(to: question, call, at: place, as: form, asker, exchange, &answer)
@@ -75,7 +81,9 @@ extension CheckService {
         let (scope, streamClass) = place
         let record: CheckRecord? = try record(of: question, call, tenant, scope)
         var tagged: TaggedCheck?
-        if let name = question.tag, !name.isEmpty {
+        if let name = question.tag, !name.isEmpty, question.isPreview {
+            _ = try TagHash(validating: name)
+        } else if let name = question.tag, !name.isEmpty {
             let tag: TagHash = try worker.accept(tag: name, of: tenant)
             tagged = TaggedCheck(tenant: tenant.id, scope: scope, tag: tag)
         }
@@ -93,6 +101,7 @@ extension CheckService {
         let judged = judge(
             addresses,
             readings: question.readings,
+            context: question.context,
             scope,
             streamClass,
             tenant,
@@ -111,6 +120,7 @@ extension CheckService {
                 of: queries,
                 tenant,
                 message: question.message,
+                isPreview: question.isPreview,
                 .http(exchange, reply, verdicts)
             )
             return .later

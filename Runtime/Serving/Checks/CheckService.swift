@@ -1,13 +1,14 @@
 // Decides whether mail may be sent, for every listener of one worker thread.
 //
-//     records (view, or cache) ──► the deployed `check` function ──► frequency caps ──► response
+//     records (view, or cache) ──► the tenant's rules ──► frequency caps ──► response
 //
-// The records give the verdict. The function can only make it stricter, and `applyFunction` is the
-// one place that asks it. The three entry points differ in shape only: one query without
+// The records give the verdict. The rules can only make it stricter, and `apply` is the one place
+// that asks them. The three entry points differ in shape only: one query without
 // allocations, a batch with reasons, and a run of RESP commands without reasons.
 
 import Cluster
 import EventLoop
+import FunctionKit
 import NodeCatalog
 import NodeShared
 import Servers
@@ -47,13 +48,14 @@ final class CheckService {
     /// The query must be about the address that `worker.recipient` has read last.
     func verdict(_ query: Query, _ cached: Verdict?, by sender: Sender, now: Instant) -> Verdict {
         var verdict: Verdict = cached ?? worker.view.verdict(query, now: now)
-        guard functions.beginCheck() else { return verdict }
+        let tenant: TenantID = query.person.tenant
+        guard let rules = functions.beginCheck(tenant) else { return verdict }
         single.queries[0] = query
         single.decisions[0] = verdict.decision
         seen.truncate(to: 0)
-        if functions.seesAddresses { seen.append(worker.scratch) }
-        let tenant: TenantID = query.person.tenant
-        applyFunction(single.queries, seen, tenant, by: sender, now: now, &single.decisions)
+        if rules.seesAddresses { seen.append(worker.scratch) }
+        let run = CheckRun(tenant: tenant, sender: sender, nowMillis: now.wallMillis)
+        apply(rules, run, single.queries, seen, &single.decisions)
         follow(single.decisions[0], at: 0, &verdict)
         return verdict
     }
@@ -78,6 +80,7 @@ final class CheckService {
         _ addresses: AddressList,
         readings: [OtherReading] = [],
         hashed: HashedAddresses? = nil,
+        context: SenderContext = SenderContext(),
         _ scope: Scope,
         _ streamClass: StreamClass,
         _ tenant: KnownTenant,
@@ -90,7 +93,9 @@ final class CheckService {
         let first = verdicts.count
         let place: KnownTenant.Place = (scope, streamClass)
         let queries: [Query?]
-        if let hashed, hashed.tenant === tenant, !functions.seesAddresses {
+        let rules: TenantFunctions? = functions.beginCheck(tenant.id)
+        let seesAddresses: Bool = rules?.seesAddresses ?? false
+        if let hashed, hashed.tenant === tenant, !seesAddresses {
             queries = hashed.queries
             seen.truncate(to: 0)
         } else {
@@ -98,7 +103,7 @@ final class CheckService {
                 about: addresses,
                 of: tenant,
                 at: place,
-                keepsAddresses: functions.seesAddresses,
+                keepsAddresses: seesAddresses,
                 in: &seen
             )
         }
@@ -121,9 +126,12 @@ final class CheckService {
             verdicts.removeSubrange(first...)
             return .asks((queries, tenant))
         }
-        if functions.beginCheck() {
+        if let rules {
             var decisions: [Decision] = verdicts[first...].map(\.0.decision)
-            applyFunction(queries, seen, tenant.id, by: sender, now: asked, &decisions)
+            var run = CheckRun(tenant: tenant.id, sender: sender, nowMillis: asked.wallMillis)
+            run.isRecheck = context.isRecheck
+            let position: Int = addresses.ranges.startIndex
+            apply(rules, run, queries, seen, context: context, from: position, &decisions)
             for at in decisions.indices { follow(decisions[at], at: at, &verdicts[first + at].0) }
         }
         let spent = Clock.bootNanoseconds() - asked.bootNanos
@@ -145,19 +153,16 @@ final class CheckService {
         return !cache.asks(for: caller)
     }
 
-    /// Asks the function about the allows of a run that was looked up.
+    /// Asks the rules about the allows of a run that was looked up.
     func tighten(_ run: inout PreparedChecks, by key: KnownKey, now: Instant) {
-        guard functions.beginCheck() else { return }
-        let sender = Sender(key: key)
-        applyFunction(
-            run.checks,
-            run.addresses,
-            key.tenant,
-            by: sender,
-            now: now,
-            allowsOnly: true,
-            &run.decisions
+        guard let rules = functions.beginCheck(key.tenant) else { return }
+        let asked: CheckRun = CheckRun(
+            tenant: key.tenant,
+            sender: Sender(key: key),
+            nowMillis: now.wallMillis,
+            allowsOnly: true
         )
+        apply(rules, asked, run.checks, run.addresses, &run.decisions)
     }
 
     /// Replies to a run that is decided.
@@ -187,35 +192,47 @@ final class CheckService {
         }
     }
 
-    /// Combines the records' decisions with those of the deployed `check` function.
+    /// Combines the records' decisions with those of the tenant's rules.
     ///
-    /// A cache node cannot count messages, so an allow under a frequency cap is `unknown` there.
-    private func applyFunction(
+    /// `first` is the position of the first query in the sender's request. A cache node cannot
+    /// count messages, so an allow under a frequency cap is `unknown` there.
+    private func apply(
+        _ rules: TenantFunctions,
+        _ run: CheckRun,
         _ queries: [Query?],
         _ addresses: CheckedAddresses,
-        _ tenant: TenantID,
-        by sender: Sender,
-        now: Instant,
-        allowsOnly: Bool = false,
+        context: SenderContext? = nil,
+        from first: Int = 0,
         _ decisions: inout [Decision]
     ) {
+        var name: [UInt8]?
         functions.tighten(
+            by: rules.rules,
+            run,
             queries,
             addresses,
-            tenant,
-            by: sender,
-            now: now,
-            allowsOnly: allowsOnly,
-            names: { worker.catalog.tenant(tenant)?.words(of: $0) },
+            names: { worker.catalog.tenant(run.tenant)?.words(of: $0) },
+            context: { index in
+                if name == nil { name = worker.catalog.tenant(run.tenant)?.name }
+                return CheckContext(
+                    tenant: name ?? [],
+                    tag: context?.tag ?? [],
+                    attributes: context?.attributes(at: first + index) ?? CheckAttributes()
+                )
+            },
             &decisions
         )
         guard cache != nil else { return }
         for allow in functions.takeCounted() { decisions[allow.index] = .unknown }
     }
 
-    /// Replaces a verdict that the function has changed.
+    /// Replaces a verdict that a rule has changed.
     private func follow(_ decision: Decision, at index: Int, _ verdict: inout Verdict) {
         guard decision != verdict.decision else { return }
-        verdict = Verdict(decision: decision, notBeforeMillis: functions.postponed[index])
+        verdict = Verdict(
+            decision: decision,
+            notBeforeMillis: functions.postponed[index],
+            ruleCause: functions.cause(index)
+        )
     }
 }

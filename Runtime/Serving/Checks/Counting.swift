@@ -13,6 +13,7 @@
 import Address
 import Cluster
 import EventLoop
+import FunctionHost
 import FunctionKit
 import NodeCatalog
 import NodeConfig
@@ -29,6 +30,8 @@ struct CountedAllow {
     let most: Int
     /// Minutes for which each counts.
     let minutes: Int
+    /// The rule whose cap it is.
+    let reasons: RuleReasons
 }
 
 /// A run of RESP checks, kept until it can be answered.
@@ -62,8 +65,8 @@ struct CountedChecks {
     let answer: Answer
     /// All of the run.
     let queries: [Query?]
-    /// For each question its place in the run.
-    let places: [Int]
+    /// One for each question; those of one message are next to each other.
+    let allows: [CountedAllow]
 }
 
 /// What one loop has asked.
@@ -85,29 +88,36 @@ struct Counting {
 extension CheckService {
     /// Lets a run wait for the word on its counted allows, of which there are some.
     ///
-    /// `message` names it where it is asked about again; nil: each question counts.
+    /// `message` names it where it is asked about again; nil: each question counts. A preview
+    /// gets the same answers and counts nothing.
     func count(
         _ allows: [CountedAllow],
         of queries: [Query?],
         _ tenant: KnownTenant,
         message: [UInt8]?,
+        isPreview: Bool = false,
         _ answer: CountedChecks.Answer
     ) {
         let item = message.map { tenant.digester.item($0.span) }
-        var places: [Int] = []
+        var asked: [CountedAllow] = []
         for allow in allows {
             guard let query = queries[allow.index] else { continue }
-            let store = StateStoreID(
-                tenant: tenant.id,
-                function: Array("check".utf8),
-                minutes: allow.minutes
+            var take: StateTake = StateTake(
+                store: StateStoreID(
+                    tenant: tenant.id,
+                    rule: allow.reasons.rule,
+                    minutes: allow.minutes
+                ),
+                key: query.person.recipient,
+                item: item,
+                most: allow.most
             )
-            counting.takes.append(
-                StateTake(store: store, key: query.person.recipient, item: item, most: allow.most)
-            )
-            places.append(allow.index)
+            take.isPreview = isPreview
+            take.joinsPrevious = asked.last?.index == allow.index
+            counting.takes.append(take)
+            asked.append(allow)
         }
-        counting.checks.append(CountedChecks(answer: answer, queries: queries, places: places))
+        counting.checks.append(CountedChecks(answer: answer, queries: queries, allows: asked))
     }
 
     /// Asks all of a turn at once.
@@ -148,19 +158,25 @@ extension CheckService {
     private func answer(_ number: UInt64, _ verdicts: [StateVerdict]) {
         guard let turn = counting.turns.removeValue(forKey: number) else { return }
         // Senders drop what is denied without a time, which is right for a spent cap alone.
-        let later = Verdict(
-            decision: .deny,
-            notBeforeMillis: worker.now().wallMillis + Limits.checkRetryMillis
-        )
+        let retryMillis: UInt64 = worker.now().wallMillis + Limits.checkRetryMillis
         var at = 0
         for checks in turn.checks {
             var refused: [(place: Int, Verdict)] = []
-            for place in checks.places {
+            for allow in checks.allows {
                 let word = at < verdicts.count ? verdicts[at] : nil
-                if word?.isYes != true {
-                    refused.append((place, word == .spent ? Verdict(decision: .deny) : later))
-                }
                 at += 1
+                guard word?.isYes != true else { continue }
+                if let (place, earlier) = refused.last, place == allow.index {
+                    guard word == .spent, earlier.notBeforeMillis != nil else { continue }
+                    refused.removeLast()
+                }
+                let verdict: Verdict = Verdict(
+                    decision: .deny,
+                    notBeforeMillis: word == .spent ? nil : retryMillis,
+                    ruleCause: allow.reasons.number(.cap)
+                )
+                refused.append((allow.index, verdict))
+                allow.reasons.tally?.denied(1, for: .cap)
             }
             settle(checks, refused)
         }

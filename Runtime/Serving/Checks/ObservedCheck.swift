@@ -19,6 +19,7 @@ final class ObservedCheck: Waiting {
     private let place: KnownTenant.Place
     private let tenantID: TenantID
     private let sender: Sender
+    private let context: SenderContext
     private let rule: String
     private var finish: (([ObservedOutcome]) -> Void)?
 
@@ -27,6 +28,7 @@ final class ObservedCheck: Waiting {
         at place: KnownTenant.Place,
         of tenantID: TenantID,
         by sender: Sender,
+        context: SenderContext,
         rule: String,
         for caller: Caller
     ) {
@@ -34,6 +36,7 @@ final class ObservedCheck: Waiting {
         self.place = place
         self.tenantID = tenantID
         self.sender = sender
+        self.context = context
         self.rule = rule
         self.caller = caller
     }
@@ -56,6 +59,7 @@ final class ObservedCheck: Waiting {
         var verdicts: [(Verdict, isValid: Bool)] = []
         let judged: CheckService.Judged = checks.judge(
             addresses,
+            context: context,
             place.scope,
             place.streamClass,
             tenant,
@@ -105,6 +109,7 @@ extension CheckService {
             at: place,
             of: tenant,
             by: asker.sender,
+            context: question.context,
             rule: rule,
             for: Caller(door: .http, exchange: exchange)
         )

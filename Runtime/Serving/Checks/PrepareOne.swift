@@ -29,6 +29,7 @@ extension CheckService {
         message: [UInt8]? = nil,
         ref: [UInt8] = [],
         tag: TagHash = .untagged,
+        context: SenderContext = SenderContext(),
         for caller: Caller,
         then finish: @escaping (PreparedMessage) -> Void
     ) {
@@ -41,6 +42,7 @@ extension CheckService {
             message: message,
             ref: ref,
             tag: tag,
+            context: context,
             finish
         )
         if !request.goOn(self) { cache?.wait(request) }
@@ -57,6 +59,7 @@ final class SinglePreparation: Waiting {
     private let message: [UInt8]?
     private let ref: [UInt8]
     private let tag: TagHash
+    private let context: SenderContext
     private let deliver: (PreparedMessage) -> Void
 
     fileprivate init(
@@ -68,6 +71,7 @@ final class SinglePreparation: Waiting {
         message: [UInt8]?,
         ref: [UInt8],
         tag: TagHash,
+        context: SenderContext,
         _ deliver: @escaping (PreparedMessage) -> Void
     ) {
         self.caller = caller
@@ -78,6 +82,7 @@ final class SinglePreparation: Waiting {
         self.message = message
         self.ref = ref
         self.tag = tag
+        self.context = context
         self.deliver = deliver
     }
 
@@ -90,6 +95,7 @@ final class SinglePreparation: Waiting {
         var verdicts: [(Verdict, isValid: Bool)] = []
         let judged = checks.judge(
             [address],
+            context: context,
             place.scope,
             place.streamClass,
             tenant,

@@ -2,20 +2,27 @@
 //
 //     {"digest","artifact"}     the artifact in base64; left out if its digest is `known`
 //
-// `quell forward --function` asks before each batch, and so follows deploys and rollbacks.
+// `quell forward --function` asks before each batch, and so follows deploys and rollbacks. A key
+// gets its own tenant's function of that name, or else the one of all tenants.
 
 import Foundation
 import FunctionHost
 import NodeAPI
+import NodeCatalog
 import Wire
 
 extension WorkerContext {
-    func forwardFunction(_ call: Call, into answer: inout HTTPAnswer) throws {
+    func forwardFunction(
+        _ call: Call,
+        of tenant: KnownTenant,
+        into answer: inout HTTPAnswer
+    ) throws {
         guard let name = call.parameter("name") else {
             throw Refused(.badRequest, "Pass ?name=NAME.")
         }
-        guard let version = functions.forwarder(name) else {
-            if functions.lacks(name) {
+        let state: FunctionState? = functions.forwarder(name, of: tenant)
+        guard let version = state?.version else {
+            if state?.isMissing == true {
                 throw Refused(.unavailable, "This node has not received the function yet.")
             }
             throw Refused(

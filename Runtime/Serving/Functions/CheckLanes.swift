@@ -1,4 +1,4 @@
-// A run of checks, sorted by who is asked: what serves, and what is on trial.
+// A run of checks for one rule, sorted by who is asked: what serves, and what is on trial.
 //
 //     no trial    main: all
 //     canary      main: the others              side: its share; where it fails, what serves
@@ -40,18 +40,27 @@ private struct CheckLane {
         _ item: CheckItem,
         _ index: Int,
         _ addresses: CheckedAddresses,
-        _ names: ScopeNames
+        _ names: ScopeNames,
+        _ context: CheckContext?
     ) {
         addresses.with(index) { call.append(item, address: $0, names: names) }
+        if let context { call.attach(context) }
         indices.append(index)
     }
 }
 
 /// Whose run it is, and when.
-private struct CheckRun {
+struct CheckRun {
     let tenant: TenantID
     let sender: Sender
     let nowMillis: UInt64
+    /// Pass over what the records do not allow; else a guest that would allow it is counted.
+    var allowsOnly: Bool = false
+    /// Leave out the rules that depend on the sender's tag or attributes.
+    var isRecheck: Bool = false
+
+    /// When a message is checked again that a rule could not decide.
+    var retryMillis: UInt64 { nowMillis + Limits.checkRetryMillis }
 }
 
 /// The lanes of one loop, kept from run to run for their room.
@@ -63,38 +72,36 @@ struct CheckLanes {
     /// For each item of the shadow's share, its place in the main lane.
     private var places: [Int] = []
 
-    /// Asks about a run.
+    /// Asks one rule about a run.
     ///
     /// - Parameters:
-    ///   - allowsOnly: pass over what is not allowed anyway; else a guest that would allow it is
-    ///     counted.
+    ///   - context: looks up the context of the query at a place.
     ///   - decisions: tightened.
-    ///   - counted: receives the allows that a function allows only so often.
-    ///   - postponed: receives when to ask again, where a guest that withholds says so.
+    ///   - findings: those of the rules before it, to which its own are added.
     ///   - comparisons: receive what a shadow is to be asked.
     mutating func run(
-        _ checking: ServedFunction,
+        _ rule: ServedRule,
+        _ run: CheckRun,
         _ queries: [Query?],
         _ addresses: CheckedAddresses,
-        _ tenant: TenantID,
-        by sender: Sender,
-        now: Instant,
-        allowsOnly: Bool,
         names: ScopeNames,
+        context: (Int) -> CheckContext,
         _ decisions: inout [Decision],
-        _ counted: inout [CountedAllow],
-        _ postponed: inout [Int: UInt64],
+        _ findings: inout RuleFindings,
         _ comparisons: inout Comparisons
     ) {
-        let run = CheckRun(tenant: tenant, sender: sender, nowMillis: now.wallMillis)
-        let isDetailed: Bool = checking.seesAddresses || checking.seesNames
+        let checking: ServedFunction = rule.function
+        let isDetailed: Bool = checking.seesAddresses || checking.seesNames || rule.seesContext
         begin()
         for index in queries.indices {
-            guard let query = queries[index], !allowsOnly || decisions[index] == .allow
+            guard let query = queries[index],
+                decisions[index] == .allow || findings.isPostponed(index)
+                    || !run.allowsOnly && findings.cause(index) == 0
             else { continue }
+            let context: CheckContext? = rule.seesContext ? context(index) : nil
             let item = CheckItem(query)
             let isTried = checking.trial?.share.contains(item.recipient.low) ?? false
-            if isTried, isDetailed { side.append(item, index, addresses, names) }
+            if isTried, isDetailed { side.append(item, index, addresses, names, context) }
             if isTried, !isDetailed { side.append(item, index) }
             if !isTried || checking.trial?.isCanary == false {
                 if checking.serving == nil {
@@ -104,16 +111,16 @@ struct CheckLanes {
                 } else {
                     if isTried { places.append(main.indices.count) }
                     if isDetailed {
-                        main.append(item, index, addresses, names)
+                        main.append(item, index, addresses, names, context)
                     } else {
                         main.append(item, index)
                     }
                 }
             }
             guard main.call.isFull || side.call.isFull else { continue }
-            settle(checking, run, queries, &decisions, &counted, &postponed, &comparisons)
+            settle(rule, run, queries, &decisions, &findings, &comparisons)
         }
-        settle(checking, run, queries, &decisions, &counted, &postponed, &comparisons)
+        settle(rule, run, queries, &decisions, &findings, &comparisons)
     }
 
     private mutating func begin() {
@@ -124,16 +131,16 @@ struct CheckLanes {
     }
 
     private mutating func settle(
-        _ checking: ServedFunction,
+        _ rule: ServedRule,
         _ run: CheckRun,
         _ queries: [Query?],
         _ decisions: inout [Decision],
-        _ counted: inout [CountedAllow],
-        _ postponed: inout [Int: UInt64],
+        _ findings: inout RuleFindings,
         _ comparisons: inout Comparisons
     ) {
+        let checking: ServedFunction = rule.function
         if let serving = checking.serving, !main.indices.isEmpty,
-            Self.serve(&main, serving, run, &decisions, &counted, &postponed)
+            Self.serve(&main, serving, rule.reasons, run, &decisions, &findings)
         {
             for place in places { words.append(main.call.decision(place)) }
         }
@@ -141,9 +148,9 @@ struct CheckLanes {
             if !trial.isCanary {
                 compare(trial.version, run, &comparisons)
             } else if Self.isAnswered(&side, trial.version, run) {
-                Self.follow(side, trial.version, run, &decisions, &counted, &postponed)
+                Self.follow(side, trial.version, rule.trialReasons, run, &decisions, &findings)
             } else if let serving = checking.serving {
-                _ = Self.serve(&side, serving, run, &decisions, &counted, &postponed)
+                _ = Self.serve(&side, serving, rule.reasons, run, &decisions, &findings)
             } else {
                 for index in side.indices {
                     guard let query = queries[index] else { continue }
@@ -161,18 +168,13 @@ struct CheckLanes {
     private static func serve(
         _ lane: inout CheckLane,
         _ serving: ServedVersion,
+        _ reasons: RuleReasons,
         _ run: CheckRun,
         _ decisions: inout [Decision],
-        _ counted: inout [CountedAllow],
-        _ postponed: inout [Int: UInt64]
+        _ findings: inout RuleFindings
     ) -> Bool {
         serving.decide(&lane.call, run.sender, tenant: run.tenant, nowMillis: run.nowMillis)
-        for place in lane.call.unanswered where decisions[lane.indices[place]] == .allow {
-            // Nobody said no to the person: the message can wait until somebody answers.
-            postponed[lane.indices[place]] = run.nowMillis + Limits.checkRetryMillis
-            serving.guest.version.tally.postponed(1)
-        }
-        follow(lane, serving, run, &decisions, &counted, &postponed)
+        follow(lane, serving, reasons, run, &decisions, &findings)
         return lane.call.unanswered.isEmpty
     }
 
@@ -197,37 +199,62 @@ struct CheckLanes {
     /// Takes over a version's words, and counts those that the host does not follow.
     private static func follow(
         _ lane: borrowing CheckLane,
-        _ version: ServedVersion,
+        _ served: ServedVersion,
+        _ reasons: RuleReasons,
         _ run: CheckRun,
         _ decisions: inout [Decision],
-        _ counted: inout [CountedAllow],
-        _ postponed: inout [Int: UInt64]
+        _ findings: inout RuleFindings
     ) {
-        var overruled = 0
-        var isUncounted = false
+        let version: FunctionVersion = served.guest.version
+        var (overruled, unnamed, failures): (Int, Int, Int) = (0, 0, 0)
         for place in lane.indices.indices {
-            let index = lane.indices[place]
-            let said = lane.call.decision(place)
-            if said == .allow, decisions[index] != .allow { overruled += 1 }
-            if said == .deny, decisions[index] == .allow, lane.call.most(place) != nil {
-                // The function's fault, not the person's word: the message waits.
-                isUncounted = true
-                postponed[index] = run.nowMillis + Limits.checkRetryMillis
+            let index: Int = lane.indices[place]
+            if lane.call.decision(place) == .allow {
+                if decisions[index] != .allow, findings.cause(index) == 0 { overruled += 1 }
+                guard lane.call.mayCount, decisions[index] == .allow,
+                    let most = lane.call.most(place)
+                else { continue }
+                let minutes: Int = version.spec.stateMinutes
+                findings.counted.append(
+                    CountedAllow(index: index, most: most, minutes: minutes, reasons: reasons)
+                )
+                continue
             }
-            if decisions[index] == .allow, let millis = lane.call.notBefore(place) {
-                postponed[index] = millis
-            }
-            decisions[index] = tightened(decisions[index], by: said)
+            let hasFailed: Bool =
+                failures < lane.call.unanswered.count && lane.call.unanswered[failures] == place
+            if hasFailed { failures += 1 }
+            // After a failure, nobody said no to the person: the message can wait.
+            let (reason, millis): (DenialReason, UInt64?) =
+                hasFailed ? (.failed, run.retryMillis) : denial(at: place, lane, version, run)
+            guard findings.deny(index, until: millis, cause: reasons.number(reason), &decisions)
+            else { continue }
+            if hasFailed { version.tally.postponed(1) }
+            if reason == .unnamed { unnamed += 1 } else { version.tally.denied(1, for: reason) }
         }
-        version.guest.version.tally.overruled(overruled)
-        if isUncounted { version.guest.version.log.note(CheckCall.withoutState) }
-        guard lane.call.mayCount else { return }
-        let minutes = version.guest.version.spec.stateMinutes
-        for place in lane.indices.indices where decisions[lane.indices[place]] == .allow {
-            guard let most = lane.call.most(place) else { continue }
-            let allow = CountedAllow(index: lane.indices[place], most: most, minutes: minutes)
-            counted.append(allow)
+        version.tally.overruled(overruled)
+        version.tally.denied(unnamed, for: .unnamed)
+    }
+
+    /// Why a version does not allow a message, and until when.
+    private static func denial(
+        at place: Int,
+        _ lane: borrowing CheckLane,
+        _ version: FunctionVersion,
+        _ run: CheckRun
+    ) -> (DenialReason, UInt64?) {
+        if let missing = lane.call.missingAttribute(place, version) {
+            return (missing, run.retryMillis)
         }
+        if lane.call.most(place) != nil {
+            version.log.note(CheckCall.withoutState)
+            return (.failed, run.retryMillis)
+        }
+        guard let code = lane.call.reasonCode(place) else {
+            return (.unnamed, lane.call.notBefore(place))
+        }
+        let declared: DenialReason? = version.grants.terms.reason(code: code)
+        if declared == nil { version.log.note(CheckCall.undeclaredReason) }
+        return (declared ?? .unnamed, nil)
     }
 
     /// Leaves the shadow's share for later; without an answer there is nothing to compare it with.

@@ -5,6 +5,9 @@
 //     /f/NAME/      wasm ─► fails ─► the version before ─► fails ─► 503; at once if it can suppress
 //     check         wasm ─► fails ─► each message by itself ─► fails ─► deny, for a minute
 //
+// A tenant has the rules of all tenants and its own, and may have its own pages
+// (TenantFunctions.swift).
+//
 // A canary is asked before, for its share (ServedFunction.swift); a shadow once the answers of the
 // turn have left (Comparison.swift).
 //
@@ -14,6 +17,7 @@
 //
 // Versions change between two turns: `adopt` replaces guests, calls never see half of it.
 
+import Address
 import CheckFunction
 import Cluster
 import EventLoop
@@ -28,64 +32,79 @@ import UnsubscribeFunction
 
 /// One loop's functions; on its thread.
 final class LoopFunctions {
-    private var unsubscribe: ServedFunction?
-    private var preferences: ServedFunction?
-    private var checking: ServedFunction?
+    /// Every function, by its whole name.
+    private var byName: [String: ServedFunction] = [:]
+    private var shared: TenantFunctions = TenantFunctions()
+    /// For the tenants that have functions of their own.
+    private var owned: [TenantID: TenantFunctions] = [:]
+    private let budget: InstanceBudget = InstanceBudget()
     private var direct: [[UInt8]: ServedFunction] = [:]
     /// Functions of kind `forward`, which answer no request here.
     private var forwarding: [[UInt8]: ServedFunction] = [:]
-    /// Whether checks must bring their addresses along.
-    private(set) var seesAddresses: Bool = false
     /// Which paths lead to them, below these prefixes.
     private var allowed: (prefixes: [String], routes: [(name: [UInt8], routes: [FunctionRoute])])?
     private var buffer: [UInt8] = []
     private var lanes = CheckLanes()
-    /// When the deployed `check` wants to be asked again about messages of the last run, in
-    /// milliseconds since 1970, by their places.
-    private(set) var postponed: [Int: UInt64] = [:]
+    /// What the rules have said about the last run.
+    private var findings: RuleFindings = RuleFindings()
+    /// The rules and reasons that verdicts name by a number.
+    private(set) var causes: RuleCauses = RuleCauses()
     private var comparisons = Comparisons()
-    /// Allows of the last run that count, and may be one too many.
-    private(set) var counted: [CountedAllow] = []
 
     init(_ runtime: FunctionRuntime) { adopt(runtime) }
 
     /// Serves these versions from now on; a version that stays keeps its instances.
     func adopt(_ runtime: FunctionRuntime) {
         allowed = nil
-        unsubscribe = runtime.state(FunctionSpec.unsubscribe.name)
-            .map { ServedFunction($0, replacing: unsubscribe) }
-        preferences = runtime.state(FunctionSpec.preferences.name)
-            .map { ServedFunction($0, replacing: preferences) }
-        checking = runtime.state(FunctionSpec.check.name)
-            .map { ServedFunction($0, replacing: checking) }
-        seesAddresses = checking?.seesAddresses ?? false
-        let old = direct.merging(forwarding) { first, _ in first }
-        (direct, forwarding) = ([:], [:])
-        for state in runtime.states where !Functions.isBuiltIn(state.name) {
-            let name = Array(state.name.utf8)
-            let served: ServedFunction = ServedFunction(state, replacing: old[name])
-            if state.version?.spec.kind == .forward {
-                forwarding[name] = served
+        let old: [String: ServedFunction] = byName
+        (byName, shared, owned, direct, forwarding) = ([:], TenantFunctions(), [:], [:], [:])
+        // The functions of all tenants come first, because each tenant inherits them.
+        let named: [(owner: String?, state: FunctionState)] = runtime.states
+            .map { (owner: FunctionName($0.name).tenant, state: $0) }
+            .sorted { ($0.owner ?? "", $0.state.name) < ($1.owner ?? "", $1.state.name) }
+        for (owner, state) in named {
+            let served: ServedFunction = ServedFunction(
+                state,
+                replacing: old[state.name],
+                budget: owner == nil ? nil : budget
+            )
+            byName[state.name] = served
+            var group: TenantFunctions = shared
+            if let owner {
+                guard let tenant = try? Names.tenantID(owner) else { continue }
+                group = owned[tenant] ?? TenantFunctions(inheriting: shared)
+                owned[tenant] = group
+            }
+            if group.add(served, &causes) { continue }
+            if owner != nil || state.version?.spec.kind == .forward {
+                forwarding[Array(state.name.utf8)] = served
             } else {
-                direct[name] = served
+                direct[Array(state.name.utf8)] = served
             }
         }
     }
 
-    /// Whether a `check` that is active in the cluster cannot be asked here: nobody may be written
-    /// to then.
-    private var lacksCheck: Bool { checking?.isLacking == true }
+    /// The rules and pages that apply to a tenant.
+    func of(_ tenant: TenantID) -> TenantFunctions {
+        owned.isEmpty ? shared : owned[tenant] ?? shared
+    }
 
-    /// Whether a check says what the marks say, and nothing else.
-    var isOfMarksAlone: Bool { !lacksCheck && checking?.isBuiltIn ?? true }
+    /// When to check messages of the last run again, in milliseconds since 1970, by their places.
+    var postponed: [Int: UInt64] { findings.postponed }
+
+    /// Allows of the last run that count, and may be one too many.
+    var counted: [CountedAllow] { findings.counted }
+
+    /// Which rule has denied a message of the last run and why, as a number of `causes`.
+    func cause(_ index: Int) -> UInt32 { findings.cause(index) }
 
     /// Asks shadows what was answered in this turn; its answers have left.
     func compare() { comparisons.settle(&buffer) }
 
     /// Hands them over; whoever asks for a run does so before the next.
     func takeCounted() -> [CountedAllow] {
-        defer { counted = [] }
-        return counted
+        defer { findings.counted = [] }
+        return findings.counted
     }
 
     /// The page of a link, and what the function adds to the host's own suppression.
@@ -98,7 +117,9 @@ final class LoopFunctions {
         from peer: @autoclosure () -> PeerKey?,
         isPreferences: Bool
     ) -> (Response, Context) {
-        guard let served = isPreferences ? preferences : unsubscribe, served.hasVersion else {
+        let pages: TenantFunctions = request.claims.map { of($0.person.tenant) } ?? shared
+        guard let served = isPreferences ? pages.preferences : pages.unsubscribe, served.hasVersion
+        else {
             return builtIn(request, isPreferences: isPreferences)
         }
         // Sticky by recipient; without a valid link there is none, and nothing to try.
@@ -117,12 +138,13 @@ final class LoopFunctions {
     /// A form posts to its page's URL, so that function must then render every page there.
     /// Otherwise `unsubscribe` renders the result of a plain opt-out, and gets the forms.
     func preferencesHasForms(for person: Person) -> Bool {
-        preferences?.hasForms(for: person.recipient.low) == true
+        of(person.tenant).preferences?.hasForms(for: person.recipient.low) == true
     }
 
     /// Whether the page's function has forms, or has not reached this node yet.
     func mayHaveForms(for person: Person, _ isPreferences: Bool) -> Bool {
-        [unsubscribe, isPreferences ? preferences : nil].contains { page in
+        let pages: TenantFunctions = of(person.tenant)
+        return [pages.unsubscribe, isPreferences ? pages.preferences : nil].contains { page in
             page?.isLacking == true || page?.hasForms(for: person.recipient.low) == true
         }
     }
@@ -132,11 +154,12 @@ final class LoopFunctions {
     /// The built-in pages have none, and would drop what the recipient has written.
     func answerForm(_ request: Request, of person: Person, isPreferences: Bool) -> LinkAnswer? {
         let goesToPreferences: Bool = isPreferences && preferencesHasForms(for: person)
-        guard let served = goesToPreferences ? preferences : unsubscribe,
+        let pages: TenantFunctions = of(person.tenant)
+        guard let served = goesToPreferences ? pages.preferences : pages.unsubscribe,
             served.hasForms(for: person.recipient.low)
         else {
             // A log holds each note once, however many forms are posted.
-            for page in [unsubscribe, isPreferences ? preferences : nil] {
+            for page in [pages.unsubscribe, isPreferences ? pages.preferences : nil] {
                 page?.state.version?.log.note(
                     "a form was refused: add `capabilities: {forms: true}` to function.yaml"
                 )
@@ -151,11 +174,18 @@ final class LoopFunctions {
         return served.answer(Sender(person: person), canary: canary, ask) ?? nil
     }
 
-    /// The active version of a function of kind `forward`.
-    func forwarder(_ name: [UInt8]) -> FunctionVersion? { forwarding[name]?.state.version }
-
-    /// Whether a version of this function is active in the cluster and has not arrived here.
-    func lacks(_ name: [UInt8]) -> Bool { direct[name]?.state.isMissing ?? false }
+    /// The function of kind `forward` that a tenant means by a name: its own, or a shared one.
+    ///
+    /// It may be one that has not arrived here, whose kind is not known.
+    func forwarder(_ name: [UInt8], of tenant: KnownTenant) -> FunctionState? {
+        let prefix: [UInt8] = tenant.name + [UInt8(ascii: "/")]
+        if let own = forwarding[name.starts(with: prefix) ? name : prefix + name] {
+            return own.state
+        }
+        guard !name.contains(UInt8(ascii: "/")) else { return nil }
+        if let state = direct[name]?.state, state.isMissing { return state }
+        return forwarding[name]?.state
+    }
 
     private func given(
         _ request: Request,
@@ -216,15 +246,14 @@ final class LoopFunctions {
     /// Paths of each function that are allowed; found once for the versions and prefixes of now.
     private func routes(below prefixes: [String]) -> [(name: [UInt8], routes: [FunctionRoute])] {
         if let allowed, allowed.prefixes == prefixes { return allowed.routes }
-        let served = [unsubscribe, preferences].compactMap { $0 } + Array(direct.values)
-        let routes = served.map { served in
+        let routes = byName.values.map { served in
             (
                 name: Array(served.state.name.utf8),
                 routes: (served.state.version?.grants.routes ?? []).filter {
                     prefixes.contains(where: $0.isBelow)
                 }
             )
-        }
+        }.filter { !$0.routes.isEmpty }
         allowed = (prefixes, routes)
         return routes
     }
@@ -269,7 +298,9 @@ final class LoopFunctions {
     func note(_ name: [UInt8], _ text: String) { direct[name]?.state.version?.log.note(text) }
 
     /// Writes into the log of the deployed preferences page.
-    func notePreferences(_ text: String) { preferences?.state.version?.log.note(text) }
+    func notePreferences(of tenant: TenantID, _ text: String) {
+        of(tenant).preferences?.state.version?.log.note(text)
+    }
 
     /// Counts events that the node decided about itself.
     func count(_ name: [UInt8], _ times: Int, as outcome: EventOutcome) {
@@ -313,62 +344,63 @@ final class LoopFunctions {
     /// - Returns: the digest that was asked and whether it answered all of them; nil for the
     ///   built-in.
     func probe(_ name: String, _ digest: String?) -> (digest: String, isWell: Bool)? {
-        let served =
-            switch name {
-            case FunctionSpec.unsubscribe.name: unsubscribe
-            case FunctionSpec.preferences.name: preferences
-            case FunctionSpec.check.name: checking
-            default: direct[Array(name.utf8)] ?? forwarding[Array(name.utf8)]
-            }
-        guard let guest = served?.version(digest)?.guest else { return nil }
+        guard let guest = byName[name]?.version(digest)?.guest else { return nil }
         let isWell = guest.smokeOutcomes().allSatisfy { $0.problem == nil }
         return (guest.version.digest, isWell)
     }
 
-    /// Forgets the previous run; true if `tighten` must be asked about the next one.
-    func beginCheck() -> Bool {
-        if !postponed.isEmpty { postponed = [:] }
-        guard let checking else { return true }
-        return checking.isLacking || !checking.isBuiltIn
+    /// Forgets the previous run; returns the tenant's functions if some rule must be asked.
+    func beginCheck(_ tenant: TenantID) -> TenantFunctions? {
+        findings.begin()
+        let functions: TenantFunctions = of(tenant)
+        return functions.rules.isEmpty ? nil : functions
     }
 
-    /// Asks the deployed `check` about a run; with `allowsOnly`, only about what would be allowed.
+    /// Asks each rule about a run.
     func tighten(
+        by rules: [ServedRule],
+        _ run: CheckRun,
         _ queries: [Query?],
         _ addresses: CheckedAddresses,
-        _ tenant: TenantID,
-        by sender: Sender,
-        now: Instant,
-        allowsOnly: Bool,
         names: ScopeNames,
+        context: (Int) -> CheckContext,
         _ decisions: inout [Decision]
     ) {
-        // On a cache node, a run may have begun to wait before this version was activated.
-        guard let checking, !checking.isLacking, !seesAddresses || addresses.count == queries.count
-        else { return withhold(queries, &decisions, now: now) }
-        lanes.run(
-            checking,
-            queries,
-            addresses,
-            tenant,
-            by: sender,
-            now: now,
-            allowsOnly: allowsOnly,
-            names: names,
-            &decisions,
-            &counted,
-            &postponed,
-            &comparisons
-        )
+        for rule in rules where !(run.isRecheck && rule.dependsOnSender) {
+            // On a cache node, a run may have begun to wait before this version was activated.
+            guard !rule.function.isLacking,
+                !rule.function.seesAddresses || addresses.count == queries.count
+            else {
+                withhold(for: rule, run, queries, &decisions)
+                continue
+            }
+            lanes.run(
+                rule,
+                run,
+                queries,
+                addresses,
+                names: names,
+                context: context,
+                &decisions,
+                &findings,
+                &comparisons
+            )
+        }
+        if rules.count > 1 { findings.groupCounted(decisions) }
     }
 
-    /// A check that should be asked cannot be: what it would have to say counts as no, for now.
-    private func withhold(_ queries: [Query?], _ decisions: inout [Decision], now: Instant) {
-        let grants: Grants = checking?.state.version?.grants ?? Grants()
-        for index in decisions.indices where decisions[index] == .allow {
+    /// A rule that should be asked cannot be: what it would have to say counts as no, for now.
+    private func withhold(
+        for rule: ServedRule,
+        _ run: CheckRun,
+        _ queries: [Query?],
+        _ decisions: inout [Decision]
+    ) {
+        let grants: Grants = rule.function.state.version?.grants ?? Grants()
+        let cause: UInt32 = rule.reasons.number(.failed)
+        for index in decisions.indices {
             if let query = queries[index], !grants.governs(query.streamClass) { continue }
-            postponed[index] = now.wallMillis + Limits.checkRetryMillis
-            decisions[index] = .deny
+            _ = findings.deny(index, until: run.retryMillis, cause: cause, &decisions)
         }
     }
 }

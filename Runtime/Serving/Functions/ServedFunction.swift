@@ -24,8 +24,9 @@ final class ServedVersion {
     /// Whose request it has just failed, until it is known what others make of that.
     private var accuser: Sender?
 
-    init?(_ version: FunctionVersion?) {
+    init?(_ version: FunctionVersion?, _ budget: InstanceBudget?) {
         guard let guest = version?.guest() else { return nil }
+        guest.budget = budget
         self.guest = guest
     }
 
@@ -153,13 +154,16 @@ final class ServedFunction {
     let seesNames: Bool
     /// Made when it is needed first.
     private var before: ServedVersion?
+    /// Bounds the instances of a tenant's function.
+    private let budget: InstanceBudget?
 
     /// Keeps the instances of versions that stay, whatever they were before.
-    init(_ state: FunctionState, replacing old: ServedFunction?) {
+    init(_ state: FunctionState, replacing old: ServedFunction?, budget: InstanceBudget? = nil) {
+        self.budget = budget
         self.state = state
         let known = [old?.serving, old?.trial?.version, old?.before].compactMap { $0 }
         func served(_ version: FunctionVersion?) -> ServedVersion? {
-            known.first { $0.guest.version === version } ?? ServedVersion(version)
+            known.first { $0.guest.version === version } ?? ServedVersion(version, budget)
         }
         serving = served(state.version)
         trial = state.trial.flatMap { trial in
@@ -192,7 +196,7 @@ final class ServedFunction {
         guard let version = state.lastGood, state.version?.failure != .closed else { return nil }
         guard state.admitsCallers(of: version) else { return nil }
         if let before { return before }
-        before = ServedVersion(version)
+        before = ServedVersion(version, budget)
         return before
     }
 

@@ -53,8 +53,11 @@ extension PublicService {
 
     /// The same below a prefix, where the path means this function.
     private func link(at path: Span<UInt8>, _ place: FunctionPlace?) -> LinkPlace? {
-        let isPreferences = place?.name == Array(FunctionSpec.preferences.name.utf8)
-        if let place, isPreferences || place.name == Array(FunctionSpec.unsubscribe.name.utf8) {
+        let name: String? = place.map {
+            FunctionName(String(decoding: $0.name, as: UTF8.self)).local
+        }
+        let isPreferences: Bool = name == FunctionSpec.preferences.name
+        if let place, isPreferences || name == FunctionSpec.unsubscribe.name {
             return LinkPlace(base: place.base, isPreferences: isPreferences)
         }
         var base = path.count

@@ -211,10 +211,11 @@ extension PublicService {
         worker.metrics.count(counts)
         let staleness: UInt64? =
             if let hit { hit.stalenessNanos } else { worker.view.stalenessNanos(now: asked) }
-        if let staleness, verdict.notBeforeMillis == nil, address.isPlainInJSON {
+        if let staleness, verdict.ruleCause == 0, address.isPlainInJSON {
             plain.answer(verdict, of: address, stalenessNanos: staleness, into: &answer)
         } else {
-            answer.checks([copy(address)], [(verdict, true)], staleness, node: worker.config.name)
+            let (causes, node): (RuleCauses, String) = (worker.functions.causes, worker.config.name)
+            answer.checks([copy(address)], [(verdict, true)], causes, staleness, node: node)
         }
         return .answered
     }

@@ -342,7 +342,7 @@ final class PublicService: HTTPService {
         case .importOrder:
             return try addresses.importOrder(call, of: asker.tenant, exchange, into: &answer)
         case .people: return try addresses.people(call, of: asker.tenant, exchange, into: &answer)
-        case .forwardFunction: try worker.forwardFunction(call, into: &answer)
+        case .forwardFunction: try worker.forwardFunction(call, of: asker.tenant, into: &answer)
         case .announceForwarder:
             try ForwarderRoutes(worker: worker, writes: writes, tenant: asker.tenant)
                 .announce(call, exchange)

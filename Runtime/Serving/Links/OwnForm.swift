@@ -24,6 +24,7 @@ extension OptOutRoute {
     /// Refuses a choice of topics that cannot be read, and tells the page's author why.
     func refuseTopics(_ call: Call, _ tenant: KnownTenant, into answer: inout HTTPAnswer) {
         worker.functions.notePreferences(
+            of: tenant.id,
             "a form was refused: `had` takes topic IDs without separators, "
                 + "and each `send` or `topic` takes one ID"
         )

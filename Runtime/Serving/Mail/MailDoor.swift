@@ -33,15 +33,17 @@ final class MailCheckService: MailService {
         _ exchange: Exchange
     ) -> MailWord? {
         var question: MailQuestion = question
+        var context: SenderContext = SenderContext()
         if speech == .socketmap, question.place == RecheckLabel.table {
+            context.isRecheck = true
             guard let label = RecheckLabel(startOf: question.recipient) else {
                 return .wait("Quell: the table @recheck takes only the milter's labels")
             }
             question = MailQuestion(place: label.streamAndTopic, recipient: label.recipient)
         }
         let caller = Caller(door: .mail(speech), exchange: exchange)
-        guard let judged = judge(question, speech, caller) else {
-            worker.cache?.wait(WaitingMail(question, speech, caller, service: self))
+        guard let judged = judge(question, context, speech, caller) else {
+            worker.cache?.wait(WaitingMail(question, context, speech, caller, service: self))
             return nil
         }
         return judged.word
@@ -50,6 +52,7 @@ final class MailCheckService: MailService {
     /// What is said, or that it is counted first; nil: a cache node asks, and judges again then.
     fileprivate func judge(
         _ question: MailQuestion,
+        _ context: SenderContext,
         _ speech: MailSpeech,
         _ caller: Caller
     ) -> MailJudgement? {
@@ -68,6 +71,7 @@ final class MailCheckService: MailService {
         var verdicts: [(Verdict, isValid: Bool)] = []
         let judged = checks.judge(
             [question.recipient],
+            context: context,
             place.scope,
             place.streamClass,
             place.tenant,
@@ -123,22 +127,25 @@ private final class WaitingMail: Waiting {
     let caller: Caller
     private let service: MailCheckService
     private let question: MailQuestion
+    private let context: SenderContext
     private let speech: MailSpeech
 
     init(
         _ question: MailQuestion,
+        _ context: SenderContext,
         _ speech: MailSpeech,
         _ caller: Caller,
         service: MailCheckService
     ) {
         self.service = service
         self.question = question
+        self.context = context
         self.speech = speech
         self.caller = caller
     }
 
     func goOn(_ checks: CheckService) -> Bool {
-        guard let judged = service.judge(question, speech, caller) else { return false }
+        guard let judged = service.judge(question, context, speech, caller) else { return false }
         if let word = judged.word { service.worker.mail[speech]?.complete(caller.exchange, word) }
         return true
     }

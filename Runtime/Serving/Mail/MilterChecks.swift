@@ -18,7 +18,8 @@ extension CheckService: MilterService {
             return finish(.unknown("Quell: the node does not have all settings (\(cause.words))"))
         }
         let place: MailPlace
-        switch validate(check) {
+        var context: SenderContext = SenderContext()
+        switch validate(check, &context) {
         case .success(let found): place = found
         case .failure(let cause): return finish(.misconfigured("Quell: \(cause.text)"))
         }
@@ -34,6 +35,7 @@ extension CheckService: MilterService {
             message: check.message,
             ref: check.ownsRef ? check.ref : [],
             tag: tag,
+            context: context,
             for: Caller(door: .milter, exchange: exchange)
         ) { prepared in
             if let link = prepared.link {
@@ -63,12 +65,15 @@ extension CheckService: MilterService {
         case .skip: outcome = .skip
         case .check(let check):
             if worker.missingSettings != nil { outcome = .unknown }
-            guard outcome != .unknown, case .success(let place) = validate(check) else { break }
+            var context: SenderContext = SenderContext()
+            guard outcome != .unknown, case .success(let place) = validate(check, &context)
+            else { break }
             let observed: ObservedCheck = ObservedCheck(
                 [check.recipient],
                 at: (place.scope, place.streamClass),
                 of: place.tenant.id,
                 by: Sender(mailServers: place.tenant.id),
+                context: context,
                 rule: observation.rule,
                 for: Caller(door: .milter, exchange: exchange)
             )
@@ -84,11 +89,17 @@ extension CheckService: MilterService {
 
     func count(_ outcome: MilterOutcome) { worker.metrics.milter[outcome.rawValue].add(1) }
 
-    /// Finds the stream and topic, and the mistakes that only the node can see.
-    private func validate(_ check: MilterCheck) -> Result<MailPlace, MailPlace.Mistake> {
+    /// Finds the stream, the topic and the context, and the mistakes that only the node can see.
+    private func validate(
+        _ check: MilterCheck,
+        _ context: inout SenderContext
+    ) -> Result<MailPlace, MailPlace.Mistake> {
         var header: String = "X-Quell-Tag"
         do {
             if !check.tag.isEmpty { _ = try TagHash(validating: check.tag) }
+            context.tag = check.tag
+            header = "X-Quell-Attributes"
+            try context.add(header: check.attributes)
             header = "X-Quell-Ref"
             if !check.ref.isEmpty {
                 _ = try worker.ref(String(decoding: check.ref, as: UTF8.self), named: "The ID")

@@ -125,7 +125,7 @@ final class RESPCommands: RESPService {
         // address, 10 % of the time of a check.
         var run = PreparedChecks()
         swap(&run, &prepared)
-        let keepsAddresses: Bool = worker.functions.seesAddresses
+        let keepsAddresses: Bool = worker.functions.of(tenant.id).seesAddresses
         run.prepare(batch, bytes, tenant, worker.view.memory(), keepsAddresses: keepsAddresses)
         if session.isTracking { note(run, batch, bytes, exchange) }
         let caller = Caller(door: .resp, exchange: exchange)

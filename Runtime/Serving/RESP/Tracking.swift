@@ -166,12 +166,13 @@ extension RESPCommands {
         _ exchange: Exchange
     ) {
         let seat = RESPSeat(exchange)
-        let isOfMarksAlone = worker.functions.isOfMarksAlone
         /// What a client must not keep at all.
         var passing: [[UInt8]] = []
         run.eachKey(batch) { word, query in
             let text = word.range.map { bytes[$0] }
-            guard isOfMarksAlone, let query, text.count <= Limits.trackedKeyBytes else {
+            guard let query, worker.functions.of(query.person.tenant).rules.isEmpty,
+                text.count <= Limits.trackedKeyBytes
+            else {
                 return passing.append(text)
             }
             if !note(query, text, seat) {

@@ -105,6 +105,7 @@ struct RelayedRoutes {
         var verdicts: [(Verdict, isValid: Bool)] = []
         let judged = checks.judge(
             question.addresses,
+            context: question.context,
             scope,
             streamClass,
             asker.tenant,
@@ -122,6 +123,7 @@ struct RelayedRoutes {
                 "This node holds a cache only. Use a node that holds all data."
             )
         }
-        answer.checks(question.addresses, verdicts, staleness, node: worker.config.name)
+        let causes: RuleCauses = worker.functions.causes
+        answer.checks(question.addresses, verdicts, causes, staleness, node: worker.config.name)
     }
 }

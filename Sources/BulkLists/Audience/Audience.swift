@@ -42,6 +42,8 @@ final class AudienceAsker: Sendable {
     private let topic: String
     private let message: String?
     private let tag: String?
+    private let attributes: MessageAttributes
+    private let isPreview: Bool
     private let left: LeftByList
     private let state = Mutex(State())
 
@@ -51,9 +53,13 @@ final class AudienceAsker: Sendable {
         topic: String,
         message: String?,
         tag: String?,
+        attributes: MessageAttributes,
+        isPreview: Bool,
         left: LeftByList
     ) {
         self.tag = tag
+        self.attributes = attributes
+        self.isPreview = isPreview
         self.left = left
         self.doors = doors
         self.stream = stream
@@ -100,7 +106,9 @@ final class AudienceAsker: Sendable {
                 topic: topic,
                 addresses: open.flatMap { people[$0].spellings },
                 message: message,
-                tag: tag
+                tag: tag,
+                attributes: attributes,
+                preview: isPreview
             )
         } catch { throw Failure(error) }
         if let fault = found.failure {

@@ -20,6 +20,10 @@ package struct AudienceCheck {
     let message: String?
     /// The campaign under which allows are counted.
     let tag: String?
+    /// Values for the cluster's rules.
+    let attributes: MessageAttributes
+    /// Spends no frequency cap, and counts no allows.
+    let isPreview: Bool
     /// The directory for the three result files.
     let into: String?
     /// Prints the summary as JSON.
@@ -34,6 +38,8 @@ package struct AudienceCheck {
         topic: String,
         message: String?,
         tag: String?,
+        attributes: MessageAttributes,
+        isPreview: Bool,
         into: String?,
         json: Bool
     ) {
@@ -44,6 +50,8 @@ package struct AudienceCheck {
         self.topic = topic
         self.message = message
         self.tag = tag
+        self.attributes = attributes
+        self.isPreview = isPreview
         self.into = into
         self.json = json
     }
@@ -68,6 +76,8 @@ package struct AudienceCheck {
             topic: topic,
             message: message,
             tag: tag,
+            attributes: attributes,
+            isPreview: isPreview,
             left: LeftByList(file: file, column: column, choices: choices)
         )
         let sender = PieceSender { piece, _, isWanted throws(Failure) in

@@ -290,6 +290,7 @@ extension QuellClient {
         name: String,
         scopes: [String],
         functions: [String] = [],
+        allTenants: Bool = false,
         expires: String? = nil,
         rateLimit: String? = nil
     ) throws(ClientError) -> MintedKey {
@@ -300,6 +301,7 @@ extension QuellClient {
             json.field("name", name)
             json.strings("scopes", scopes[...])
             if !functions.isEmpty { json.strings("functions", functions[...]) }
+            if allTenants { json.field("all_tenants", true) }
             if let expires { json.field("expires", expires) }
             if let rateLimit { json.field("rate_limit", rateLimit) }
         }

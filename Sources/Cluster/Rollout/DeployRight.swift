@@ -1,6 +1,6 @@
 // A key that deploys: which functions, and how every node can tell that it may.
 //
-//     key/T/NAME       signed by an admin       hash | scopes | public key | functions
+//     key/T/NAME       signed by an admin       hash | scopes | public key | functions | tenant
 //     function/NAME    signed by that key       activation | the register above, whole
 //
 // Nodes hold no admin's secret, so whoever deploys signs. An activation by such a key carries the
@@ -15,6 +15,11 @@ public struct DeployRight: Equatable, Sendable {
     public let publicKey: [UInt8]
     /// Names of functions.
     public let functions: [String]
+    /// The name of the key's tenant, whose functions of those names the key deploys as well. Empty
+    /// for a key that was created before format 5.
+    public var tenant: String = ""
+    /// The key may change rules, pages and forwarders that serve other tenants too. Needs `tenant`.
+    public var isForAllTenants: Bool = false
 
     /// Puts one together; nil without a function, or with too many.
     public init?(publicKey: [UInt8], functions: [String]) {
@@ -23,10 +28,18 @@ public struct DeployRight: Equatable, Sendable {
         self.functions = functions
     }
 
+    /// Whether a function is one that the key names.
+    public func covers(_ name: String) -> Bool {
+        functions.contains { $0 == name || !tenant.isEmpty && "\(tenant)/\($0)" == name }
+    }
+
     func encode(into out: inout [UInt8]) {
         out.append(field: publicKey)
         out.append(UInt8(functions.count))
         for name in functions { out.append(field: Array(name.utf8)) }
+        guard !tenant.isEmpty else { return }
+        out.append(field: Array(tenant.utf8))
+        out.append(isForAllTenants ? 1 : 0)
     }
 
     init(_ bytes: Span<UInt8>, at cursor: inout ByteCursor) throws(DecodeError) {
@@ -36,6 +49,9 @@ public struct DeployRight: Equatable, Sendable {
         var functions: [String] = []
         for _ in 0..<count { functions.append(try cursor.name(bytes)) }
         self.functions = functions
+        guard cursor.remaining(bytes) > 0 else { return }
+        tenant = try cursor.name(bytes)
+        isForAllTenants = try cursor.flag(bytes)
     }
 }
 
@@ -68,7 +84,7 @@ extension Register {
                 let setting = try Setting(grant), setting.registerName == grant.name,
                 case .key(_, _, _, _, let right?) = setting
             else { return false }
-            return right.publicKey == author && right.functions.contains(activation.name)
+            return right.publicKey == author && right.covers(activation.name)
         } catch { return false }
     }
 }

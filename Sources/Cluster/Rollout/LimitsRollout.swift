@@ -6,6 +6,12 @@ extension Limits {
     public static let deployedFunctionsCount = 16
     /// Names that functions of a cluster have ever had: each keeps a small register for ever.
     public static let functionNamesCount = 256
+    /// Functions that belong to tenants: a rule and both pages for each of 100, and some more.
+    public static let ownedFunctionsCount: Int = 320
+    /// Functions of one tenant, so that its keys cannot take the room of many others.
+    public static let tenantFunctionsCount: Int = 8
+    /// Names that one tenant's functions have ever had.
+    public static let tenantFunctionNamesCount: Int = 64
     /// Functions that one key may deploy: all that there may be.
     public static let deployRightFunctionsCount = deployedFunctionsCount + 2
     /// Bytes of the register of such a key: its names, and 400 for keys, ids and signature.
@@ -17,7 +23,10 @@ extension Limits {
     public static let olderVersionsCount = 4
     /// Artifacts in all: those of each function, and as many of the two that every node has; twice,
     /// since what registers name is kept whatever its age.
-    public static let artifactsCount = 2 * versionsCount * (deployedFunctionsCount + 2)
+    static let sharedArtifactsCount: Int = 2 * versionsCount * (deployedFunctionsCount + 2)
+    /// The same with tenants' functions. At 421 bytes for a notice, all fit into one frame.
+    public static let artifactsCount: Int =
+        sharedArtifactsCount + 2 * versionsCount * ownedFunctionsCount
     /// Bytes of an artifact, as FunctionHost has it: a module of 256 KiB and half as much again.
     public static let artifactBytes: UInt32 = 393_216
     /// Bytes of an artifact in one message: a sixteenth of a frame, so that writes pass between.
@@ -42,7 +51,9 @@ extension Limits {
     /// Votes that a register keeps: of a joint set of voters, five and five.
     public static let faultVotesCount = 10
     /// Versions that a node reports on: what serves and what is tried, of each function.
-    public static let trialReportsCount = 2 * (deployedFunctionsCount + 2)
+    static let sharedTrialReportsCount: Int = 2 * (deployedFunctionsCount + 2)
+    /// The same with tenants' functions.
+    public static let trialReportsCount: Int = sharedTrialReportsCount + 2 * ownedFunctionsCount
     /// Nanoseconds between two reports that say nothing but larger numbers.
     public static let reportNanos: UInt64 = 1_000_000_000
     /// Nanoseconds for which a version that began to serve can be taken back by votes: bad versions

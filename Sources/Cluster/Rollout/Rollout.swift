@@ -79,8 +79,15 @@ public struct Rollout: Sendable {
     }
 
     /// What this node has, by name and age.
-    public var notices: [ArtifactNotice] {
-        artifacts.values.sorted {
+    public var notices: [ArtifactNotice] { Rollout.sorted(artifacts.values) }
+
+    /// What this node has of one function, the newest first.
+    public func notices(of name: String) -> [ArtifactNotice] {
+        Rollout.sorted(artifacts.values.filter { $0.name == name })
+    }
+
+    private static func sorted(_ notices: some Sequence<ArtifactNotice>) -> [ArtifactNotice] {
+        notices.sorted {
             ($0.name, $1.publishedMillis, $0.digest) < ($1.name, $0.publishedMillis, $1.digest)
         }
     }
@@ -168,7 +175,13 @@ public struct Rollout: Sendable {
             ask(ticket, name, proposal, now: now, into: &effects)
         case .ticked: ticked(now: now, into: &effects)
         }
-        settle(now: now, into: &effects)
+        // Reports are frequent, and with hundreds of artifacts the rest of a step takes long.
+        let isReport: Bool =
+            switch event {
+            case .observed, .received(_, .report): true
+            default: false
+            }
+        settle(now: now, mayChangeArtifacts: !isReport, into: &effects)
     }
 
     private mutating func ticked(now: UInt64, into effects: inout [RolloutEffect]) {
@@ -185,7 +198,12 @@ public struct Rollout: Sendable {
     }
 
     /// Flips what may be flipped, fetches, forgets and says what is new.
-    private mutating func settle(now: UInt64, into effects: inout [RolloutEffect]) {
+    private mutating func settle(
+        now: UInt64,
+        mayChangeArtifacts: Bool,
+        into effects: inout [RolloutEffect]
+    ) {
+        let effectsBefore: Int = effects.count
         for (name, wish) in wanted.sorted(by: { $0.key < $1.key }) {
             let target = target(of: wish)
             guard running[name] != target else { continue }
@@ -208,6 +226,7 @@ public struct Rollout: Sendable {
             effects.append(.activate(wish.activation, target))
         }
         judge(now: now, into: &effects)
+        guard mayChangeArtifacts || effects.count > effectsBefore else { return }
         forget(into: &effects)
         fetchNext(now: now, into: &effects)
         let notices = announced
@@ -231,14 +250,17 @@ public struct Rollout: Sendable {
     /// What this node says of its artifacts.
     private var announced: [ArtifactNotice] {
         var notices = notices
-        if notices.count > Limits.artifactsCount {
+        // Only a finalized cluster has tenants' functions, and peers that read a longer list.
+        let hasOwned: Bool = notices.contains { Rollout.owner(of: $0.name) != nil }
+        let most: Int = hasOwned ? Limits.artifactsCount : Limits.sharedArtifactsCount
+        if notices.count > most {
             // Nobody can fetch what is left out, so that is never what must serve.
             let named = named
             notices =
                 notices.filter { named.contains($0.digest) }
                 + notices.filter { !named.contains($0.digest) }
         }
-        return notices.prefix(Limits.artifactsCount).map { notice in
+        return notices.prefix(most).map { notice in
             var notice = notice
             let serving = running[notice.name]
             let isServing = serving?.digest == notice.digest || serving?.trial == notice.digest

@@ -102,29 +102,50 @@ extension Rollout {
         // Newer ones that never served, refused or not, take no way back away.
         worthy.formUnion(wanted.values.compactMap(\.activation.older.first))
         worthy.formUnion(left.values)
-        var counts: [String: Int] = [:]
+        let removed: Set<String> = Set(wanted.keys.filter(isRemoved))
         // What was removed has room while nobody else needs it.
-        let newestFirst = known.sorted {
-            let (first, second) = (isRemoved($0.name), isRemoved($1.name))
-            return first != second
-                ? second : ($0.publishedMillis, $0.digest) > ($1.publishedMillis, $1.digest)
+        let newestFirst: [ArtifactNotice] = known.sorted {
+            ($0.publishedMillis, $0.digest) > ($1.publishedMillis, $1.digest)
         }
-        for notice in newestFirst {
-            let count = counts[notice.name, default: 0]
-            // The oldest functions stay when there are too many.
-            guard count > 0 || counts.count < Limits.deployedFunctionsCount + 2 else { continue }
-            counts[notice.name] = count + 1
-            if count < Limits.versionsCount { worthy.insert(notice.digest) }
+        var counts: [String: Int] = [:]
+        var (shared, owned): (Int, Int) = (0, 0)
+        for isRemoved in [false, true] {
+            for notice in newestFirst where removed.contains(notice.name) == isRemoved {
+                let count: Int = counts[notice.name, default: 0]
+                // The oldest functions stay when there are too many.
+                if count == 0, Rollout.owner(of: notice.name) == nil {
+                    guard shared < Limits.deployedFunctionsCount + 2 else { continue }
+                    shared += 1
+                } else if count == 0 {
+                    guard owned < Limits.ownedFunctionsCount else { continue }
+                    owned += 1
+                }
+                counts[notice.name] = count + 1
+                if count < Limits.versionsCount { worthy.insert(notice.digest) }
+            }
         }
         return worthy
     }
 
+    /// The tenant in a name of the form `TENANT/NAME`; nil for a function of all tenants.
+    static func owner(of name: String) -> Substring? {
+        name.utf8.firstIndex(of: UInt8(ascii: "/")).map { name[..<$0] }
+    }
+
     /// Whether there is room for a function of this name.
     public func hasRoom(for name: String) -> Bool {
-        let names = Set(artifacts.values.map(\.name)).union(wanted.keys)
-        if names.contains(name) { return true }
-        return names.count { !isRemoved($0) } < Limits.deployedFunctionsCount + 2
-            && names.count < Limits.functionNamesCount
+        let all: Set<String> = Set(artifacts.values.map(\.name)).union(wanted.keys)
+        if all.contains(name) { return true }
+        let owner: Substring? = Rollout.owner(of: name)
+        let names: Set<String> = all.filter { Rollout.owner(of: $0) == owner }
+        let used: Int = names.count { !isRemoved($0) }
+        guard owner != nil else {
+            return used < Limits.deployedFunctionsCount + 2
+                && names.count < Limits.functionNamesCount
+        }
+        return used < Limits.tenantFunctionsCount && names.count < Limits.tenantFunctionNamesCount
+            && all.count { Rollout.owner(of: $0) != nil && !isRemoved($0) }
+                < Limits.ownedFunctionsCount
     }
 
     /// Whether a register says that no version serves: what has never been active is still to come.

@@ -14,7 +14,7 @@ extension RolloutMessage {
         switch self {
         case .have(let notices):
             out.append(48)
-            out.append(UInt8(notices.count))
+            out.append(listCount: notices.count)
             for notice in notices { notice.encode(into: &out) }
         case .want(let digest, let offset):
             out.append(49)
@@ -39,7 +39,7 @@ extension RolloutMessage {
             out.append(answer.rawValue)
         case .report(let reports):
             out.append(53)
-            out.append(UInt8(reports.count))
+            out.append(listCount: reports.count)
             for report in reports { report.encode(into: &out) }
         }
     }
@@ -51,7 +51,7 @@ extension RolloutMessage {
     ) throws(DecodeError) {
         switch kind {
         case 48:
-            let count = Int(try cursor.u8(bytes))
+            let count: Int = try cursor.listCount(bytes)
             guard count <= Limits.artifactsCount else { throw .malformed }
             var notices: [ArtifactNotice] = []
             for _ in 0..<count { notices.append(try ArtifactNotice(bytes, at: &cursor)) }
@@ -83,7 +83,7 @@ extension RolloutMessage {
             guard let vote = RolloutVote(rawValue: try cursor.u8(bytes)) else { throw .malformed }
             self = .vote(number: number, vote)
         case 53:
-            let count = Int(try cursor.u8(bytes))
+            let count: Int = try cursor.listCount(bytes)
             guard count <= Limits.trialReportsCount else { throw .malformed }
             var reports: [TrialReport] = []
             for _ in 0..<count { reports.append(try TrialReport(bytes, at: &cursor)) }
@@ -153,7 +153,23 @@ extension TrialReport {
     }
 }
 
+extension [UInt8] {
+    /// One byte below 255; otherwise 255 and a u16, which only tenants' functions need.
+    fileprivate mutating func append(listCount count: Int) {
+        append(UInt8(clamping: count))
+        if count >= UInt8.max { append(bigEndian: UInt16(count)) }
+    }
+}
+
 extension ByteCursor {
+    fileprivate mutating func listCount(_ bytes: Span<UInt8>) throws(DecodeError) -> Int {
+        let short: UInt8 = try u8(bytes)
+        guard short == .max else { return Int(short) }
+        let long: UInt16 = try u16(bytes)
+        guard long >= short else { throw .malformed }
+        return Int(long)
+    }
+
     fileprivate mutating func digest(
         _ bytes: Span<UInt8>
     ) throws(DecodeError) -> ArtifactDigest {

@@ -21,6 +21,9 @@ public struct Activation: Equatable, Sendable {
     public var grant: [UInt8] = []
     /// What an admin activated last, where a key writes it; see `admitted`.
     public var approved: ArtifactDigest?
+    /// The function is of kind `check` and has another name than `check`. A node that lacks the
+    /// artifact learns from this that it must postpone mail. Since format 5.
+    public var isNamedRule: Bool = false
 
     /// Puts an activation together.
     public init(
@@ -64,6 +67,7 @@ extension Activation {
             revert: revert
         )
         rest.approved = approved
+        rest.isNamedRule = isNamedRule
         return rest
     }
 

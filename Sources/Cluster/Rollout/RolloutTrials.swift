@@ -101,10 +101,12 @@ extension Rollout {
     /// The versions that are to be watched here now, with nothing seen yet.
     public func watched(now: UInt64) -> [TrialReport] {
         var watched: [TrialReport] = []
+        let hasOwned: Bool = running.keys.contains { Rollout.owner(of: $0) != nil }
+        let most: Int = hasOwned ? Limits.trialReportsCount : Limits.sharedTrialReportsCount
         for (name, version) in running.sorted(by: { $0.key < $1.key }) {
             let isFresh = reports.isFresh(name, now: now)
             for digest in [isFresh ? version.digest : nil, version.trial] {
-                guard let digest, watched.count < Limits.trialReportsCount else { continue }
+                guard let digest, watched.count < most else { continue }
                 watched.append(
                     TrialReport(name: name, generation: version.generation, digest: digest)
                 )
@@ -152,7 +154,9 @@ extension Rollout {
     mutating func judge(now: UInt64, into effects: inout [RolloutEffect]) {
         for (name, wish) in wanted.sorted(by: { $0.key < $1.key })
         where running[name]?.generation == wish.generation {
-            guard let (revert, voters) = doubted(name, wish.activation, now: now) else { continue }
+            guard let (back, voters) = doubted(name, wish.activation, now: now) else { continue }
+            var revert: Activation = back
+            revert.isNamedRule = wish.activation.isNamedRule
             let since = reports.doubtedNanos[name] ?? now
             reports.doubtedNanos[name] = since
             guard let turn = voters.firstIndex(of: own),

@@ -75,7 +75,8 @@ public struct Revert: Equatable, Sendable {
 extension Activation {
     /// Appends what versions of Quell without trials do not read: nothing where there is nothing.
     func encodeTrial(into out: inout [UInt8]) {
-        guard trial != nil || revert != nil || !older.isEmpty || !grant.isEmpty else { return }
+        let hasTail: Bool = !grant.isEmpty || isNamedRule
+        guard trial != nil || revert != nil || !older.isEmpty || hasTail else { return }
         out.append(trial?.kind.rawValue ?? 0)
         if let trial {
             out.append(trial.percent)
@@ -83,12 +84,13 @@ extension Activation {
         }
         encodeRevert(into: &out)
         // A release that does not know it stops before.
-        guard !older.isEmpty || !grant.isEmpty else { return }
+        guard !older.isEmpty || hasTail else { return }
         out.append(UInt8(older.count))
         for digest in older { out.append(field: digest.bytes) }
-        guard !grant.isEmpty else { return }
+        guard hasTail else { return }
         out.append(field: grant)
         out.append(field: approved?.bytes ?? [])
+        if isNamedRule { out.append(1) }
     }
 
     private func encodeRevert(into out: inout [UInt8]) {
@@ -168,6 +170,7 @@ extension Activation {
             whole.grant = try cursor.field(bytes, limit: Limits.grantBytes)
             whole.approved = ArtifactDigest(try cursor.field(bytes, limit: 32))
         }
+        if cursor.remaining(bytes) > 0 { whole.isNamedRule = try cursor.flag(bytes) }
         return whole
     }
 }

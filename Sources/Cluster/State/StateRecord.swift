@@ -29,6 +29,20 @@ public struct StateStoreID: Hashable, Sendable {
         raw = SipHash.checksum.hash(name.span) << 16 | UInt64(UInt16(clamping: minutes))
     }
 
+    /// The store of a rule's frequency cap.
+    ///
+    /// All rules of a tenant have the `tenantBits` of its store for `check`, so that erasure finds
+    /// their records without knowing which rules there are or were.
+    public init(tenant: TenantID, rule: [UInt8], minutes: Int) {
+        let check: [UInt8] = Array("check".utf8)
+        let first: StateStoreID = StateStoreID(tenant: tenant, function: check, minutes: minutes)
+        let mask: UInt64 = rule == check ? 0 : SipHash.checksum.hash(rule.span) % 0xff_ffff + 1
+        raw = first.raw ^ mask << 16
+    }
+
+    /// The same for all rules of a tenant; other tenants may have these bits too.
+    public var tenantBits: UInt64 { raw >> 40 }
+
     /// Milliseconds that its records live.
     public var lifetimeMillis: UInt64 { (raw & 0xffff) * 60_000 }
 }

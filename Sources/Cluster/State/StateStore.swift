@@ -27,6 +27,10 @@ public struct StateTake: Equatable, Sendable {
     public let item: UInt64?
     /// How many items may live under the key.
     public let most: Int
+    /// Only asks what the answer would be, and counts nothing.
+    public var isPreview: Bool = false
+    /// It is about the same message as the question before: all of them are counted, or none.
+    public var joinsPrevious: Bool = false
 
     /// Puts one together.
     public init(store: StateStoreID, key: Recipient, item: UInt64?, most: Int) {
@@ -41,7 +45,7 @@ public struct StateTake: Equatable, Sendable {
 public enum StateVerdict: Int, CaseIterable, Sendable {
     /// Yes, and it counts from now on.
     case taken
-    /// Yes: it was counted before.
+    /// Yes, and nothing new is counted.
     case known
     /// No: there are as many as there may be.
     case spent
@@ -148,7 +152,7 @@ public struct StateStore: Sendable {
     ) {
         switch event {
         case .asked(let caller, let takes):
-            effects.append(.answer(caller, takes.map { take($0, nowMillis: now.wallMillis) }))
+            effects.append(.answer(caller, decide(takes, nowMillis: now.wallMillis)))
         case .linked(let node):
             peers[node] = Peer()
             if isYoung { awaited.insert(node) }
@@ -173,8 +177,29 @@ public struct StateStore: Sendable {
 
     // MARK: counting
 
-    /// Decides one question.
-    public mutating func take(_ take: StateTake, nowMillis: UInt64) -> StateVerdict {
+    /// Decides questions in order. A message that one cap refuses spends no other cap.
+    private mutating func decide(_ takes: [StateTake], nowMillis: UInt64) -> [StateVerdict] {
+        var verdicts: [StateVerdict] = []
+        verdicts.reserveCapacity(takes.count)
+        while verdicts.count < takes.count {
+            let first: Int = verdicts.count
+            let end: Int = takes[(first + 1)...].firstIndex { !$0.joinsPrevious } ?? takes.count
+            if end - first > 1 || takes[first].isPreview {
+                let seen: [StateVerdict] = takes[first..<end].map {
+                    verdictWithoutCounting($0, nowMillis: nowMillis) ?? .known
+                }
+                if takes[first].isPreview || !seen.allSatisfy(\.isYes) {
+                    verdicts += seen
+                    continue
+                }
+            }
+            for at in first..<end { verdicts.append(take(takes[at], nowMillis: nowMillis)) }
+        }
+        return verdicts
+    }
+
+    /// Nil if the cap has room and the item is new.
+    private func verdictWithoutCounting(_ take: StateTake, nowMillis: UInt64) -> StateVerdict? {
         guard awaited.isEmpty, peers.values.allSatisfy({ $0.ahead == nil }) else { return .early }
         var count = 0
         var isKnown = false
@@ -184,7 +209,12 @@ public struct StateStore: Sendable {
             return !isKnown
         }
         if isKnown { return .known }
-        guard count < min(take.most, Limits.stateItemsCount) else { return .spent }
+        return count < min(take.most, Limits.stateItemsCount) ? nil : .spent
+    }
+
+    /// Decides one question.
+    public mutating func take(_ take: StateTake, nowMillis: UInt64) -> StateVerdict {
+        if let verdict = verdictWithoutCounting(take, nowMillis: nowMillis) { return verdict }
         let time = last.next(wallMillis: nowMillis)
         let item = take.item ?? SplitMix.mixed(time.raw ^ own.epoch.raw)
         let place = StatePlace(store: take.store, key: take.key, item: item)

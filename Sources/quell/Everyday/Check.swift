@@ -57,6 +57,13 @@ struct Check: ParsableCommand {
     var message: String?
     @Option(name: .long, help: "Campaign under which `quell stats` counts the allowed addresses.")
     var tag: String?
+    @Option(name: .long, help: "NAME=VALUE for the rules, such as country=DE. Can be repeated.")
+    var attribute: [String] = []
+    @Flag(
+        name: .long,
+        help: "Spend no frequency cap and count no allows. Check again before you send."
+    )
+    var preview: Bool = false
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
@@ -69,6 +76,18 @@ struct Check: ParsableCommand {
         guard file != nil || !rows.all && rows.conditions.isEmpty else {
             throw ValidationError("--all and --where require --file.")
         }
+        _ = try attributes()
+    }
+
+    private func attributes() throws -> MessageAttributes {
+        var all: [String: String] = [:]
+        for pair in attribute {
+            guard let sign = pair.firstIndex(of: "="),
+                all.updateValue(String(pair[sign...].dropFirst()), forKey: String(pair[..<sign]))
+                    == nil
+            else { throw ValidationError("--attribute takes NAME=VALUE, with each name once.") }
+        }
+        return MessageAttributes(all)
     }
 
     func run() throws {
@@ -107,6 +126,8 @@ struct Check: ParsableCommand {
             topic: scope.topic,
             message: message,
             tag: tag,
+            attributes: try attributes(),
+            isPreview: preview,
             into: into,
             json: json
         )
@@ -120,14 +141,17 @@ struct Check: ParsableCommand {
         if let code { finish(code) }
     }
 
-    private func ask(_ doors: Endpoints, _ batch: [String]) throws(Failure) -> CheckAnswer {
-        try doors.call { client throws(ClientError) in
+    private func ask(_ doors: Endpoints, _ batch: [String]) throws -> CheckAnswer {
+        let attributes: MessageAttributes = try attributes()
+        return try doors.call { client throws(ClientError) in
             let answer = client.check(
                 stream: scope.stream,
                 topic: scope.topic,
                 addresses: batch,
                 message: message,
-                tag: tag
+                tag: tag,
+                attributes: attributes,
+                preview: preview
             )
             if let failure = answer.failure { throw failure }
             return answer
@@ -140,6 +164,9 @@ struct Check: ParsableCommand {
             if let reason = result.reason { line += "\t\(reason)" }
             if let since = result.since { line += " since \(since)" }
             if let notBefore = result.notBefore { line += "\tnot before \(notBefore)" }
+            if let rule = result.shownRule {
+                line += "\trule \(rule)" + (result.ruleReason.map { ": \($0)" } ?? "")
+            }
             print(line)
         }
     }
@@ -156,11 +183,25 @@ struct Check: ParsableCommand {
                 ("reason", .maybe(result.reason)), ("since", .maybe(result.since)),
             ]
             if let notBefore = result.notBefore { members.append(("not_before", .text(notBefore))) }
+            if let rule = result.shownRule {
+                members += [("rule", .text(rule)), ("rule_reason", .maybe(result.ruleReason))]
+            }
             return JSONText.object(members)
         }
         return JSONText.object([
             ("results", .list(results)), ("staleness_ms", .number(stalenessMillis)),
             ("node", .maybe(node)),
         ])
+    }
+}
+
+extension CheckResult {
+    /// The rule to print. Piped output stays as it was for what earlier releases could deploy: the
+    /// one function `check`, without reasons of its own.
+    fileprivate var shownRule: String? {
+        guard rule == "check", [nil, "frequency_cap", "rule_failed"].contains(ruleReason) else {
+            return rule
+        }
+        return isatty(1) == 1 ? rule : nil
     }
 }

@@ -111,6 +111,11 @@ struct KeyVerb: ParsableCommand {
                 """
         )
         var functions: String?
+        @Flag(
+            name: .long,
+            help: "With the scope deploy: allow changing rules and pages that serve all tenants."
+        )
+        var allTenants: Bool = false
         @OptionGroup var limits: KeyLimitOptions
         @OptionGroup var options: TenantOptions
 
@@ -123,6 +128,7 @@ struct KeyVerb: ParsableCommand {
                     name: name,
                     scopes: words,
                     functions: functions?.split(separator: ",").map(String.init) ?? [],
+                    allTenants: allTenants,
                     expires: limits.time,
                     rateLimit: limits.rate
                 )

@@ -121,10 +121,16 @@ struct BuiltFunction {
     /// The artifact, signed where a key is given.
     func packed(
         _ deployerKey: [UInt8]?,
-        message: String? = nil
+        message: String? = nil,
+        tenant: String? = nil
     ) throws(Failure) -> PackedFunction {
         do throws(NodeFailure) {
-            let packed = try project.packed(wasm, message: message, deployerKey: deployerKey)
+            let packed = try project.packed(
+                wasm,
+                message: message,
+                tenant: tenant,
+                deployerKey: deployerKey
+            )
             if project.entry == nil { FaultNames.keep(names, of: packed.digest) }
             return packed
         } catch { throw Failure(.configuration, error.description) }

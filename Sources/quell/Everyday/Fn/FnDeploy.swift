@@ -57,6 +57,11 @@ struct VersionNote: ParsableArguments {
         help: "Description of this version, shown by `quell fn versions`."
     )
     var message: String?
+    @Option(
+        name: .long,
+        help: "Tenant that owns the function, which is then named TENANT/NAME. (default: all)"
+    )
+    var tenant: String?
 }
 
 /// What a deploy has come to.
@@ -107,7 +112,7 @@ struct Deployment {
         }
         if activated.name == "check", activated.digest == nil, activated.trial == nil {
             note(
-                "quell: no check function is active, so only suppressions deny mail; "
+                "quell: `check` is not active, so only suppressions and other rules deny mail; "
                     + "`quell fn versions check` lists the stored versions"
             )
         }
@@ -242,7 +247,7 @@ struct FnPublish: ParsableCommand {
     @OptionGroup var note: VersionNote
 
     func run() throws {
-        let packed = try folder.packed(options, note.message)
+        let packed = try folder.packed(options, note)
         let done = try options.target.adminDoors().call { client throws(ClientError) in
             try client.publishFunction(packed.bytes)
         }
@@ -261,7 +266,7 @@ struct FnDeploy: ParsableCommand {
 
             With --canary or --shadow, the current version stays active; see `quell fn canary` and \
             `quell fn shadow`. The first version of a function has nothing to run beside, so \
-            deploy it without these flags, unless it is `check`, `preferences` or `unsubscribe`.
+            deploy it without these flags, unless it is a rule, `preferences` or `unsubscribe`.
 
             EXAMPLE
               quell fn deploy greet --json
@@ -307,9 +312,14 @@ struct FnDeploy: ParsableCommand {
         let doors = try options.target.adminDoors()
         let packed: PackedFunction =
             if let shipped {
-                try .shipped(shipped, message: note.message, deployerKey: try options.key())
+                try .shipped(
+                    shipped,
+                    message: note.message,
+                    tenant: note.tenant,
+                    deployerKey: try options.key()
+                )
             } else {
-                try FnFolder.parse(["--", folder ?? ""]).packed(options, note.message)
+                try FnFolder.parse(["--", folder ?? ""]).packed(options, note)
             }
         let trial =
             canary.map { (kind: FunctionTrial.canary, percent: $0) }
@@ -432,21 +442,21 @@ extension FnFolder {
     /// again, and signed only if nobody has.
     fileprivate func packed(
         _ options: DeployOptions,
-        _ message: String?
+        _ note: VersionNote
     ) throws(Failure) -> PackedFunction {
         guard folder.hasSuffix(".qfn") else {
             let key = try options.key()
-            return try BuiltFunction(try project()).proved(key, message: message)
+            return try BuiltFunction(try project())
+                .proved(key, message: note.message, tenant: note.tenant)
         }
         var packed: PackedFunction
         do throws(NodeFailure) {
             packed = try PackedFunction(prebuilt: folder)
             packed.tryFullBatch(path: folder)
-            if let message {
-                let built = packed.digest
-                try packed.say(message)
-                FaultNames.keep(from: built, of: packed.digest)
-            }
+            let built = packed.digest
+            if let tenant = note.tenant { try packed.assign(to: tenant) }
+            if let message = note.message { try packed.say(message) }
+            if packed.digest != built { FaultNames.keep(from: built, of: packed.digest) }
         } catch { throw Failure(.configuration, error.description) }
         guard !packed.isSigned else { return packed }
         let key = try options.key()
@@ -462,6 +472,7 @@ extension BuiltFunction {
     func proved(
         _ deployerKey: [UInt8],
         message: String? = nil,
+        tenant: String? = nil,
         reports: [FixtureReport]? = nil
     ) throws(Failure) -> PackedFunction {
         let all: [FixtureReport]
@@ -477,6 +488,6 @@ extension BuiltFunction {
                 "\(project.folder)/\(report.name): \(problem); nothing was deployed"
             )
         }
-        return try packed(deployerKey, message: message)
+        return try packed(deployerKey, message: message, tenant: tenant)
     }
 }

@@ -1,0 +1,54 @@
+// What the rules have said about one run of checks. The strictest result wins:
+//
+//     deny  >  postpone, to the latest time  >  frequency caps, all of them  >  allow
+//
+// Of two equal results, the first rule's stays. No rule changes what the records have decided.
+
+import Suppression
+
+/// The results of all rules for one run, by the places of its messages.
+struct RuleFindings {
+    /// When to check a message again, in milliseconds since 1970.
+    private(set) var postponed: [Int: UInt64] = [:]
+    /// Allows that count toward a frequency cap.
+    var counted: [CountedAllow] = []
+    /// Numbers of `RuleCauses`; empty until a rule denies something.
+    private var causes: [UInt32] = []
+
+    mutating func begin() {
+        if !postponed.isEmpty { postponed = [:] }
+        if !causes.isEmpty { causes.removeAll(keepingCapacity: true) }
+    }
+
+    /// Which rule has denied or postponed a message, and why; 0 if none has.
+    func cause(_ index: Int) -> UInt32 { causes.isEmpty ? 0 : causes[index] }
+
+    /// Whether a rule has postponed a message, so that another one can still deny it.
+    func isPostponed(_ index: Int) -> Bool { !postponed.isEmpty && postponed[index] != nil }
+
+    /// Denies a message, for good or until a time; false if it has a result that is as strict.
+    mutating func deny(
+        _ index: Int,
+        until millis: UInt64?,
+        cause: UInt32,
+        _ decisions: inout [Decision]
+    ) -> Bool {
+        if decisions[index] == .allow {
+            decisions[index] = .deny
+            if let millis { postponed[index] = millis }
+        } else {
+            guard let earlier = postponed[index], millis ?? .max > earlier else { return false }
+            postponed[index] = millis
+        }
+        if causes.isEmpty { causes.append(contentsOf: repeatElement(0, count: decisions.count)) }
+        causes[index] = cause
+        return true
+    }
+
+    /// After several rules: keeps the caps of messages that are still allowed, by message.
+    mutating func groupCounted(_ decisions: [Decision]) {
+        guard !counted.isEmpty else { return }
+        counted.removeAll { decisions[$0.index] != .allow }
+        counted.sort { $0.index < $1.index }
+    }
+}

@@ -1,0 +1,62 @@
+// The rules and pages that apply to one tenant, on one worker thread.
+//
+//     rules    those of all tenants, then the tenant's own; each group by name
+//     pages    the tenant's own, or else the one of all tenants
+
+import FunctionHost
+
+/// A function of kind `check` that has a version, or should have one.
+final class ServedRule {
+    let function: ServedFunction
+    let reasons: RuleReasons
+    let trialReasons: RuleReasons
+    /// Whether its active version or the one on trial sees the tenant, the tag or attributes.
+    let seesContext: Bool
+    /// Whether one of them sees the tag or attributes, which only the sender knows.
+    let dependsOnSender: Bool
+
+    init(_ function: ServedFunction, _ causes: inout RuleCauses) {
+        let state: FunctionState = function.state
+        self.function = function
+        reasons = causes.reasons(of: state.name, state.version)
+        trialReasons = causes.reasons(of: state.name, state.trial?.version)
+        let terms: [RuleTerms] = [state.version, state.trial?.version].compactMap {
+            $0?.grants.terms
+        }
+        seesContext = terms.contains { $0.contextFlags != 0 }
+        dependsOnSender = terms.contains(where: \.dependsOnSender)
+    }
+}
+
+/// One tenant's view of the functions, or that of all tenants without functions of their own.
+final class TenantFunctions {
+    private(set) var rules: [ServedRule] = []
+    private(set) var unsubscribe: ServedFunction?
+    private(set) var preferences: ServedFunction?
+    /// Whether checks must bring their addresses along.
+    private(set) var seesAddresses: Bool = false
+
+    /// Starts with the functions of all tenants, if there are any.
+    init(inheriting shared: TenantFunctions? = nil) {
+        guard let shared else { return }
+        rules = shared.rules
+        unsubscribe = shared.unsubscribe
+        preferences = shared.preferences
+        seesAddresses = shared.seesAddresses
+    }
+
+    /// Adds a rule or a page; false for a function of another kind.
+    func add(_ function: ServedFunction, _ causes: inout RuleCauses) -> Bool {
+        switch FunctionName(function.state.name).local {
+        case FunctionSpec.unsubscribe.name: unsubscribe = function
+        case FunctionSpec.preferences.name: preferences = function
+        default:
+            guard function.state.isRule else { return false }
+            // The built-in check allows everything.
+            guard function.isLacking || !function.isBuiltIn else { break }
+            rules.append(ServedRule(function, &causes))
+            seesAddresses = seesAddresses || function.seesAddresses
+        }
+        return true
+    }
+}
