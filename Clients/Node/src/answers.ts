@@ -46,7 +46,7 @@ export class Expiry {
 /** @internal A node's result for one address. */
 export type Verdict = { hash?: string } & (
   | { decision: "allow"; expiry: Expiry; link?: Link; isTransactional: boolean }
-  | { decision: "deny"; reason: string; notBefore?: Date }
+  | { decision: "deny"; reason: string; notBefore?: Date; rule?: string; ruleReason?: string }
   | { decision: "unknown"; reason: string; status?: number }
 );
 
@@ -94,6 +94,16 @@ export class Answer<R = unknown> {
   /** When to check again, if a function postponed the message. */
   get notBefore(): Date | undefined {
     return this.#verdict.decision === "deny" ? this.#verdict.notBefore : undefined;
+  }
+
+  /** The check function that denied or postponed the message. */
+  get rule(): string | undefined {
+    return this.#verdict.decision === "deny" ? this.#verdict.rule : undefined;
+  }
+
+  /** That function's reason, or Quell's, such as `frequency_cap`. */
+  get ruleReason(): string | undefined {
+    return this.#verdict.decision === "deny" ? this.#verdict.ruleReason : undefined;
   }
 
   /** From `prepare`: the recipient hash, which the change feed calls `person`. */
@@ -159,7 +169,9 @@ export function readVerdicts(
     }
     if (result.decision === "allow" || result.decision === "deny") {
       const reason = typeof result.reason === "string" ? result.reason : "function";
-      return { decision: "deny", reason, notBefore, hash };
+      const [rule, ruleReason] = [result.rule, result.rule_reason]
+        .map((text) => typeof text === "string" ? text : undefined);
+      return { decision: "deny", reason, notBefore, hash, rule, ruleReason };
     }
     if (result.decision !== "unknown") throw new Failure("a result has no known decision");
     return { decision: "unknown", reason: "the node cannot confirm that it is up to date", hash };

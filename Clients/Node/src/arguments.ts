@@ -45,3 +45,28 @@ export function optionalRef(value: unknown): string | null {
   if (isValid) return value;
   throw new TypeError("a `ref` must be a string of 1 to 64 bytes without `@` or control codes");
 }
+
+/** Values for the cluster's rules, such as `{ country: "DE" }`. */
+export type Attributes = Readonly<Record<string, string | null | undefined>>;
+
+/** Checked here because a node would refuse the whole batch, with other callers' addresses. */
+export function optionalAttributes(value: unknown): Attributes | undefined {
+  if (value === undefined || value === null) return undefined;
+  if (!isRecord(value)) throw new TypeError("`attributes` must be an object");
+  const given = Object.entries(value).filter(([, one]) => (one ?? "") !== "");
+  let bytes = 0;
+  for (const [name, one] of given) {
+    if (!/^[a-z][a-z0-9_]{0,31}$/.test(name)) {
+      throw new TypeError("an attribute's name must have 1 to 32 of a-z 0-9 _, a letter first");
+    }
+    if (typeof one !== "string" || /[\p{Cc}\p{Cs}]/u.test(one) || Buffer.byteLength(one) > 128) {
+      throw new TypeError(
+        `the attribute \`${name}\` must be a string of up to 128 bytes without control codes`);
+    }
+    bytes += name.length + Buffer.byteLength(one);
+  }
+  if (given.length > 16 || bytes > 1024) {
+    throw new TypeError("a message can have 16 attributes, with 1,024 bytes of names and values");
+  }
+  return given.length > 0 ? Object.fromEntries(given) as Attributes : undefined;
+}

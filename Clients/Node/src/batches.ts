@@ -5,6 +5,8 @@
 
 import { setImmediate } from "node:timers";
 
+import type { Attributes } from "./arguments";
+
 /** What a node accepts in one request. The bytes leave room for the other fields. */
 const BATCH_ADDRESSES = 10_000;
 const BATCH_BYTES = (4 << 20) - (64 << 10);
@@ -14,6 +16,7 @@ const RUNNING_BATCHES = 16;
 export interface Item {
   address: string;
   ref: string | null;
+  attributes?: Attributes;
 }
 
 /** Returns one result for each item, by `deadline` on the clock of `performance.now()`. */
@@ -30,8 +33,11 @@ interface Batch<T> {
 }
 
 /** An upper bound of an item's size in JSON, where a character takes up to 6 bytes. */
-function bytesOf({ address, ref }: Item): number {
-  return 6 * (address.length + (ref?.length ?? 0)) + 8;
+function bytesOf({ address, ref, attributes }: Item): number {
+  // A node also limits a body to 65,536 values, so each attribute counts as 128 bytes more.
+  const own = attributes && JSON.stringify(attributes).length * 3 +
+    128 * Object.keys(attributes).length;
+  return 6 * (address.length + (ref?.length ?? 0)) + 13 + (own ?? 0);
 }
 
 /** Parts that each fit into one request. */

@@ -8,7 +8,8 @@ import {
   Answer, type Answers, Expiry, type Link, readVerdicts, sorted, type Verdict,
 } from "./answers";
 import {
-  optionalRef, optionalText, requireHeaderValue, requireKnown, requirePositive, requireText,
+  type Attributes, optionalAttributes, optionalRef, optionalText, requireHeaderValue, requireKnown,
+  requirePositive, requireText,
 } from "./arguments";
 import { Batches, type Item, split } from "./batches";
 import { Endpoint, type Request, type TlsOptions } from "./endpoint";
@@ -42,9 +43,15 @@ export interface CheckOptions {
   message?: string;
   /** The campaign, for counts. */
   tag?: string;
+  /** A tag that only the rules see, for a message that was counted before. */
+  uncountedTag?: string;
+  /** Values for the cluster's rules: one object for all recipients, or an entry for each. */
+  attributes?: Attributes | readonly (Attributes | null | undefined)[];
+  /** Spends no frequency cap and counts nothing. Do not send on its answers. */
+  preview?: boolean;
 }
 
-export interface PrepareOptions extends CheckOptions {
+export interface PrepareOptions extends Omit<CheckOptions, "preview"> {
   /** An external ID, or null, for each recipient. */
   refs?: readonly (string | null | undefined)[];
 }
@@ -80,7 +87,7 @@ export interface Observation {
 
 /** What a node accepts in one observation. */
 const OBSERVED_ADDRESSES = 500;
-const CHECK_OPTIONS = ["stream", "topic", "message", "tag"];
+const CHECK_OPTIONS = ["stream", "topic", "message", "tag", "uncountedTag", "attributes"];
 /** Several times what a node needs for one address of a batch. */
 const PATIENCE_PER_ADDRESS_MILLIS = 0.05;
 /** A node waits 2 s for a majority before it refuses a write. */
@@ -123,7 +130,7 @@ export class Quell {
    * are in `toRetry`. Rejects if the nodes refuse the call, as they do for a misspelled topic.
    */
   check<R extends Recipient>(recipients: readonly R[], options: CheckOptions): Promise<Answers<R>> {
-    requireKnown(options, CHECK_OPTIONS);
+    requireKnown(options, [...CHECK_OPTIONS, "preview"]);
     return this.#decide("/v1/check", recipients, options);
   }
 
@@ -253,7 +260,7 @@ export class Quell {
   }
 
   #decide<R extends Recipient>(
-    path: string, given: readonly R[], options: PrepareOptions,
+    path: string, given: readonly R[], options: PrepareOptions & CheckOptions,
   ): Promise<Answers<R>> {
     const recipients = requireList(given);
     const question = {
@@ -261,13 +268,23 @@ export class Quell {
       topic: optionalText(options.topic, "topic") ?? "*",
       message: optionalText(options.message, "message"),
       tag: optionalText(options.tag, "tag"),
+      uncounted_tag: optionalText(options.uncountedTag, "uncountedTag"),
+      preview: options.preview ? true : undefined,
     };
-    const { refs } = options;
+    const { refs, attributes } = options;
+    const each: unknown[] | undefined = Array.isArray(attributes) ? attributes : undefined;
+    if (each && each.length !== recipients.length) {
+      throw new TypeError("`attributes` must be an object, or have one entry for each recipient");
+    }
+    const shared = each ? undefined : optionalAttributes(attributes);
     if (refs && (!Array.isArray(refs) || refs.length !== recipients.length)) {
       throw new TypeError("`refs` must be an array with one entry for each recipient");
     }
-    const items = recipients.map((recipient, index) =>
-      ({ address: bareAddress(recipient), ref: optionalRef(refs?.[index]) }));
+    const items = recipients.map((recipient, index) => ({
+      address: bareAddress(recipient),
+      ref: optionalRef(refs?.[index]),
+      attributes: shared ?? optionalAttributes(each?.[index]),
+    }));
     // An empty address takes the place of one that cannot be sent, and is invalid too.
     const asked = items.map((one) => fitsInRequest(one.address) ? one : { ...one, address: "" });
     // A cluster may refuse external IDs, which must not fail the calls that have none.
@@ -292,8 +309,12 @@ export class Quell {
     while (undecided.length > 0 && waiting.length > 0) {
       const addresses = undecided.map((index) => items[index].address);
       const refs = undecided.map((index) => items[index].ref);
-      const body = JSON.stringify(
-        { ...question, addresses, refs: refs.some(Boolean) ? refs : undefined });
+      const attributes = undecided.map((index) => items[index].attributes);
+      const isShared = attributes.every((one) => one === attributes[0]);
+      const body = JSON.stringify({
+        ...question, addresses, refs: refs.some(Boolean) ? refs : undefined,
+        attributes: isShared ? attributes[0] : attributes,
+      });
       const found = await firstUsable(waiting, {
         request: { method: "POST", path, body },
         read: (response) => {

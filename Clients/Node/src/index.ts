@@ -3,6 +3,7 @@
 export type { Recipient } from "./addresses";
 export { Answer } from "./answers";
 export type { Answers, Link } from "./answers";
+export type { Attributes } from "./arguments";
 export { Quell } from "./client";
 export type {
   CheckOptions, PrepareOptions, QuellOptions, SuppressOptions, Suppression,

@@ -35,13 +35,14 @@ class Answer:
     stays in its queue; else the person is not to get it.
     """
 
-    __slots__ = ("_address", "_decision", "_reason", "_not_before", "_fresh_until")
+    __slots__ = ("_address", "_decision", "_reason", "_not_before", "_fresh_until", "_rule")
 
     def __init__(
             self, address: str, decision: str, reason: str = "",
             not_before: Optional[datetime] = None, fresh_until: float = 0.0) -> None:
         self._address, self._decision, self._reason = address, decision, reason
         self._not_before, self._fresh_until = not_before, fresh_until
+        self._rule: Tuple[Optional[str], Optional[str]] = (None, None)
 
     @classmethod
     def allow(cls: Type[Kind], address: str, fresh_for: float = 60.0) -> Kind:
@@ -98,6 +99,16 @@ class Answer:
         """When to ask again, where a deployed function holds the message back until then."""
         return self._not_before
 
+    @property
+    def rule(self) -> Optional[str]:
+        """The check function that denied or postponed the message."""
+        return self._rule[0]
+
+    @property
+    def rule_reason(self) -> Optional[str]:
+        """That function's reason, or Quell's, such as `frequency_cap`; None if it gave none."""
+        return self._rule[1]
+
     def __bool__(self) -> NoReturn:
         raise TypeError("an answer is neither true nor false; ask for `may_send`")
 
@@ -110,7 +121,8 @@ class Answer:
 
     def __reduce__(self) -> Tuple[object, ...]:
         """A yes that is carried to another process, or stored, has grown old there."""
-        return Answer, (self._address, self._decision, self._reason, self._not_before)
+        arguments = (self._address, self._decision, self._reason, self._not_before)
+        return Answer, arguments, (None, {"_rule": self._rule})
 
     def __repr__(self) -> str:
         """For logs, so without the address."""
@@ -162,7 +174,9 @@ def judged(kind: Type[Kind], result: Any, address: str, fresh_until: float) -> K
     if decision == "allow" and not_before is None:
         return kind(address, "allow", fresh_until=fresh_until)
     if decision == "deny" or decision == "allow":
-        return kind.deny(address, reason if isinstance(reason, str) else "function", not_before)
+        denied = kind.deny(address, reason if isinstance(reason, str) else "function", not_before)
+        denied._rule = result.get("rule"), result.get("rule_reason")
+        return denied
     if decision == "unknown":
         return kind.unknown(address, NO_LEASE)
     raise Unusable("an answer is none of allow, deny and unknown")

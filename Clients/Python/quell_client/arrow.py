@@ -19,6 +19,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from .addresses import BATCH_ADDRESSES, BATCH_BYTES, is_sendable, mailbox
+from .attributes import Attributes, pairs
 from .client import Question, nodes_and_key
 from .compact import ALLOW, INVALID, LATER, REASONS, UNKNOWN
 from .errors import QuellError
@@ -44,7 +45,7 @@ def shared_client(nodes: Tuple[str, ...], key: str, authority: Optional[str]) ->
 class Audience:
     """The check for one mailing. It can be pickled and sent to other machines, with the API key.
 
-    - `stream`, `topic`, `message`, `tag`: as in `Client.check`
+    - `stream`, `topic`, `message`, `tag`, `attributes`, `preview`: as in `Client.check`
     - `nodes`, `key`, `ca_file`: by default `QUELL_NODES`, `QUELL_KEY` and `QUELL_CA_FILE`
     - `wait`: seconds for which rows that are `unknown` are checked again
     - `drop_later`: leaves out rows that a function postponed, instead of raising `QuellError`
@@ -54,8 +55,9 @@ class Audience:
             self, *, stream: str, topic: str = "*", message: Optional[str] = None,
             tag: Optional[str] = None, nodes: Optional[Sequence[str]] = None,
             key: Optional[str] = None, ca_file: Optional[str] = None, wait: float = 10.0,
-            drop_later: bool = False) -> None:
-        self._question = Question(stream, topic, message, tag)
+            drop_later: bool = False, attributes: Optional[Attributes] = None,
+            preview: bool = False) -> None:
+        self._question = Question(stream, topic, message, tag, pairs(attributes), preview)
         self._nodes, self._key = nodes_and_key(nodes, key)
         ca_file = ca_file or os.environ.get("QUELL_CA_FILE")
         self._authority = None

@@ -22,6 +22,8 @@ from typing import (
 from . import compact
 from .addresses import REF_BYTES, batches, checked_refs, is_sendable, listed, mailbox, one_address
 from .answers import NO_LEASE, Answer, Answers, Kind, boot_seconds, document, read_checks
+from .attributes import (
+    ATTRIBUTES_COST, Attributes, ManyAttributes, Pairs, materialized_attributes, pairs)
 from .cache import Cache, Found, KeptAllows
 from .envelopes import has_encoded_word
 from .errors import QuellError
@@ -68,6 +70,29 @@ class Question(NamedTuple):
     topic: str
     message: Optional[str]
     tag: Optional[str]
+    attributes: Pairs = ()
+    preview: bool = False
+    uncounted_tag: Optional[str] = None
+    # In place of `attributes`: those of each address of one batch.
+    each: Tuple[Pairs, ...] = ()
+
+    def members(self, indices: List[int]) -> Document:
+        """The members of a request about the addresses at these positions."""
+        own = [dict(self.each[index]) for index in indices] if self.each else None
+        return {**self._asdict(), "each": None, "preview": self.preview or None,
+                "attributes": own or dict(self.attributes) or None}
+
+    def parts(
+            self, addresses: List[str], attributes: Optional[ManyAttributes],
+            extra_bytes: int = 0) -> List[Tuple["Question", slice]]:
+        """Splits a list into requests, and gives each its attributes."""
+        given = materialized_attributes(attributes, len(addresses))
+        if not isinstance(given, list):
+            shared = self._replace(attributes=pairs(given))
+            return [(shared, part) for part in batches(addresses, extra_bytes)]
+        each = tuple(pairs(one) for one in given)
+        return [(self._replace(each=each[part]), part)
+                for part in batches(addresses, extra_bytes + ATTRIBUTES_COST)]
 
 
 class AsyncClient:
@@ -113,49 +138,62 @@ class AsyncClient:
 
     def check(
             self, address: str, *, stream: str, topic: str = "*",
-            message: Optional[str] = None, tag: Optional[str] = None) -> Awaited[Answer]:
+            message: Optional[str] = None, tag: Optional[str] = None,
+            attributes: Optional[Attributes] = None, preview: bool = False) -> Awaited[Answer]:
         """May this person get this message now? Concurrent checks are joined into batches.
 
         `topic` `*` asks about any mail of the stream. `message` names what is to be sent, where a
         function counts messages: one that is asked about again counts once. `tag` names the
-        campaign under which the check is counted.
+        campaign under which the check is counted. `attributes` are values for the cluster's rules,
+        such as `{"country": "DE"}`. A `preview` spends no frequency cap; do not send on its answer.
         """
-        question = Question(stream, topic, message, tag)
+        question = Question(stream, topic, message, tag, pairs(attributes), preview)
         return Awaited(self._joined(self._checks, question, one_address(address, "check")))
 
     def check_many(
             self, addresses: Iterable[str], *, stream: str, topic: str = "*",
-            message: Optional[str] = None, tag: Optional[str] = None) -> Awaited[Answers]:
-        """As `check`, for any number of people; the answers come in the order of the addresses."""
-        people, question = listed(addresses), Question(stream, topic, message, tag)
+            message: Optional[str] = None, tag: Optional[str] = None,
+            attributes: Optional[ManyAttributes] = None, preview: bool = False) -> Awaited[Answers]:
+        """As `check`, for any number of people; the answers come in the order of the addresses.
+
+        `attributes` is one mapping for all addresses, or has an entry for each.
+        """
+        people, question = listed(addresses), Question(stream, topic, message, tag, (), preview)
+        parts = [(asked, people[part]) for asked, part in question.parts(people, attributes)]
 
         async def work() -> Answers:
-            return Answers(await self._in_turn(
-                self._check_batch, question, [people[part] for part in batches(people)]))
+            return Answers(await self._in_turn(self._check_batch, parts))
         return Awaited(work())
 
     def prepare(
             self, address: str, *, stream: str, topic: str = "*", ref: Optional[str] = None,
-            message: Optional[str] = None, tag: Optional[str] = None) -> Awaited[Prepared]:
+            message: Optional[str] = None, tag: Optional[str] = None,
+            attributes: Optional[Attributes] = None) -> Awaited[Prepared]:
         """As `check`, with the link, headers and return path for an allowed recipient.
 
         `ref` is the recipient's external ID. The key needs the scopes `check` and `link`.
         """
         recipient = one_address(address, "prepare"), checked_refs([ref], 1)[0]
-        question = Question(stream, topic, message, tag)
+        question = Question(stream, topic, message, tag, pairs(attributes))
         return Awaited(self._joined(self._prepares, question, recipient))
 
     def prepare_many(
             self, addresses: Iterable[str], *, stream: str, topic: str = "*",
             refs: Optional[Iterable[Optional[str]]] = None, message: Optional[str] = None,
-            tag: Optional[str] = None) -> Awaited[PreparedAnswers]:
-        """As `prepare`, for any number of addresses; the results come in their order."""
-        people, question = listed(addresses), Question(stream, topic, message, tag)
+            tag: Optional[str] = None, attributes: Optional[ManyAttributes] = None,
+            uncounted_tag: Optional[str] = None) -> Awaited[PreparedAnswers]:
+        """As `prepare`, for any number of addresses; the results come in their order.
+
+        `uncounted_tag` is a tag that only the rules see, for messages that were counted before.
+        """
+        people = listed(addresses)
+        question = Question(stream, topic, message, tag, uncounted_tag=uncounted_tag)
         recipients = list(zip(people, checked_refs(refs, len(people))))
-        parts = [recipients[part] for part in batches(people, 0 if refs is None else REF_COST)]
+        parts = [(asked, recipients[part]) for asked, part
+                 in question.parts(people, attributes, 0 if refs is None else REF_COST)]
 
         async def work() -> PreparedAnswers:
-            return PreparedAnswers(await self._in_turn(self._prepare_batch, question, parts))
+            return PreparedAnswers(await self._in_turn(self._prepare_batch, parts))
         return Awaited(work())
 
     def links(
@@ -371,9 +409,9 @@ class AsyncClient:
 
     async def _in_turn(
             self, ask: Callable[[Question, List[Any], float], Awaitable[List[Result]]],
-            question: Question, parts: List[List[Any]]) -> List[Result]:
+            parts: Sequence[Tuple[Question, List[Any]]]) -> List[Result]:
         answers: List[Result] = []
-        for part in parts:
+        for question, part in parts:
             deadline = time.monotonic() + self._deadline
             async with self._reads.turn(deadline):
                 answers += await ask(question, part, deadline)
@@ -382,8 +420,8 @@ class AsyncClient:
     async def _check_batch(
             self, question: Question, addresses: List[str], deadline: float) -> List[Answer]:
         kept: Found = {}
-        # RESP has no room for a tag or a message's name, and would count a message each time.
-        if self._kept and question.message is None and question.tag is None:
+        # RESP has no room for more than stream and topic, and would count a message each time.
+        if self._kept and question == Question(question.stream, question.topic, None, None):
             kept = await self._kept.look(
                 [mailbox(one) for one in addresses], question.stream, question.topic,
                 min(self._patience(len(addresses)), self._deadline / 2), self._fresh_for)
@@ -439,7 +477,7 @@ class AsyncClient:
         while left and waiting:
             those = [addresses[index] for index in left]
             body = encoded(
-                **question._asdict(), addresses=[mailbox(one) for one in those],
+                **question.members(left), addresses=[mailbox(one) for one in those],
                 refs=[refs.get(index) for index in left] if refs else None)
             found = await first_usable(
                 waiting, Request(path, body), partial(read, those, fresh_until),
@@ -462,7 +500,10 @@ class AsyncClient:
 
     async def _check_lines(self, question: Question, lines: bytes, codes: bytes) -> compact.Codes:
         """Asks about the lines whose code is still `UNKNOWN`, for `arrow.py`."""
-        path = with_query("/v1/check", **question._asdict())
+        path = with_query(
+            "/v1/check", stream=question.stream, topic=question.topic, message=question.message,
+            tag=question.tag, preview="true" if question.preview else None,
+            **{f"attributes.{name}": value for name, value in question.attributes})
         headers = {"Content-Type": "text/plain", "Accept": compact.MEDIA_TYPE}
         deadline = time.monotonic() + self._deadline
         async with self._reads.turn(deadline):

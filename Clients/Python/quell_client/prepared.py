@@ -62,7 +62,7 @@ class Prepared(Answer):
 
     def __reduce__(self) -> Tuple[object, ...]:
         """As with any answer, an `allow` has expired when it is unpickled."""
-        fields = {name: getattr(self, name) for name in Prepared.__slots__}
+        fields = {name: getattr(self, name) for name in (*Prepared.__slots__, "_rule")}
         return Prepared, super().__reduce__()[1], (None, fields)
 
 

@@ -20,6 +20,7 @@ from typing import (
 from . import greenlets
 from .addresses import checked_refs, listed
 from .answers import Answer, Answers
+from .attributes import Attributes, ManyAttributes, materialized_attributes
 from .cache import Cache
 from .client import AsyncClient, Question, nodes_and_key, several, tls_of_environment
 from .compact import Codes
@@ -135,44 +136,55 @@ class Client:
 
     def check(
             self, address: str, *, stream: str, topic: str = "*",
-            message: Optional[str] = None, tag: Optional[str] = None) -> Answer:
+            message: Optional[str] = None, tag: Optional[str] = None,
+            attributes: Optional[Attributes] = None, preview: bool = False) -> Answer:
         """May this person get this message now? Never raises for what a node or a network does.
 
         `topic` `*` asks about any mail of the stream. `message` names what is to be sent, where a
-        function counts messages: one that is asked about again counts once.
+        function counts messages: one that is asked about again counts once. `attributes` are
+        values for the cluster's rules. A `preview` spends no frequency cap; do not send on it.
         """
         return self._background().run(
             lambda client: client.check(
-                address, stream=stream, topic=topic, message=message, tag=tag))
+                address, stream=stream, topic=topic, message=message, tag=tag,
+                attributes=attributes, preview=preview))
 
     def check_many(
             self, addresses: Iterable[str], *, stream: str, topic: str = "*",
-            message: Optional[str] = None, tag: Optional[str] = None) -> Answers:
+            message: Optional[str] = None, tag: Optional[str] = None,
+            attributes: Optional[ManyAttributes] = None, preview: bool = False) -> Answers:
         """As `check`, for any number of people; the answers come in the order of the addresses."""
         # Read in this thread: a database cursor or a Django query set cannot be read in another.
         people = listed(addresses)
+        given = materialized_attributes(attributes, len(people))
         return self._background().run(
             lambda client: client.check_many(
-                people, stream=stream, topic=topic, message=message, tag=tag))
+                people, stream=stream, topic=topic, message=message, tag=tag, attributes=given,
+                preview=preview))
 
     def prepare(
             self, address: str, *, stream: str, topic: str = "*", ref: Optional[str] = None,
-            message: Optional[str] = None, tag: Optional[str] = None) -> Prepared:
+            message: Optional[str] = None, tag: Optional[str] = None,
+            attributes: Optional[Attributes] = None) -> Prepared:
         """As `check`, with the link, headers and return path for an allowed recipient."""
         return self._background().run(
             lambda client: client.prepare(
-                address, stream=stream, topic=topic, ref=ref, message=message, tag=tag))
+                address, stream=stream, topic=topic, ref=ref, message=message, tag=tag,
+                attributes=attributes))
 
     def prepare_many(
             self, addresses: Iterable[str], *, stream: str, topic: str = "*",
             refs: Optional[Iterable[Optional[str]]] = None, message: Optional[str] = None,
-            tag: Optional[str] = None) -> PreparedAnswers:
+            tag: Optional[str] = None, attributes: Optional[ManyAttributes] = None,
+            uncounted_tag: Optional[str] = None) -> PreparedAnswers:
         """As `prepare`, for any number of addresses; the results come in their order."""
         people = listed(addresses)
         names = None if refs is None else checked_refs(refs, len(people))
+        given = materialized_attributes(attributes, len(people))
         return self._background().run(
             lambda client: client.prepare_many(
-                people, stream=stream, topic=topic, refs=names, message=message, tag=tag))
+                people, stream=stream, topic=topic, refs=names, message=message, tag=tag,
+                attributes=given, uncounted_tag=uncounted_tag))
 
     def links(
             self, addresses: Iterable[str], *, stream: str, topic: str = "*",

@@ -71,14 +71,15 @@ export class Delivery {
 
   /** Asks Quell. The client joins concurrent calls into one request. Never rejects. */
   async check(): Promise<void> {
-    const { stream, topic, tag } = this.options;
-    const question = { stream, topic, message: this.capId };
+    const { stream, topic, tag, attributes } = this.options;
+    const question = { stream, topic, attributes, message: this.capId };
     const { quell } = this.failOpen ?? this.context;
     this.#answer = this.#unchecked = undefined;
     try {
       if (this.#link) {
-        // Without the tag, so that the campaign counts the recipient once.
-        const { toSend, toDrop, toRetry } = await quell.check([this.address], question);
+        // The campaign counts the recipient once.
+        const { toSend, toDrop, toRetry } =
+          await quell.check([this.address], { ...question, uncountedTag: tag });
         this.#answer = toSend[0] ?? toDrop[0] ?? toRetry[0];
       } else {
         const { toSend, toDrop, toRetry } =

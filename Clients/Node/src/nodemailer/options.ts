@@ -1,6 +1,6 @@
 // Chooses a message's options from its `quell` property, its headers, a rule and the defaults.
 
-import { optionalText, requireKnown } from "../arguments";
+import { type Attributes, optionalAttributes, optionalText, requireKnown } from "../arguments";
 import type { Target } from "./rules";
 
 /** Receives the plugin's warnings. */
@@ -14,6 +14,8 @@ export interface MailOptions {
   topic?: string;
   /** The campaign, for counts. */
   tag?: string;
+  /** Values for the cluster's rules, such as the recipient's country. */
+  attributes?: Attributes;
   /** A message ID, so that a frequency cap counts a repeated `sendMail` once. */
   message?: string;
   /** The recipient's external ID, or a function that returns the ID for an address. */
@@ -26,7 +28,7 @@ export interface MailOptions {
 
 /** @internal */
 export const MAIL_OPTIONS =
-  ["stream", "topic", "tag", "message", "ref", "unsubscribeHeaders", "returnPath"];
+  ["stream", "topic", "tag", "attributes", "message", "ref", "unsubscribeHeaders", "returnPath"];
 
 /** @internal */
 export type ChosenOptions = MailOptions & { stream: string };
@@ -65,5 +67,6 @@ export function chooseOptions(
     throw new TypeError(
       "the message has no stream; add a rule, or pass `stream` to useQuell or in `quell`");
   }
+  chosen.attributes = optionalAttributes(chosen.attributes);
   return chosen as ChosenOptions;
 }

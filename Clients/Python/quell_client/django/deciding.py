@@ -108,7 +108,10 @@ class Decider:
         addresses, refs = [one.address for one in group], [one.ref for one in group]
         try:
             if seconds is None:
-                return self._client.prepare_many(addresses, refs=refs, **question._asdict())
+                return self._client.prepare_many(
+                    addresses, stream=question.stream, topic=question.topic, refs=refs,
+                    message=question.message, tag=question.tag,
+                    attributes=dict(question.attributes), uncounted_tag=question.uncounted_tag)
             arguments = seconds, question, list(zip(addresses, refs))
             return self._client._background().run(lambda one: one._prepare_within(*arguments))
         except QuellError as error:

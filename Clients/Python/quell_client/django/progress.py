@@ -137,9 +137,9 @@ class Delivery:
         """Has the tag only until the first `allow`, so that a campaign counts that one alone."""
         question, progress = self.state.choice.question, self.state.progress
         assert question, "a skipped message is never undecided"
-        return question._replace(
-            message=question.message or progress.cap_ids[self.address],
-            tag=None if self._key in progress.links else question.tag)
+        if self._key in progress.links:
+            question = question._replace(tag=None, uncounted_tag=question.tag)
+        return question._replace(message=question.message or progress.cap_ids[self.address])
 
     @property
     def link(self) -> Prepared:

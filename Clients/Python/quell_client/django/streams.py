@@ -3,6 +3,7 @@
 from typing import Any, Dict, NamedTuple, Optional, Tuple
 
 from ..addresses import checked_refs
+from ..attributes import header_pairs
 from ..client import Question
 from .failures import InvalidMessage
 from .options import Options
@@ -12,7 +13,7 @@ from .queues import PROGRESS_HEADER
 from .rules import header, parse_rules
 
 HEADER_PREFIX = "x-quell-"
-HEADERS = ("stream", "topic", "tag", "ref", "message")
+HEADERS = ("stream", "topic", "tag", "ref", "message", "attributes")
 # The backends write these into queued messages.
 INTERNAL_HEADERS = (ORIGIN_HEADER, PROGRESS_HEADER)
 
@@ -46,6 +47,10 @@ def choose(message: Any, options: Options, origin: Origin) -> Choice:
     tag = None if rule and rule.startswith("module ") else origin.tag
     question = Question(
         stream, chosen.get("topic", topic or "*"), chosen.get("message"), chosen.get("tag", tag))
+    try:
+        question = question._replace(attributes=header_pairs(chosen.get("attributes", "")))
+    except ValueError as error:
+        raise InvalidMessage(f"X-Quell-Attributes is invalid: {error}") from None
     try:
         ref = checked_refs([chosen.get("ref")], 1)[0]
     except ValueError as error:
