@@ -22,7 +22,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "Support"), str(HERE.parent / "Live")]
 
 ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "s", "u", "w", "x", "y", "js",
-        "tls", "arrow", "scan")
+        "rules", "tls", "arrow", "scan")
 """In this order: the first four share one full node, `e` restarts it, the others make their own."""
 
 BY_NAME = ("spark", "join", "tenants", "years", "seal", "t", "z")
@@ -113,6 +113,7 @@ def measure(session, keys, counts, begin=lambda position: None):
     from growing import join_rows, tenant_rows
     from handovers import handover_rows
     from multitude import multitude_rows
+    from owned_rules import rule_rows
     from reading import http_rows, resp_rows
     from scanning import scan_rows
     from scripted import script_rows
@@ -128,7 +129,7 @@ def measure(session, keys, counts, begin=lambda position: None):
             "s": subscription_rows, "scan": scan_rows,
             "arrow": arrow_rows, "spark": spark_rows,
             "join": join_rows, "tenants": tenant_rows,
-            "years": years_rows, "seal": seal_rows,
+            "years": years_rows, "seal": seal_rows, "rules": rule_rows,
             "js": script_rows, "tls": tls_rows, "t": handover_rows, "z": multitude_rows}
     rows, failures = [], []
     for position, key in enumerate(key for key in ROWS + BY_NAME if key in keys):

@@ -1,7 +1,8 @@
 -- wrk sends prepared requests in turn: all bytes are made before the run, so that the client costs
 -- the same whichever server it asks. The argument names a file: first a line with the method, then
 -- one with the body (may be empty), then one with a header `Name: value` (may be empty), then one
--- path a line. A run that needs more than the file has starts again at its first.
+-- path a line, which a tab and another value of that header may follow. A run that needs more than
+-- the file has starts again at its first.
 -- A second argument gives seconds that do not count, such as those of the TLS handshakes.
 local ffi = require("ffi")
 ffi.cdef("int clock_gettime(int clock, long *time);")
@@ -33,7 +34,9 @@ function init(arguments)
     local headers = {}
     local name, value = header:match("^([^:]+): (.*)$")
     if name then headers[name] = value end
-    for path in file:lines() do
+    for line in file:lines() do
+        local path, own = line:match("^([^\t]*)\t?(.*)$")
+        if name then headers[name] = own ~= "" and own or value end
         requests[#requests + 1] =
             wrk.format(method, path, headers, body ~= "" and body or nil)
     end

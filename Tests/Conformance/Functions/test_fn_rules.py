@@ -1,0 +1,414 @@
+"""Several rules at once: their owners, attributes, reasons, caps and previews."""
+
+import itertools
+import json
+import os
+import pickle
+import urllib.parse
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from threading import Event
+
+import pytest
+import redis
+from quell_client import Client
+
+from api import Api, problem, visit
+from cluster import Cluster, Node, address, eventually, quell, split
+from fn import CACHE, admin, edit, fn, has_noted
+from milter import MailServer, port_of
+from rules import activate_for, new_tenant
+from scripts import FIXTURES, needs_engine, project, run
+from scripts import deploy as deploy_folder
+
+pytestmark = needs_engine
+FULL = os.environ.get("QUELL_LIVE") == "full"
+LATE, LATER = 4_000_000_000_000, 4_100_000_000_000
+COUNTRY = """export default {
+  check({ tenant, tag, attributes }) {
+    if (tag === "own-name") return { deny: tenant === attributes.plan ? "same" : "other" };
+    if (attributes.country === "XX") return { deny: "unlisted" };
+    return attributes.country === "DE" ? { deny: "no_consent" } : "allow";
+  },
+};"""
+COUNTRY_SWIFT = """
+import FunctionKit
+
+@_expose(wasm, "quell_handle")
+@_cdecl("quell_handle")
+public func handle(_ kind: Int32, _ length: Int32) -> Int32 {
+    Door.rule(kind, length) { _, _, context, _ in
+        if context.tag.equals("own-name") {
+            let isSame = context.attributes["plan"]?.elementsEqual(context.tenant) == true
+            return isSame ? .deny(because: "same") : .deny(because: "other")
+        }
+        if context.attributes["country"]?.equals("XX") == true { return .deny(because: "unlisted") }
+        let isGerman = context.attributes["country"]?.equals("DE") == true
+        return isGerman ? .deny(because: "no_consent") : .allow
+    }
+}
+"""
+TERMS = "sees: [tenant, tag]\nrequires: [country]\nreasons: [no_consent, same, other]"
+FAULTY = """export default {
+  check({ address: { local } }) {
+    if (local.includes("throw")) throw new Error("no");
+    if (local.includes("loop")) for (;;) {}
+    if (local.includes("memory")) for (const all = [];;) all.push(new Uint8Array(500000));
+    return local.startsWith("blocked") ? "deny" : "allow";
+  },
+};"""
+
+
+@pytest.fixture(scope="module")
+def four(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    """Three voters and a cache node, each with one worker thread and a milter."""
+    flags = ("--loops", "1", "--milter-listen", "127.0.0.1", "--public-url", "https://u.example.com")
+    with Cluster(tmp_path_factory.mktemp("rules") / "dev", *flags, nodes=3, caches=1) as cluster:
+        yield cluster
+
+
+def rule(parent: Path, name: str, source: str, manifest: str = "", query: str = "") -> Path:
+    """The folder of a rule in JavaScript."""
+    folder = project(parent / f"v{len(list(parent.iterdir()))}", name, source, manifest)
+    if name != "check":
+        edit(folder, "function.yaml", "kind: http", "kind: check")
+    (folder / "fixtures" / "smoke.http").write_text(FIXTURES["check"].strip() + query + "\n")
+    return folder
+
+
+def by_word(**verdicts: str) -> str:
+    """A rule with a verdict for each word in an address's local part."""
+    lines = [f'if (m.address.local.includes("{word}")) return {verdict};'
+             for word, verdict in verdicts.items()]
+    return f'export default {{ check(m) {{ {" ".join(lines)} return "allow"; }} }};'
+
+
+def deploy(cluster: Cluster, folder: Path, *flags: str) -> dict:
+    """Deploys, and waits until the cache nodes' worker threads run the version too."""
+    done = deploy_folder(cluster, folder, *flags)
+    asked = {"name": done["name"], "digest": done.get("canary", done["digest"])}
+    for node in cluster.caches:
+        eventually(lambda node=node: admin(cluster, node, "POST", "/v1/functions/probe", asked)
+                   .json()["digest"] == asked["digest"], "the cache node", seconds=90, every=0.05)
+    return done
+
+
+def ask(node: Node, key: str, recipients: list[str], **more: object) -> list[tuple]:
+    """For each recipient: allow, deny or later, the rule, and its reason."""
+    body = {"stream": "marketing", "topic": "news", "addresses": recipients, **more}
+    found: list[dict] = []
+
+    def is_known() -> bool:
+        found[:] = Api(node, key).ok("POST", "/v1/check", body)["results"]
+        return all(one["decision"] != "unknown" for one in found)
+    eventually(is_known, "a lease")
+    return [("later" if "not_before" in one else one["decision"], one.get("rule"),
+             one.get("rule_reason")) for one in found]
+
+
+ALLOW = ("allow", None, None)
+
+
+def pipeline(cluster: Cluster, tenant: str, functions: str, *flags: str) -> dict[str, str]:
+    """The environment of a tenant's deploy key."""
+    made = quell("key", "add", address("ci").partition("@")[0], "--tenant", tenant, "--scopes",
+                 "deploy", "--functions", functions, *flags, "--json", "--cluster", cluster.file)
+    assert made.returncode == 0, made
+    return {"QUELL_ADMIN_URL": cluster.node.admin, "QUELL_ADMIN_KEY": json.loads(made.stdout)["key"],
+            "QUELL_DEPLOYER_KEY": str(cluster.dir / "keys" / "deployer.key")}
+
+
+def test_the_strictest_result_wins(four: Cluster, tmp_path: Path) -> None:
+    """Two tenants' rules beside a shared one, over HTTP and RESP, also on the cache node."""
+    (acme, acme_key), (shop, shop_key) = new_tenant(four), new_tenant(four)
+    sees = "sees: [address]\nreasons: [listed]\n"
+    deploy(four, rule(tmp_path, "blocklist", by_word(
+        spam='{ deny: "listed" }', night=f"{{ notBefore: {LATE} }}"), sees))
+    deploy(four, rule(tmp_path, "check", by_word(
+        rival='"deny"', winter=f"{{ notBefore: {LATER} }}"), sees + f"tenant: {acme}"))
+    deploy(four, rule(tmp_path, "check", by_word(winter='"deny"'), sees), "--tenant", shop)
+    words = ("reader", "spam", "rival", "night", "night-rival", "night-winter", "spam-winter")
+    recipients = [address(word) for word in words]
+    listed, night = ("deny", "blocklist", "listed"), ("later", "blocklist", None)
+    own = f"{acme}/check"
+    for node in four.nodes + four.caches:
+        assert ask(node, acme_key, recipients) == [
+            ALLOW, listed, ("deny", own, None), night, ("deny", own, None), ("later", own, None),
+            listed]
+        assert ask(node, shop_key, recipients) == [
+            ALLOW, listed, ALLOW, night, night, ("deny", f"{shop}/check", None), listed]
+        assert ask(node, four.api_key, recipients) == [
+            ALLOW, listed, ALLOW, night, night, night, listed]
+        assert Api(node, acme_key).check(recipients[2])["rule"] == own
+        assert Api(node, acme_key).check(recipients[5])["not_before"].startswith("2099")
+        with redis.Redis(*split(node.resp), password=acme_key) as client:
+            found = client.mget([f"allow:marketing:news:{one}" for one in recipients])
+        assert found == [b"1"] + [None] * 6
+    Api(four.node, acme_key).suppress(recipients[1])
+    assert ask(four.node, acme_key, recipients[1:2]) == [("deny", None, None)]
+    assert "another kind" in run(
+        "deploy", project(tmp_path, "blocklist", "export default { fetch: () => new Response() };"),
+        "--cluster", four.file, code=1)
+    run("rm", "blocklist", "--cluster", four.file)
+    assert ask(four.node, shop_key, recipients[1:2]) == [ALLOW]
+
+
+def test_a_deploy_key_stays_in_its_tenant(four: Cluster, tmp_path: Path) -> None:
+    """It changes neither another tenant's rule nor a shared one, and cannot see the former."""
+    (acme, acme_key), (shop, shop_key) = new_tenant(four), new_tenant(four)
+    denies = rule(tmp_path, "check", 'export default { check: () => "deny" };')
+    allows = rule(tmp_path, "check", 'export default { check: () => "allow" };')
+    env = pipeline(four, acme, "check,extra,unsubscribe")
+    deploy(four, denies, "--tenant", shop)
+    extra = rule(tmp_path, "extra", 'export default { check: () => "deny" };')
+    for words in (("deploy", allows), ("deploy", extra), ("rollback", "check"),
+                  ("rollback", "unsubscribe")):
+        assert "--all-tenants" in run(*words, env=env, code=77)
+    for words in (("deploy", allows, "--tenant", shop), ("rollback", f"{shop}/check")):
+        assert f"belongs to the tenant {acme}" in run(*words, env=env, code=77)
+    run("deploy", denies, "--tenant", acme, env=env)
+    assert ask(four.node, acme_key, [address()]) == [("deny", f"{acme}/check", None)]
+    run("deploy", allows, "--tenant", acme, env=env)
+    for node in four.nodes:
+        eventually(lambda node=node: ask(node, acme_key, [address()]) == [ALLOW], "the new rule")
+        assert ask(node, shop_key, [address()]) == [("deny", f"{shop}/check", None)]
+    listing = run("list", "--json", env=env)
+    assert f"{acme}/check" in listing and shop not in listing
+    refused = quell("key", "add", "other", "--tenant", acme, "--scopes", "deploy", "--functions",
+                    f"{shop}/check", "--cluster", four.file)
+    assert refused.returncode != 0 and "another tenant" in refused.stderr
+    run("deploy", allows, env=pipeline(four, acme, "check", "--all-tenants"))
+    assert "nobody" in run("deploy", allows, "--tenant", "nobody", "--cluster", four.file, code=1)
+
+
+def test_pages_and_forwarders_belong_to_a_tenant(four: Cluster, tmp_path: Path) -> None:
+    """Other tenants keep the shared page, and cannot download the forwarder."""
+    (acme, acme_key), (_, shop_key) = new_tenant(four), new_tenant(four)
+    for name in ("unsubscribe", "preferences"):
+        source = f'export default {{ fetch: () => new Response("own {name}") }};'
+        deploy(four, project(tmp_path, name, source, f"tenant: {acme}"))
+    run("new", "crm", "--like", "crm", cwd=tmp_path)
+    deploy(four, tmp_path / "crm", "--tenant", acme)
+    for node, key in itertools.product([four.node, *four.caches], (acme_key, shop_key)):
+        token = Api(four.node, key).token(address())
+        for query, name in (("", "unsubscribe"), ("?preferences", "preferences")):
+            page = visit(node, "GET", token + query)
+            assert (page.status, page.text == f"own {name}") == (200, key == acme_key)
+    for name, key in itertools.product(("crm", f"{acme}/crm"), (acme_key, shop_key)):
+        answer = Api(four.node, key).send("GET", f"/v1/changes/function?name={name}")
+        assert answer.status == (200 if key == acme_key else 404), answer
+
+
+@pytest.mark.parametrize("language", ["js", "swift"])
+def test_attributes_and_reasons(four: Cluster, tmp_path: Path, language: str) -> None:
+    """In each form of a request, in the metrics, the command, the client and the milter."""
+    acme, key = new_tenant(four)
+    folder = rule(tmp_path, "law", COUNTRY, TERMS, "&attributes.country=DE")
+    (folder / "fixtures" / "smoke.txt").write_text("deny no_consent\n")
+    if language == "swift":
+        edit(folder, "function.yaml", "entry: src/index.ts", "sources: Sources")
+        (folder / "Sources").mkdir()
+        (folder / "Sources" / "Entry.swift").write_text(COUNTRY_SWIFT)
+        fn(None, "build", str(folder))
+        folder = folder / ".build" / "law.qfn"
+    digest = deploy(four, folder, "--tenant", acme)["digest"]
+    name = f"{acme}/law"
+    german, missing = ("deny", name, "no_consent"), ("later", name, "missing_attribute:country")
+    each = [{"country": "FR"}, {"country": "DE"}, {"country": "DE", "plan": "x" * 128},
+            {"country": ""}, None, {"country": "XX"}] * 400
+    recipients = [address() for _ in each]
+    for node in (four.node, *four.caches):
+        assert ask(node, key, recipients, attributes=each) == [
+            ALLOW, german, german, missing, missing, ("deny", name, None)] * 400
+        shared = {"country": "FR", "plan": acme}
+        for tag in ("tag", "uncounted_tag"):
+            assert ask(node, key, recipients[:600], attributes=shared, **{tag: "own-name"}) == [
+                ("deny", name, "same")] * 600
+    label = f'quell_function_denied_total{{function="{name}",version="{digest[:12]}",reason='
+    assert four.node.metric(label + '"no_consent"}') >= 800
+    assert four.node.metric(label + '"missing_attribute:country"}') >= 800
+    assert four.node.metric(label + '"rule_failed"}') == four.node.metric(label + '"other"}') == 0
+    assert "not listed under `reasons`" in run("logs", name, "--cluster", four.file)
+    api, one = Api(four.node, key), address()
+    assert api.check(one)["rule_reason"] == "missing_attribute:country"
+    assert api.compact([one], "&attributes.country=FR") + api.compact([one]) == [1, 4]
+    assert api.prepare([one], attributes={"country": "DE"})[0]["rule_reason"] == "no_consent"
+    done = quell("check", one, "--stream", "marketing", "--attribute", "country=DE",
+                 env={"QUELL_URL": four.node.http, "QUELL_API_KEY": key})
+    assert (done.returncode, done.stdout) == (1, f"deny\t{one}\trule {name}: no_consent\n"), done
+    with Client([f"http://{four.node.http}"], key) as client:
+        assert client.prepare(one, stream="marketing", attributes={"country": "FR"}).may_send
+        answers = client.check_many(recipients, stream="marketing", attributes=iter(each))
+        assert [answer.may_send for answer in answers] == ([True] + [False] * 5) * 400
+        copy = pickle.loads(pickle.dumps(answers[1]))
+        assert (copy.reason, copy.rule, copy.rule_reason) == ("function", name, "no_consent")
+    with MailServer(port_of(four.node)) as server:
+        head = f"X-Quell-Stream: {acme}@marketing/news\r\n"
+        found = [server.send(f"{head}{line}\r\nHello\r\n".encode(), one) for line in (
+            "X-Quell-Attributes: plan=a; country = FR\r\n", "X-Quell-Attributes: country=DE\r\n", "")]
+    assert found[0][0] == "accept" and b"X-Quell-Attributes" not in found[0][2]
+    assert len({result[0] for result in found}) == 3, found
+
+
+@pytest.mark.parametrize("more, cause", [
+    ({"attributes": "DE"}, "must be an object"), ({"attributes": [{}, {}]}, "2 entries for 1"),
+    ({"attributes": {"Country": "DE"}}, "a-z"), ({"attributes": {"age": 3}}, "a string"),
+    ({"attributes": {"a": "x" * 129}}, "128 bytes"), ({"attributes": {"a": "\n"}}, "control"),
+    ({"attributes": {f"a{n}": "x" for n in range(17)}}, "16 attributes"),
+    ({"attributes": {f"a{n}": "x" * 128 for n in range(8)}}, "1024 bytes"),
+    ({"preview": "maybe"}, "true or false"), ({"preview": 2}, "true or false")])
+def test_bad_input_is_refused(four: Cluster, more: dict, cause: str) -> None:
+    """The error names the cause."""
+    body = {"stream": "marketing", "topic": "news", "addresses": [address()], **more}
+    assert cause in problem(Api(four.node).send("POST", "/v1/check", body), 400)["detail"]
+
+
+@pytest.mark.parametrize("source, manifest, query, cause", [
+    ("m.tag", "", "", "add `tag` to `sees`"),
+    ('({ deny: "x" })', "reasons: [y]", "", "not listed under `reasons`"),
+    ('"allow"', "requires: [country]", "", "add `&attributes.country=VALUE`"),
+    ('"allow"', "reasons: [frequency_cap]", "", "Quell itself reports"),
+    ('"allow"', "requires: [Country]", "", "a-z 0-9 _"),
+    ('"allow"', "tenant: A/b", "", "a tenant's name"),
+    ('"allow"', "tenant: " + "a" * 59, "", "64 characters")])
+def test_fn_test_names_a_mistake(
+        tmp_path: Path, source: str, manifest: str, query: str, cause: str) -> None:
+    """Before the rule reaches a node."""
+    folder = rule(tmp_path, "check", f"export default {{ check: (m) => {source} }};", manifest, query)
+    done = quell("fn", "test", folder, env=CACHE)
+    assert done.returncode != 0 and cause in done.stdout + done.stderr, done
+
+
+def test_caps_and_previews(four: Cluster, tmp_path: Path) -> None:
+    """Neither a preview, nor a message that another rule or cap refuses, spends a cap."""
+    acme, key = new_tenant(four)
+    state = "sees: [tag]\nstate: {lifetime: 24h}"
+    for name, body in (("all", "({ atMost: 3 })"),
+                       ("offers", '({ sale: { atMost: 1 }, no: "deny" })[m.tag] ?? "allow"')):
+        deploy(four, rule(tmp_path, name, f"export default {{ check: (m) => {body} }};", state),
+               "--tenant", acme)
+    eventually(lambda: ask(four.node, key, [address()], tag="sale") == [ALLOW], "counting")
+    audience = [address() for _ in range(2_500)]
+    for _ in range(4):
+        assert set(ask(four.node, key, audience, preview=True, tag="sale")) == {ALLOW}
+    one = audience[:1]
+    for _ in range(4):
+        done = quell("check", *one, "--stream", "marketing", "--preview",
+                     env={"QUELL_URL": four.node.http, "QUELL_API_KEY": key})
+        assert done.returncode == 0, done
+    spent = [("deny", f"{acme}/{name}", "frequency_cap") for name in ("offers", "all")]
+    found = [ask(four.node, key, one, tag=tag)[0] for tag in ("no", "sale", "sale", "a", "b", "c")]
+    assert found == [("deny", f"{acme}/offers", None), ALLOW, spent[0], ALLOW, ALLOW, spent[1]]
+    assert ask(four.node, key, audience[:2], preview=True) == [spent[1], ALLOW]
+    body = {"stream": "marketing", "addresses": one, "preview": True}
+    for path in ("/v1/prepare", "/v1/check?signed"):
+        assert "preview" in problem(Api(four.node, key).send("POST", path, body), 400)["detail"]
+
+
+def test_piped_output_of_an_old_rule_is_unchanged(four: Cluster, tmp_path: Path) -> None:
+    """The response names the rule all the same."""
+    deploy(four, rule(tmp_path, "check", by_word(old='"deny"'), "sees: [address]"))
+    one = address("old")
+    words = ("check", one, "--stream", "marketing", "--cluster", four.file)
+    assert quell(*words).stdout == f"deny\t{one}\n"
+    assert "rule" not in quell(*words, "--json").stdout
+    assert ask(four.node, four.api_key, [one]) == [("deny", "check", None)]
+    run("rm", "check", "--cluster", four.file)
+
+
+@pytest.mark.parametrize("flags", [("--canary", "50"), ()], ids=["canary", "active"])
+def test_a_failing_rule_harms_no_other_tenant(
+        four: Cluster, tmp_path: Path, flags: tuple) -> None:
+    """A version that fails on 1% is deployed while both tenants send on every node."""
+    (acme, acme_key), (shop, shop_key) = new_tenant(four), new_tenant(four)
+    good = rule(tmp_path, "check", by_word(blocked='"deny"'), "sees: [address]")
+    for tenant in (acme, shop):
+        deploy(four, good, "--tenant", tenant)
+    is_deployed = Event()
+
+    def send(key: str) -> set[tuple[str, str]]:
+        seen, rounds = set(), 0
+        while rounds < (100 if FULL else 1):
+            rounds += is_deployed.is_set()
+            words = [word for fault in ("blocked-throw", "blocked-loop", "blocked-memory")
+                     for word in [fault] + ["blocked", "reader", "reader"] * 33]
+            for node in four.nodes + four.caches:
+                found = ask(node, key, [address(word) for word in words])
+                seen |= {(word, one[0]) for word, one in zip(words, found, strict=True)}
+        return seen
+
+    with ThreadPoolExecutor(2) as pool:
+        senders = [pool.submit(send, key) for key in (acme_key, shop_key)]
+        try:
+            folder = rule(tmp_path, "check", FAULTY, "sees: [address]")
+            if flags:  # The voters may end it before the command has asked every node.
+                published = json.loads(run(
+                    "publish", folder, "--tenant", acme, "--json", "--cluster", four.file))
+                asked = {"name": published["name"], "digest": published["digest"], "percent": 50}
+                eventually(lambda: admin(four, four.node, "POST", "/v1/functions/canary", asked)
+                           .status == 200, "the canary", seconds=60, every=0.1)
+            else:
+                deploy(four, folder, "--tenant", acme)
+        finally:
+            is_deployed.set()
+        own, other = (sender.result() for sender in senders)
+    assert other == {(word, "allow" if word == "reader" else "deny") for word, _ in other}
+    assert {word for word, result in own if result == "allow"} == {"reader"}
+    if flags:
+        assert own == other
+    else:
+        assert {("blocked-throw", "later"), ("blocked-loop", "later")} <= own
+
+
+def test_a_missing_rule_postpones_only_its_tenants_mail(
+        fresh: Callable[..., Cluster], tmp_path: Path) -> None:
+    """Without the artifact, only the activation tells the node that the function is a rule."""
+    cluster = fresh()
+    acme, key = new_tenant(cluster)
+    folder = rule(tmp_path, "law", 'export default { check: () => "allow" };')
+    for name, flags, other in ((f"{acme}/law", ("--tenant", acme), ALLOW),
+                               ("law", (), ("later", "law", "rule_failed"))):
+        digest = deploy(cluster, folder, *flags)["digest"]
+        has_noted(cluster.node, digest)
+        cluster.node.stop()
+        (cluster.node.data / "functions" / f"{digest}.qfn").unlink()
+        cluster.node.run(wait=bool(flags))
+        eventually(lambda: is_listening(cluster.node), "the node")
+        assert ask(cluster.node, key, [address()]) == [("later", name, "rule_failed")]
+        assert ask(cluster.node, cluster.api_key, [address()]) == [other]
+        assert cluster.node.is_ready() == bool(flags)
+
+
+def is_listening(node: Node) -> bool:
+    """Whether the node answers checks, ready or not."""
+    query = urllib.parse.urlencode({"stream": "marketing", "address": address()})
+    try:
+        return Api(node).send("GET", f"/v1/check?{query}").status == 200
+    except OSError:
+        return False
+
+
+def test_many_tenants_have_a_rule_each(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
+    """More than the 16 shared functions; at full length, more than a thread keeps instances."""
+    cluster = fresh("--loops", "1")
+    folder = rule(tmp_path, "check", 'export default { check: () => "deny" };')
+    run("build", folder)
+    tenants = [new_tenant(cluster) for _ in range(140 if FULL else 20)]
+    for name, _ in tenants:
+        activate_for(cluster, folder / ".build" / "check.qfn", name)
+    eventually(lambda: ask(cluster.node, tenants[-1][1], [address()]) != [ALLOW], "the last rule")
+    for name, key in tenants * 2:
+        assert ask(cluster.node, key, [address()]) == [("deny", f"{name}/check", None)]
+    assert ask(cluster.node, cluster.api_key, [address()]) == [ALLOW]
+
+
+def test_rules_wait_for_the_upgrade(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
+    """A node of release 0.3.0 would not run them."""
+    cluster = fresh(release=4)
+    cluster.node.stop()
+    cluster.node.run()
+    for name, manifest in (("law", ""), ("check", "tenant: demo"), ("check", "reasons: [a]")):
+        folder = rule(tmp_path, name, 'export default { check: () => "allow" };', manifest)
+        done = quell("fn", "deploy", folder, "--cluster", cluster.file, env=CACHE)
+        assert done.returncode != 0 and "quell upgrade finalize" in done.stderr, done

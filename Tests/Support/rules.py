@@ -1,0 +1,39 @@
+"""Tenants with rules of their own, for tests and benchmarks."""
+
+import contextlib
+import uuid
+from pathlib import Path
+
+from api import Api
+from cluster import Cluster, address, eventually
+from fn import admin, artifact, seed, unpacked
+from tenancy import Admin
+
+
+def new_tenant(cluster: Cluster) -> tuple[str, str]:
+    """The name and a sender's key of a tenant with marketing/news that every node serves."""
+    name = f"t-{uuid.uuid4().hex[:8]}"
+    with contextlib.closing(Admin(cluster.node)) as port:
+        port.post("/v1/tenants", name=name)
+        port.post("/v1/streams", tenant=name, name="marketing")
+        port.post("/v1/topics", tenant=name, stream="marketing", name="news")
+        scopes = ["check", "suppress", "link", "changes"]
+        key = port.post("/v1/keys", tenant=name, name="sender", scopes=scopes)["key"]
+    path = f"/v1/check?stream=marketing&topic=news&address={address()}"
+    for node in cluster.nodes + cluster.caches:
+        eventually(lambda node=node: Api(node, key).send("GET", path).status == 200, "the tenant")
+    return name, key
+
+
+def activate_for(cluster: Cluster, built: Path, tenant: str) -> str:
+    """Makes an unsigned .qfn file a tenant's function, faster than `fn deploy`; its digest."""
+    manifest, module, smoke = unpacked(built.read_bytes()[:-1])
+    owned = manifest.replace(b"name: ", f"name: {tenant}/".encode(), 1)
+    signed, digest = artifact(owned, module, smoke, seed(cluster), built.parent)
+    published = admin(cluster, cluster.node, "POST", body=signed, kind="application/octet-stream")
+    assert published.status == 200, published
+    body = {"name": published.json()["name"], "digest": digest}
+    eventually(
+        lambda: admin(cluster, cluster.node, "POST", "/v1/functions/activate", body).status == 200,
+        "the activation", seconds=120, every=0.05)
+    return digest
