@@ -65,10 +65,11 @@ extension AdminService {
         _ exchange: Exchange
     ) throws -> Disposition {
         let name: String = String(decoding: call.parameter("name") ?? [], as: UTF8.self)
-        guard Manifest.isName(name) else {
+        guard Manifest.isName(FunctionName(name).local), name.utf8.count <= Cluster.Limits.nameBytes
+        else {
             throw Refused(.badRequest, "`name` must be the name of a function.")
         }
-        try asker.mayChange(name)
+        try authorize(asker, name)
         cluster.requestCacheLogs(of: name, for: exchange)
         return .later
     }
