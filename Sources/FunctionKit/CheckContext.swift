@@ -24,7 +24,7 @@ public struct CheckAttributes: Equatable, Sendable {
         bytes.append(contentsOf: value)
     }
 
-    /// The value of an attribute; nil if the sender did not pass it. Allocates nothing.
+    /// The value of an attribute, without allocating; nil if the sender did not pass it.
     public subscript(name: StaticString) -> ArraySlice<UInt8>? {
         firstValue { $0.equals(name) }
     }

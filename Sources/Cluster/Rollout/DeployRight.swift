@@ -15,10 +15,11 @@ public struct DeployRight: Equatable, Sendable {
     public let publicKey: [UInt8]
     /// Names of functions.
     public let functions: [String]
-    /// The name of the key's tenant, whose functions of those names the key deploys as well. Empty
-    /// for a key that was created before format 5.
+    /// The name of the key's tenant, whose functions of those names the key deploys as well.
+    ///
+    /// Empty for a key that was created before format 5.
     public var tenant: String = ""
-    /// The key may change rules, pages and forwarders that serve other tenants too. Needs `tenant`.
+    /// The key may change rules, pages and forwarders that serve all tenants; needs `tenant`.
     public var isForAllTenants: Bool = false
 
     /// Puts one together; nil without a function, or with too many.

@@ -24,7 +24,7 @@ extension Limits {
     /// Artifacts in all: those of each function, and as many of the two that every node has; twice,
     /// since what registers name is kept whatever its age.
     static let sharedArtifactsCount: Int = 2 * versionsCount * (deployedFunctionsCount + 2)
-    /// The same with tenants' functions. At 421 bytes for a notice, all fit into one frame.
+    /// The same with tenants' functions; at 421 bytes for a notice, all fit into one frame.
     public static let artifactsCount: Int =
         sharedArtifactsCount + 2 * versionsCount * ownedFunctionsCount
     /// Bytes of an artifact, as FunctionHost has it: a module of 256 KiB and half as much again.

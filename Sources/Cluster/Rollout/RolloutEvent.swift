@@ -21,8 +21,9 @@ public struct Activation: Equatable, Sendable {
     public var grant: [UInt8] = []
     /// What an admin activated last, where a key writes it; see `admitted`.
     public var approved: ArtifactDigest?
-    /// The function is of kind `check` and has another name than `check`. A node that lacks the
-    /// artifact learns from this that it must postpone mail. Since format 5.
+    /// The function is of kind `check` and has another name than `check`; since format 5.
+    ///
+    /// A node that lacks the artifact learns from this that it must postpone mail.
     public var isNamedRule: Bool = false
 
     /// Puts an activation together.

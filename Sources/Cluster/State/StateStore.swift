@@ -177,7 +177,7 @@ public struct StateStore: Sendable {
 
     // MARK: counting
 
-    /// Decides questions in order. A message that one cap refuses spends no other cap.
+    /// Decides questions in order; a message that one cap refuses spends no other cap.
     private mutating func decide(_ takes: [StateTake], nowMillis: UInt64) -> [StateVerdict] {
         var verdicts: [StateVerdict] = []
         verdicts.reserveCapacity(takes.count)

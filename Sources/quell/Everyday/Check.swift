@@ -196,8 +196,10 @@ struct Check: ParsableCommand {
 }
 
 extension CheckResult {
-    /// The rule to print. Piped output stays as it was for what earlier releases could deploy: the
-    /// one function `check`, without reasons of its own.
+    /// The rule to print.
+    ///
+    /// Piped output stays as it was for what earlier releases could deploy: the one function
+    /// `check`, without reasons of its own.
     fileprivate var shownRule: String? {
         guard rule == "check", [nil, "frequency_cap", "rule_failed"].contains(ruleReason) else {
             return rule

@@ -16,7 +16,7 @@ from quell_client import Client
 
 from api import Api, problem, visit
 from cluster import Cluster, Node, address, eventually, quell, split
-from fn import CACHE, admin, edit, fn, has_noted
+from fn import CACHE, admin, edit, fn, has_noted, printed
 from milter import MailServer, port_of
 from rules import activate_for, new_tenant
 from scripts import FIXTURES, needs_engine, project, run
@@ -63,7 +63,7 @@ FAULTY = """export default {
 @pytest.fixture(scope="module")
 def four(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """Three voters and a cache node, each with one worker thread and a milter."""
-    flags = ("--loops", "1", "--milter-listen", "127.0.0.1", "--public-url", "https://u.example.com")
+    flags = ("--loops", "1", "--milter-listen", "127.0.0.1", "--public-url", "https://u.example")
     with Cluster(tmp_path_factory.mktemp("rules") / "dev", *flags, nodes=3, caches=1) as cluster:
         yield cluster
 
@@ -115,7 +115,8 @@ def pipeline(cluster: Cluster, tenant: str, functions: str, *flags: str) -> dict
     made = quell("key", "add", address("ci").partition("@")[0], "--tenant", tenant, "--scopes",
                  "deploy", "--functions", functions, *flags, "--json", "--cluster", cluster.file)
     assert made.returncode == 0, made
-    return {"QUELL_ADMIN_URL": cluster.node.admin, "QUELL_ADMIN_KEY": json.loads(made.stdout)["key"],
+    return {"QUELL_ADMIN_URL": cluster.node.admin,
+            "QUELL_ADMIN_KEY": json.loads(made.stdout)["key"],
             "QUELL_DEPLOYER_KEY": str(cluster.dir / "keys" / "deployer.key")}
 
 
@@ -246,7 +247,8 @@ def test_attributes_and_reasons(four: Cluster, tmp_path: Path, language: str) ->
     with MailServer(port_of(four.node)) as server:
         head = f"X-Quell-Stream: {acme}@marketing/news\r\n"
         found = [server.send(f"{head}{line}\r\nHello\r\n".encode(), one) for line in (
-            "X-Quell-Attributes: plan=a; country = FR\r\n", "X-Quell-Attributes: country=DE\r\n", "")]
+            "X-Quell-Attributes: plan=a; country = FR\r\n", "X-Quell-Attributes: country=DE\r\n",
+            "")]
     assert found[0][0] == "accept" and b"X-Quell-Attributes" not in found[0][2]
     assert len({result[0] for result in found}) == 3, found
 
@@ -264,18 +266,18 @@ def test_bad_input_is_refused(four: Cluster, more: dict, cause: str) -> None:
     assert cause in problem(Api(four.node).send("POST", "/v1/check", body), 400)["detail"]
 
 
-@pytest.mark.parametrize("source, manifest, query, cause", [
-    ("m.tag", "", "", "add `tag` to `sees`"),
-    ('({ deny: "x" })', "reasons: [y]", "", "not listed under `reasons`"),
-    ('"allow"', "requires: [country]", "", "add `&attributes.country=VALUE`"),
-    ('"allow"', "reasons: [frequency_cap]", "", "Quell itself reports"),
-    ('"allow"', "requires: [Country]", "", "a-z 0-9 _"),
-    ('"allow"', "tenant: A/b", "", "a tenant's name"),
-    ('"allow"', "tenant: " + "a" * 59, "", "64 characters")])
+@pytest.mark.parametrize("source, manifest, cause", [
+    ("m.tag", "", "add `tag` to `sees`"),
+    ('({ deny: "x" })', "reasons: [y]", "not listed under `reasons`"),
+    ('"allow"', "requires: [country]", "add `&attributes.country=VALUE`"),
+    ('"allow"', "reasons: [frequency_cap]", "Quell itself reports"),
+    ('"allow"', "requires: [Country]", "a-z 0-9 _"),
+    ('"allow"', "tenant: A/b", "a tenant's name"),
+    ('"allow"', "tenant: " + "a" * 59, "64 characters")])
 def test_fn_test_names_a_mistake(
-        tmp_path: Path, source: str, manifest: str, query: str, cause: str) -> None:
+        tmp_path: Path, source: str, manifest: str, cause: str) -> None:
     """Before the rule reaches a node."""
-    folder = rule(tmp_path, "check", f"export default {{ check: (m) => {source} }};", manifest, query)
+    folder = rule(tmp_path, "check", f"export default {{ check: (m) => {source} }};", manifest)
     done = quell("fn", "test", folder, env=CACHE)
     assert done.returncode != 0 and cause in done.stdout + done.stderr, done
 
@@ -412,3 +414,12 @@ def test_rules_wait_for_the_upgrade(fresh: Callable[..., Cluster], tmp_path: Pat
         folder = rule(tmp_path, name, 'export default { check: () => "allow" };', manifest)
         done = quell("fn", "deploy", folder, "--cluster", cluster.file, env=CACHE)
         assert done.returncode != 0 and "quell upgrade finalize" in done.stderr, done
+
+
+def test_the_manuals_rule(four: Cluster, tmp_path: Path) -> None:
+    """The files of Docs/functions/rules.md, as they are printed."""
+    acme, key = new_tenant(four)
+    deploy(four, printed("rules.md", tmp_path), "--tenant", acme)
+    each = [{"country": "DE"}, {"country": "DE", "opt_in": "double"}, {"country": "FR"}]
+    assert ask(four.node, key, [address() for _ in each], attributes=each) == [
+        ("deny", f"{acme}/consent", "no_double_opt_in"), ALLOW, ALLOW]
