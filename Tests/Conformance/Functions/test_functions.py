@@ -226,7 +226,8 @@ def test_deployed_check_at_every_listener(deployed, assemble):
         "(memory.fill (i32.const 32768) (i32.const 2) (local.get $count)) (local.get $count)"))
     reader = address()
     assert deployed.api.check(reader) == {
-        "address": reader, "decision": "deny", "reason": None, "since": None}
+        "address": reader, "decision": "deny", "reason": None, "since": None, "rule": "check",
+        "rule_reason": None}
     # Asked about any mail of the stream or of the tenant, it may withhold as well.
     assert deployed.api.decision(reader, topic="*") == "deny"
     assert deployed.api.decision(reader, "*", "*") == "deny"

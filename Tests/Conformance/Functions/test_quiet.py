@@ -54,7 +54,7 @@ def test_http_says_when(quiet):
     assert api.suppress(stopped)["durability"] == "quorum"
     results = api.check_many([reader, stopped, "no address"])
     assert results[0] == {"address": reader, "decision": "deny", "reason": None, "since": None,
-                          "not_before": midnight()[0]}
+                          "not_before": midnight()[0], "rule": "check", "rule_reason": None}
     assert results[1]["reason"] and "not_before" not in results[1]
     assert "not_before" not in results[2]
     many = api.check_many([address() for _ in range(3_000)])
