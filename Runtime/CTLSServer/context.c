@@ -156,6 +156,14 @@ const char *quell_context_add(quell_context *context, const uint8_t *chain, size
     all[context->count++] = identity;
     found->not_before = seconds(X509_get0_notBefore(identity.leaf));
     found->not_after = seconds(X509_get0_notAfter(identity.leaf));
+    found->is_cut_short = false;
+    for (int i = 0; i < sk_X509_num(identity.issuers); i++) {
+        const X509 *issuer = sk_X509_value(identity.issuers, i);
+        int64_t from = seconds(X509_get0_notBefore(issuer));
+        int64_t to = seconds(X509_get0_notAfter(issuer));
+        if (from > found->not_before) found->not_before = from;
+        if (to < found->not_after) found->not_after = to, found->is_cut_short = true;
+    }
     return NULL;
 }
 

@@ -46,7 +46,8 @@ extension TLSContext.Certificate {
             Timestamp.text(millis: UInt64(clamping: seconds) * 1_000)
         }
         let now = Int64(Date().timeIntervalSince1970)
-        if now > notAfter { return "\(file.path): the certificate expired at \(text(notAfter))" }
+        let which: String = isCutShort ? "an intermediate certificate" : "the certificate"
+        if now > notAfter { return "\(file.path): \(which) expired at \(text(notAfter))" }
         guard now < notBefore else { return nil }
         return "\(file.path): the certificate is not valid before \(text(notBefore))"
     }

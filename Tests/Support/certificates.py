@@ -38,12 +38,12 @@ def alternative(name):
 class Authority:
     """A root authority in a folder, or an intermediate one below `parent`."""
 
-    def __init__(self, folder, name="ca", parent=None):
+    def __init__(self, folder, name="ca", parent=None, days=(-1, 365)):
         self.folder, self.name = folder, name
         self.key = ec.generate_private_key(ec.SECP256R1())
         usage = x509.KeyUsage(False, False, False, False, False, True, True, False, False)
         own = (parent or self).sign(
-            name, self.key, (-1, 30), x509.BasicConstraints(True, None), usage).public_bytes(PEM)
+            name, self.key, days, x509.BasicConstraints(True, None), usage).public_bytes(PEM)
         self.chain = own if parent else b""
         self.file = folder / f"{name}.pem"
         self.file.write_bytes(own)

@@ -21,7 +21,10 @@ enum { QUELL_TLS_DONE, QUELL_TLS_MORE, QUELL_TLS_CLOSED, QUELL_TLS_FAILED };
 
 /* What quell_context_add found out about a certificate. Times are seconds since 1970. */
 typedef struct {
+    /* The period in which the certificate and all intermediates in its file are valid. */
     int64_t not_before, not_after;
+    /* An intermediate expires before the certificate itself. */
+    bool is_cut_short;
     /* The returned cause concerns the key, not the chain. */
     bool is_key_fault;
 } quell_certificate;

@@ -24,11 +24,13 @@ package struct TLSError: Error, CustomStringConvertible {
 
 /// Certificates with their keys, and the authorities of client certificates.
 package final class TLSContext: Sendable {
-    /// A certificate's file and validity, in seconds since 1970.
+    /// A certificate's file and the validity of its whole chain, in seconds since 1970.
     package struct Certificate: Sendable {
         package let file: PEMFile
         package let notBefore: Int64
         package let notAfter: Int64
+        /// An intermediate expires before the certificate itself.
+        package let isCutShort: Bool
     }
 
     /// The default certificate comes first.
@@ -88,7 +90,12 @@ package final class TLSContext: Sendable {
                 ? "; set tls_key if the key has its own file" : " (tls_key of \(chain.path))"
             throw TLSError(description: "\(key.path): \(text)\(advice)")
         }
-        return Certificate(file: chain, notBefore: found.not_before, notAfter: found.not_after)
+        return Certificate(
+            file: chain,
+            notBefore: found.not_before,
+            notAfter: found.not_after,
+            isCutShort: found.is_cut_short
+        )
     }
 
     /// Creates an authority, a certificate for localhost that it has signed, and its key, as PEM.

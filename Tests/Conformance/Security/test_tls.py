@@ -322,9 +322,11 @@ def test_renewal(root, tmp_path):
         kept = node.connect()
         assert exchange(kept, "GET", "/livez").status == 200
         old = root.issue("old", days=(-9, -1))
+        orphan = Authority(tmp_path, "lapsed", root, days=(-9, -1)).issue("orphan")
         for (chain, secret), cause in (
                 ((second.cert, first.key), f"{key} does not match the first certificate in {cert}"),
-                ((old.cert, old.key), f"{cert}: the certificate expired")):
+                ((old.cert, old.key), f"{cert}: the certificate expired"),
+                ((orphan.cert, orphan.key), f"{cert}: an intermediate certificate expired")):
             point(cert, chain)
             point(key, secret)
             node.until(lambda cause=cause: cause in str(node.logged("cannot be used")), cause)
