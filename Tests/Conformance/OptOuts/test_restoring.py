@@ -8,7 +8,7 @@ import pytest
 
 from api import Api, one_click, problem
 from backups import backed_up, restored
-from cluster import Cluster, address, eventually
+from cluster import Cluster, address, eventually, quell
 from dark import alive
 from fn import admin
 from mails import hand
@@ -131,21 +131,21 @@ def test_a_stream_keeps_its_class_and_its_deleted_topics(one):
 
 @pytest.mark.parametrize("item", [("topic", "news", "--stream", "marketing"),
                                   ("stream", "marketing")], ids=["topic", "stream"])
-def test_records_of_a_deleted_item(fresh, tmp_path, item):
+def test_records_of_a_deleted_item(one, tmp_path, item):
     """They can be exported and imported, audited, and removed by a consent."""
-    cluster, reader = fresh(), address()
-    api = Api(cluster.node)
-    api.suppress(reader)
-    run(cluster, item[0], "rm", *item[1:])
-    [row] = map(json.loads, (export := run(cluster, "export").stdout).splitlines())
+    shop = Shop(one)
+    api, reader = shop.api, shop.reader
+    env = {"QUELL_URL": f"http://{one.node.http}", "QUELL_API_KEY": api.key}
+    shop.run(item[0], "rm", *item[1:])
+    [row] = map(json.loads, (export := quell("export", env=env).stdout).splitlines())
     assert (row["stream"], row["topic"], row["suppressed"]) == ("marketing", "news", True)
     (tmp_path / "export.ndjson").write_text(export)
-    run(cluster, "import", tmp_path / "export.ndjson")
+    assert quell("import", tmp_path / "export.ndjson", env=env).returncode == 0
     log = f"address,topic,sent\n{reader},news,2099-01-01T00:00:00Z\n"
-    done = run(cluster, "audit", "--sent", "-", "--stream", "marketing", code=1, stdin=log)
-    assert "1 messages, 1 after an opt-out" in done.stdout
+    done = quell("audit", "--sent", "-", "--stream", "marketing", env=env, stdin=log)
+    assert done.returncode == 1 and "1 after an opt-out" in done.stdout, done
     assert api.consent(reader, api.ids(reader)).status == 200
-    run(cluster, item[0], "add", *item[1:])
+    shop.run(item[0], "add", *item[1:])
     assert api.decision(reader) == "allow"
 
 
