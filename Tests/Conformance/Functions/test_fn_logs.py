@@ -20,23 +20,53 @@ TALKER = """export default { fetch(request, env, { path }) {
 LIMITS = "limits: {host_calls: 128, log_bytes: 16384, deadline_ms: 50}"
 
 
+def through(cluster, *nodes):
+    """The variables of a command that knows only these nodes."""
+    return {"QUELL_ADMIN_URL": ",".join(node.admin for node in nodes),
+            "QUELL_ADMIN_KEY": cluster.admin_key}
+
+
 @pytest.fixture(scope="module")
-def pair(tmp_path_factory):
-    """A voter and a cache node, which both run the function."""
+def upgraded(tmp_path_factory):
+    """A voter and a cache node with the function, and two results from before the finalize."""
     folder = tmp_path_factory.mktemp("logs")
-    with Cluster(folder / "dev", "--loops", "1", caches=1) as cluster:
+    cluster = Cluster(folder / "dev", "--loops", "1", caches=1)
+    try:
+        cluster.start(release=4)
+        for node in (cluster.node, cluster.caches[0]):
+            node.stop()
+            node.run()
         deploy(cluster, project(folder, "talker", TALKER, LIMITS))
-        eventually(lambda: get(cluster.caches[0], "/f/talker/ready").status == 200,
+        eventually(lambda: get(cluster.caches[0], "/f/talker/early").status == 200,
                    "the cache node serves it", seconds=60)
-        yield cluster
+        shown = quell("fn", "logs", "talker", env=through(cluster, cluster.node))
+        large = project(folder, "unsubscribe", TALKER, "limits: {response_bytes: 20000}")
+        refused = quell("fn", "deploy", large, "--cluster", cluster.file, env=CACHE, timeout=120)
+        cluster.finalize()
+        eventually(lambda: (cluster.caches[0].name, "warning early") in logs(cluster, cluster.node),
+                   "the cache node's line")
+        yield cluster, shown, refused
+    finally:
+        cluster.stop()
+
+
+@pytest.fixture
+def pair(upgraded):
+    """The cluster alone."""
+    return upgraded[0]
 
 
 def logs(cluster, *nodes):
-    """The rows of `fn logs`, by a command that knows only these nodes."""
-    env = {"QUELL_ADMIN_URL": ",".join(node.admin for node in nodes),
-           "QUELL_ADMIN_KEY": cluster.admin_key}
-    rows = json.loads(run("logs", "talker", "--json", env=env))["lines"]
+    """The rows of `fn logs`."""
+    rows = json.loads(run("logs", "talker", "--json", env=through(cluster, *nodes)))["lines"]
     return [(row["node"], row["line"]) for row in rows]
+
+
+def test_what_waits_for_the_upgrade(upgraded):
+    """The command names the cache node whose log it lacks; a large page is refused."""
+    _, shown, refused = upgraded
+    assert "early" not in shown.stdout and "quell upgrade finalize" in shown.stderr, shown
+    assert refused.returncode != 0 and "quell upgrade finalize" in refused.stderr, refused
 
 
 def test_a_cache_node_is_included(pair):
@@ -59,7 +89,7 @@ def test_following_accounts_for_every_line(pair, tmp_path):
     """Each line of a burst is printed once or counted as dropped, on both kinds of node."""
     said, noted = tmp_path / "said", tmp_path / "noted"
     with said.open("w") as out, noted.open("w") as err, background(
-            [BINARY, "fn", "logs", "talker", "--follow", "--cluster", pair.file],
+            [BINARY, "fn", "logs", "talker", "--follow"], env=through(pair, pair.node),
             stdout=out, stderr=err):
         for node in (pair.node, pair.caches[0]):
             def follows(word, node=node):
@@ -98,21 +128,3 @@ def test_the_nodes_log(tmp_path):
         dropped = sum(int(row["count"]) for row in node.logged("lines were dropped"))
         assert node.log.read_text().count("note burst ") + dropped == 100
         assert len(node.logged("a function failed")) == 1
-
-
-def test_a_cache_node_waits_for_the_upgrade(fresh, tmp_path):
-    """Before it is finalized, the command names the cache node whose log it lacks."""
-    cluster = fresh(caches=1, release=4)
-    for node in (cluster.node, cluster.caches[0]):
-        node.stop()
-        node.run()
-    deploy(cluster, project(tmp_path, "talker", TALKER, LIMITS))
-    eventually(lambda: get(cluster.caches[0], "/f/talker/edge").status == 200, "it serves", 60)
-    done = quell("fn", "logs", "talker", "--cluster", cluster.file)
-    assert "edge" not in done.stdout and "quell upgrade finalize" in done.stderr, done
-    large = project(tmp_path, "unsubscribe", TALKER, "limits: {response_bytes: 20000}")
-    done = quell("fn", "deploy", large, "--cluster", cluster.file, env=CACHE, timeout=120)
-    assert done.returncode != 0 and "quell upgrade finalize" in done.stderr, done
-    cluster.finalize()
-    eventually(lambda: (cluster.caches[0].name, "warning edge") in logs(cluster, cluster.node),
-               "the cache node's line")

@@ -38,7 +38,7 @@ def test_a_bundle_fits_once_it_is_minified(tmp_path):
 @pytest.mark.parametrize("statement", [
     "env.missing.name;", "env.missing();", "throw new TypeError(text);", "new env.Missing();",
     "for (const one of env.missing) text += one;", "text += env.missing[text];",
-    "const { name } = env.missing; text += name;", "env.missing.name = text;"])
+    "text += 1n + text.length;", "env.missing.name = text;"])
 def test_an_error_names_its_line_among_neighbours(tmp_path, statement):
     """After characters that esbuild and the engine count differently."""
     folder = project(tmp_path, "near", f"""import {{ html }} from "quell";
