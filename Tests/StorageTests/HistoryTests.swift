@@ -57,6 +57,62 @@ import Testing
         #expect(opened.store.close(deadlineMillis: 10_000))
     }
 
+    @Test("beyond the limit only changes are kept", arguments: [false, true])
+    func changesAfterRepeats(inOneCheckpoint: Bool) throws {
+        let scratch = try Scratch()
+        let recorder = Recorder()
+        let opened = try scratch.open(recorder)
+        let topic = Scope(stream: key(1).scope.stream, topic: TopicID(raw: 2))
+        let exception = Change(
+            dot: dot(51),
+            time: HybridTime(raw: 51 << 16),
+            body: .consent(key(1).exception(at: topic), covers: [dot(50)], evidence: [])
+        )
+        func repeats(_ range: ClosedRange<UInt64>) -> [Change] {
+            range.map { suppress(1, dot($0)) }
+        }
+        let parts: [[Change]] = [
+            repeats(1...40), [consent(1, dot(41), covers: [dot(40)])], repeats(42...50),
+            [exception], repeats(52...60), [consent(1, dot(61), covers: [dot(60)])],
+        ]
+        for part in inOneCheckpoint ? [Array(parts.joined())] : parts {
+            try merge(part, from: part[0].dot.sequence, opened, recorder)
+        }
+        let rows = try past(opened, of: 1)
+        #expect(rows.map(\.suppression.dot.sequence).filter { $0 > 32 } == [40, 42, 50, 52, 60])
+        let consents = [41, 61].map { Proof(key: key(1), dot: dot($0), millis: $0, []) }
+        #expect(rows.mayLackRepeats && !rows.mayLackChanges(consents: consents))
+        #expect(Array(rows.prefix(32)).mayLackChanges(consents: consents), "as 0.3.0 kept it")
+        #expect(opened.store.close(deadlineMillis: 10_000))
+    }
+
+    @Test("a history that is full of changes says so")
+    func fullOfChanges() throws {
+        let scratch = try Scratch()
+        let recorder = Recorder()
+        let opened = try scratch.open(recorder)
+        var changes: [Change] = []
+        for n in stride(from: 1, to: UInt64(2 * Limits.pastChangesCount + 8), by: 2) {
+            changes += [suppress(1, dot(n)), consent(1, dot(n + 1), covers: [dot(n)])]
+        }
+        var overlay = Overlay()
+        for change in changes {
+            let isTaken = overlay.insert(change.dot.sequence, change)
+            let (shown, isCut) = overlay.changes(of: key(1).person)
+            #expect(isTaken && isCut == (shown.count < Int(change.dot.sequence)))
+            #expect(shown.count == min(Int(change.dot.sequence), Limits.overlayHistoryCount))
+        }
+        for start in stride(from: 0, to: changes.count, by: 200) {
+            let part = Array(changes[start...].prefix(200))
+            try merge(part, from: UInt64(start + 1), opened, recorder)
+        }
+        let rows = try past(opened, of: 1)
+        #expect(rows.count == Limits.pastChangesCount && rows.mayLackChanges(consents: []))
+        let fewer = Array(rows.dropLast())
+        #expect(!fewer.mayLackChanges(consents: []) && !fewer.mayLackRepeats)
+        #expect(opened.store.close(deadlineMillis: 10_000))
+    }
+
     @Test("of a mark that is repeated all day so many stay, and a sum says since when all is known")
     func bounds() throws {
         let scratch = try Scratch()

@@ -15,6 +15,7 @@ from cluster import address, eventually, quell
 from forwarders import nonblocking
 from mails import bounce, hand
 from provider_mocks import BAD, MOST, PATHS, _service, command, running  # noqa: F401
+from subscriber import put, run
 
 
 def owes(folder, count):
@@ -54,6 +55,37 @@ def test_only_what_stops_that_mail_for_good(fresh, service, tmp_path, flags, exp
         eventually((tmp_path / "place").exists, "the present state")
         api.suppress("z@people.example", reason="manual")
         eventually(lambda: {one[0] for one in service.listed} == set(expected + "z"), expected)
+
+
+def test_permanent_bounces_and_single_topics(fresh, service, tmp_path):
+    """The record says what expires, and a recipient who takes the topic back is reported."""
+    cluster, lifted = fresh(), tmp_path / "place.lifted"
+    api, names = Api(cluster.node), ("lasting", "passing", "news", "offers", "last")
+    lasting, passing, news, offers, last = (f"{name}@people.example" for name in names)
+    (tmp_path / "people.csv").write_text("".join(f"{name}@people.example\n" for name in names))
+    run(cluster, "fn", "deploy", "--shipped", "webhook")
+    run(cluster, "tenant", "soft-bounces", "demo", "--count", "2", "--window", "30d")
+    for reader, days_ago in ((lasting, 3), (lasting, 0), (passing, 0)):
+        at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - days_ago * 86_400))
+        api.ok("POST", "/v1/suppressions", {
+            "address": reader, "stream": "*", "reason": "soft_bounce", "occurred_at": at})
+    for reader in (news, offers, last):
+        api.suppress(reader, topic="*")
+    words = command(cluster, service, "sendgrid", tmp_path, "--topic", "news")
+    with running(words):
+        eventually(lambda: service.listed == {lasting, news, offers, last}, "the permanent ones")
+        eventually((tmp_path / "place").exists, "the present state")
+    for reader in (lasting, passing):
+        ids = api.ids(reader, "*", "soft_bounce")
+        assert api.consent(reader, ids, "*", "*", "soft_bounce").status == 200
+    for reader, topic in ((news, "news"), (offers, "offers"), (last, "*")):
+        assert put(api, reader, {topic: True}).status == 200
+    with running(words):
+        eventually(lambda: lifted.exists() and last in lifted.read_text(), "the last consent")
+    assert set(lifted.read_text().split()) == {lasting, news, last}
+    for reader, staged in ((lasting, "0 staged"), (passing, "1 staged")):
+        echo = {"event": "dropped", "reason": "Unsubscribed Address", "email": reader}
+        assert api.send("POST", "/f/webhook?forwarder=copy", echo).text.startswith(staged)
 
 
 def test_an_address_that_comes_later(fresh, service, tmp_path):

@@ -61,6 +61,44 @@ def test_the_third_day_lasts_and_redeliveries_do_not(three):
     assert not lasts(three.node, reader), "days up to a consent do not count"
 
 
+@pytest.mark.parametrize("days", [(0, 2, 4), (2, 13, 0), (4, 0, 2)])
+def test_the_order_of_the_reports_does_not_matter(three, days):
+    reader = address()
+    for days_ago in days[:2] * 2:
+        assert report(three.node, reader, days_ago).status == 200
+        assert not lasts(three.node, reader)
+    three.settle()
+    assert report(three.node, reader, days[2]).status == 200
+    assert lasts(three.node, reader)
+
+
+def test_the_days_of_one_webhook_count(three):
+    reader, api = address(), Api(three.node)
+    events = [{"event": "bounce", "type": "blocked", "email": reader, "status": "4.2.2",
+               "reason": "452 4.2.2 Mailbox full", "timestamp": int(time.time()) - days * DAY}
+              for days in (1, 5, 3)]
+    eventually(lambda: api.send("POST", "/f/webhook/marketing", events).status == 200, "200")
+    assert lasts(three.node, reader)
+
+
+def test_an_export_keeps_a_bounce_permanent_or_temporary(three):
+    api, lasting, passing = Api(three.node), address(), address()
+    for reader, days in ((lasting, (4, 2, 0)), (passing, (0,))):
+        for days_ago in days:
+            assert report(three.node, reader, days_ago).status == 200
+    three.settle()
+    people = api.ok("POST", "/v1/people", {"addresses": [lasting, passing]})["people"]
+    rows = [row for row in api.send("GET", "/v1/export").text.splitlines(keepends=True)
+            if any(person in row for person in people)]
+    for reader in (lasting, passing):
+        ids = api.ids(reader, "*", "soft_bounce")
+        assert api.consent(reader, ids, "*", "*", "soft_bounce").status == 200
+    done = quell("import", "-", "--cluster", three.file, stdin="".join(rows))
+    assert done.returncode == 0, done
+    three.settle()
+    assert lasts(three.node, lasting) and not lasts(three.node, passing)
+
+
 def test_the_api_a_webhook_and_a_mail_count_together(three):
     reader, api = address(), Api(three.node)
     assert report(three.node, reader, 8).status == 200

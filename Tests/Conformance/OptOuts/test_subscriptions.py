@@ -258,6 +258,24 @@ def test_a_manage_page_records_ticked_and_unticked_topics(api, node):
     assert (stops["news"], stops["offers"]) == ([], ["unsubscribe", "import"])
 
 
+def test_repeated_opt_outs_do_not_fill_a_manage_link(fresh):
+    """60 writes to 20 records; an opt-out after the link was made still stays."""
+    three, reader = fresh(nodes=3), address()
+    topics = [f"t{n}" for n in range(20)]
+    for topic in topics:
+        add_topic(three, topic)
+    for node in three.nodes:
+        assert put(Api(node), reader, dict.fromkeys(topics, False)).status == 200
+    three.settle()
+    api = Api(three.node)
+    path = manage_path(api, reader)
+    assert len(path) < 2_600 and not re.findall("<input[^>]*disabled", call(
+        three.node.http, "GET", path).text)
+    api.suppress(reader, topic="t7")
+    assert tick_all(three.node, path).status == 200
+    assert set(topics) - allowed(read(api, reader)) == {"t7"}
+
+
 def test_the_page_knows_that_an_exception_has_ended(four):
     """The second opt-out comes from another node, so the record keeps the first one too."""
     reader, first, second = address(), Api(four.nodes[0]), Api(four.nodes[1])
