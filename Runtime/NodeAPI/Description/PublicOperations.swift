@@ -124,7 +124,7 @@ extension PublicRoute: DescribedRoutes {
                         "tag": Shape.tag.orNull,
                     ]
                 ),
-                answer: .object(["links": .list(.link)], optional: ["transactional": .flag]),
+                answer: .object(["links": .list(.link)]),
                 .notFound,
                 .conflict,
                 .unprocessable
@@ -161,10 +161,13 @@ extension PublicRoute: DescribedRoutes {
         case .people:
             Operation(
                 "Get the recipient hash of each address, or null for an invalid address.",
-                json: .object(["addresses": .list(.text, 1, Limits.batchAddressesCount)]),
+                json: .object(
+                    ["addresses": .list(.text, 1, Limits.batchAddressesCount)],
+                    optional: ["stream": .text, "topic": .text]
+                ),
                 answer: .object(
                     ["people": .list(Shape.text.orNull)],
-                    optional: ["also": .list(.list(.text))]
+                    optional: ["also": .list(.list(.text)), "class": .text]
                 )
             )
         case .functionMethods: .methods

@@ -32,8 +32,7 @@ struct AddressRoutes {
         let refs = try worker.refs(body, count: addresses.count)
         let tag: TagHash = try worker.accept(tagOf: body, of: tenant)
         guard addresses.count > Limits.linksPerTurnCount else {
-            let made = try LinkMaker(worker, tenant, scope, tag: tag).links(addresses[...], refs)
-            answer.links(made, in: scope, tenant)
+            answer.links(try LinkMaker(worker, tenant, scope, tag: tag).links(addresses[...], refs))
             return .answered
         }
         guard jobs.hasRoom(for: tenant.id, into: &answer) else { return .answered }
@@ -102,7 +101,7 @@ private final class LinksJob: Job {
             let piece = addresses[made.count...].prefix(Limits.linksPerTurnCount)
             made += try LinkMaker(worker, tenant, scope, tag: tag).links(piece, refs)
             guard made.count == addresses.count else { return false }
-            worker.completeHTTP(exchange) { $0.links(self.made, in: self.scope, tenant) }
+            worker.completeHTTP(exchange) { $0.links(self.made) }
         } catch let refused as Refused {
             worker.completeHTTP(exchange) { $0.refuse(refused) }
         } catch {
@@ -115,12 +114,7 @@ private final class LinksJob: Job {
 }
 
 extension HTTPAnswer {
-    fileprivate mutating func links(
-        _ made: [UnsubscribeLink],
-        in scope: Scope,
-        _ tenant: KnownTenant
-    ) {
-        let stream: KnownStream? = tenant.streams.first { $0.id == scope.stream }
+    fileprivate mutating func links(_ made: [UnsubscribeLink]) {
         json { json in
             json.beginObject()
             json.key("links")
@@ -134,7 +128,6 @@ extension HTTPAnswer {
                 json.endObject()
             }
             json.endArray()
-            if stream?.streamClass == .transactional { json.field("transactional", true) }
             json.endObject()
         }
     }

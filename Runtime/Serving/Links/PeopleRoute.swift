@@ -3,6 +3,7 @@
 // Addresses are not kept, so a sender that follows changes finds its people by what this says,
 // once, when it adds them. What is no address is null, in its place: one of a million must not stop
 // the others. For a tenant with domain rules, `also` lists each address's other hashes.
+// `class` tells an audit what a stream carries, also after the stream or topic was deleted.
 
 import Cluster
 import EventLoop
@@ -20,13 +21,19 @@ extension AddressRoutes {
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
-        let addresses = try call.json().addresses()
+        let body: JSONValue = try call.json()
+        let addresses = try body.addresses()
+        let streamClass: StreamClass? = body["stream"]?.string.flatMap { name in
+            let stream: [UInt8] = Array(name.utf8)
+            let topic: [UInt8] = Array((body["topic"]?.string ?? "*").utf8)
+            return try? tenant.recordPlace(stream: stream.span, topic: topic.span).streamClass
+        }
         guard addresses.count > NodeShared.Limits.checksPerTurnCount else {
-            answer.people(worker.digests(of: addresses[...], tenant))
+            answer.people(worker.digests(of: addresses[...], tenant), streamClass)
             return .answered
         }
         guard jobs.hasRoom(for: tenant.id, into: &answer) else { return .answered }
-        jobs[exchange] = PeopleJob(exchange, addresses, of: tenant.id)
+        jobs[exchange] = PeopleJob(exchange, addresses, streamClass, of: tenant.id)
         return .later
     }
 }
@@ -56,8 +63,15 @@ private final class PeopleJob: Job {
     var lastTurn: UInt64 = 0
     private let addresses: [String]
     private var people: [Hashes?] = []
+    private let streamClass: StreamClass?
 
-    init(_ exchange: Exchange, _ addresses: [String], of tenant: TenantID) {
+    init(
+        _ exchange: Exchange,
+        _ addresses: [String],
+        _ streamClass: StreamClass?,
+        of tenant: TenantID
+    ) {
+        self.streamClass = streamClass
         self.exchange = exchange
         self.addresses = addresses
         self.tenant = tenant
@@ -74,13 +88,13 @@ private final class PeopleJob: Job {
         let piece = addresses[people.count...].prefix(NodeShared.Limits.checksPerTurnCount)
         people += worker.digests(of: piece, tenant)
         guard people.count == addresses.count else { return false }
-        worker.completeHTTP(exchange) { $0.people(self.people) }
+        worker.completeHTTP(exchange) { $0.people(self.people, self.streamClass) }
         return true
     }
 }
 
 extension HTTPAnswer {
-    fileprivate mutating func people(_ people: [Hashes?]) {
+    fileprivate mutating func people(_ people: [Hashes?], _ streamClass: StreamClass?) {
         json { json in
             json.beginObject()
             json.key("people")
@@ -105,6 +119,7 @@ extension HTTPAnswer {
                 }
                 json.endArray()
             }
+            if let streamClass { json.field("class", streamClass.name) }
             json.endObject()
         }
     }

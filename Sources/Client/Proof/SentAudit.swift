@@ -136,10 +136,7 @@ public struct SentAudit {
             if isKnown[list] == nil {
                 isKnown[list] = true
                 do throws(ClientError) {
-                    let anybody = ["audit@example.com"]
-                    let made = try client.links(stream: list[0], topic: list[1], addresses: anybody)
-                    let answer: JSONValue? = try? JSONValue(parsing: Array(made.json.utf8))
-                    if answer?["transactional"]?.bool == true {
+                    if try client.isTransactional(stream: list[0], topic: list[1]) {
                         rules.transactional.insert(list[0])
                     }
                 } catch {
@@ -306,6 +303,22 @@ private func recipient(_ text: String) -> Recipient? {
 }
 
 extension QuellClient {
+    /// Whether a stream, even a deleted one, is transactional; throws for an unknown name.
+    fileprivate func isTransactional(stream: String, topic: String) throws(ClientError) -> Bool {
+        let anybody: [String] = ["audit@example.com"]
+        let json: JSONValue = try ask(
+            Request(post: "/v1/people") { json in
+                json.field("stream", stream)
+                json.field("topic", topic)
+                json.strings("addresses", anybody[...])
+            }
+        )
+        if let name = json["class"]?.string { return name == StreamClass.transactional.name }
+        // The name is unknown, or the node is of 0.3.0. A link tells which.
+        _ = try links(stream: stream, topic: topic, addresses: anybody)
+        return false
+    }
+
     /// How marks name these people, in order; nil for what is no address.
     ///
     /// It takes 1 to `ClientLimits.batchAddressesCount` of them.

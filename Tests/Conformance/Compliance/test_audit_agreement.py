@@ -6,7 +6,7 @@ import time
 
 from api import Api
 from cluster import address, eventually, quell
-from subscriber import put
+from subscriber import put, run
 
 SCOPES = [("*", "*"), ("marketing", "*"), ("marketing", "news"), ("marketing", "offers"),
           ("transactional", "*"), ("transactional", "receipts")]
@@ -107,3 +107,13 @@ def test_a_pause_counts_until_it_ends(cluster):
     api.suppress(reader, reason="pause")
     rows = [(reader, now + days * 86_400, "marketing", "news") for days in (29, 31)]
     assert audit(cluster, rows) == (1, rows[:1], "")
+
+
+def test_mail_of_deleted_streams(fresh):
+    one, reader = fresh(), address()
+    Api(one.node).suppress(reader, stream="*", topic="*")
+    rows = [(reader, moment(), *scope) for scope in SCOPES[1:]]
+    for stream in ("marketing", "transactional"):
+        run(one, "stream", "delete", stream, "--yes")
+    assert audit(one, rows) == (1, rows[:3], "")
+    assert audit(one, [(address(), moment(), "marketing", "unheard-of")])[0] == 2
