@@ -6,7 +6,8 @@ import time
 
 from api import Api
 from cluster import address, eventually, quell
-from subscriber import put, run
+from fn import admin
+from subscriber import put
 
 SCOPES = [("*", "*"), ("marketing", "*"), ("marketing", "news"), ("marketing", "offers"),
           ("transactional", "*"), ("transactional", "receipts")]
@@ -114,6 +115,7 @@ def test_mail_of_deleted_streams(fresh):
     Api(one.node).suppress(reader, stream="*", topic="*")
     rows = [(reader, moment(), *scope) for scope in SCOPES[1:]]
     for stream in ("marketing", "transactional"):
-        run(one, "stream", "delete", stream, "--yes")
+        path = f"/v1/streams?tenant=demo&stream={stream}"
+        assert admin(one, one.node, "DELETE", path, None).status == 200
     assert audit(one, rows) == (1, rows[:3], "")
     assert audit(one, [(address(), moment(), "marketing", "unheard-of")])[0] == 2

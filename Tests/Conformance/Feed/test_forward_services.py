@@ -63,7 +63,6 @@ def test_permanent_bounces_and_single_topics(fresh, service, tmp_path):
     api, names = Api(cluster.node), ("lasting", "passing", "news", "offers", "last")
     lasting, passing, news, offers, last = (f"{name}@people.example" for name in names)
     (tmp_path / "people.csv").write_text("".join(f"{name}@people.example\n" for name in names))
-    run(cluster, "fn", "deploy", "--shipped", "webhook")
     run(cluster, "tenant", "soft-bounces", "demo", "--count", "2", "--window", "30d")
     for reader, days_ago in ((lasting, 3), (lasting, 0), (passing, 0)):
         at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - days_ago * 86_400))
@@ -83,9 +82,6 @@ def test_permanent_bounces_and_single_topics(fresh, service, tmp_path):
     with running(words):
         eventually(lambda: lifted.exists() and last in lifted.read_text(), "the last consent")
     assert set(lifted.read_text().split()) == {lasting, news, last}
-    for reader, staged in ((lasting, "0 staged"), (passing, "1 staged")):
-        echo = {"event": "dropped", "reason": "Unsubscribed Address", "email": reader}
-        assert api.send("POST", "/f/webhook?forwarder=copy", echo).text.startswith(staged)
 
 
 def test_an_address_that_comes_later(fresh, service, tmp_path):

@@ -81,6 +81,19 @@ def test_the_days_of_one_webhook_count(three):
     assert lasts(three.node, reader)
 
 
+@pytest.mark.parametrize("days, staged", [((4, 2, 0), "0 staged"), ((0,), "1 staged")])
+def test_only_a_permanent_bounce_has_an_echo(three, days, staged):
+    """A forwarder has copied it, so the provider still reports it after its removal."""
+    reader, api = address(), Api(three.node)
+    for days_ago in days:
+        assert report(three.node, reader, days_ago).status == 200
+    ids = api.ids(reader, "*", "soft_bounce")
+    assert api.consent(reader, ids, "*", "*", "soft_bounce").status == 200
+    echo = {"event": "dropped", "reason": "Unsubscribed Address", "email": reader}
+    eventually(lambda: api.send("POST", "/f/webhook", []).status == 200, "the function runs")
+    assert api.send("POST", "/f/webhook?forwarder=copy", echo).text.startswith(staged)
+
+
 def test_an_export_keeps_a_bounce_permanent_or_temporary(three):
     api, lasting, passing = Api(three.node), address(), address()
     for reader, days in ((lasting, (4, 2, 0)), (passing, (0,))):

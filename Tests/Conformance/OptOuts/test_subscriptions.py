@@ -14,6 +14,7 @@ import pytest
 
 from api import FORM, Api, one_click, problem, visit
 from cluster import Cluster, address, call, eventually
+from fn import admin
 from releases import become
 from resp_clients import dial
 from subscriber import add_topic, allowed, everywhere, manage_path, put, read, run, save
@@ -262,8 +263,11 @@ def test_repeated_opt_outs_do_not_fill_a_manage_link(fresh):
     """60 writes to 20 records; an opt-out after the link was made still stays."""
     three, reader = fresh(nodes=3), address()
     topics = [f"t{n}" for n in range(20)]
-    for topic in topics:
-        add_topic(three, topic)
+    for topic in topics[:-1]:
+        body = {"tenant": "demo", "stream": "marketing", "name": topic}
+        assert admin(three, three.node, "POST", "/v1/topics", body).status in (200, 201)
+    add_topic(three, topics[-1])
+    three.settle()
     for node in three.nodes:
         assert put(Api(node), reader, dict.fromkeys(topics, False)).status == 200
     three.settle()
