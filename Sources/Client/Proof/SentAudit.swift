@@ -67,6 +67,8 @@ public struct SentAudit {
 
     /// Messages on a topic that their recipient took back at some time; only history can judge.
     private var excepted: Set<Int> = []
+    /// For each of those, the stream, topic and reason of each record with such an exception.
+    private var overridden: [Int: Set<[String?]>] = [:]
     /// The entries whose marks alone led to a finding, by message.
     private var settled: [Int: [Int]] = [:]
 
@@ -176,6 +178,10 @@ public struct SentAudit {
             let mail: NamedMail = self.mail(of: message)
             guard mail.isStopped(by: record) else { continue }
             if reason == "exception" {
+                let wide: [String?] = [
+                    json["overrides_stream"]?.string, "*", json["overrides_reason"]?.string,
+                ]
+                overridden[nth, default: []].insert(wide)
                 retract(nth)
                 open.insert(entry)
                 continue
@@ -229,7 +235,11 @@ public struct SentAudit {
             if doubts[nth] == nil, incomplete.contains(where: { mail.isStopped(by: $0) }) {
                 doubts[nth] = "the recipient's history is incomplete, and may lack an opt-out"
             }
+            // Erasure and retention delete the time at which an exception began.
+            let mayLackTimes: Bool = earliest < expired || history.isErased(atMillis: earliest)
+            let undated: Set<[String?]> = mayLackTimes ? overridden[nth] ?? [] : []
             for line in history.lines where !line.isConsent {
+                if undated.contains([line.stream, line.topic, line.reason]) { continue }
                 let start = line.millis + rules.graceMillis
                 guard start < latest,
                     line.stops(mail, atMillis: max(start, earliest), surely: false)
