@@ -87,16 +87,17 @@ def test_tenants_evictions_and_a_retired_admin(four):
     [id] = [line.split()[0] for line in run(four, "admin-key", "list").splitlines()
             if "dora" in line]
     run(four, "admin-key", "rm", id, "--recovery-key", four.dir / "keys/recovery.key")
+    # The tenant and its deletion are signed again at the same moment, so their order varies.
     expected = [("admin dora", False, None), ("admin dora", True, None),
                 ("admin first", False, True), ("admin first", True, True)]
-    assert [(act["by"], act["ended"], act.get("signed_again"))
-            for act in entries(four, "tenant bigclient", 4)] == expected
+    assert sorted((act["by"], act["ended"], act.get("signed_again"))
+                  for act in entries(four, "tenant bigclient", 4)) == expected
     text = quell("trail", "--cluster", four.file).stdout
     assert "admin first\tsigned again\ttenant/" in text and "admin first\tended\tten" not in text
 
     def own_page():
         acts = call(four.node.admin, "GET", "/v1/trail", headers={
             "Authorization": f"Bearer {four.admin_key}"}).json()["acts"]
-        return [(act["by"], act["ended"], act.get("signed_again"))
-                for act in acts if act["what"] == "tenant bigclient"]
+        return sorted((act["by"], act["ended"], act.get("signed_again"))
+                      for act in acts if act["what"] == "tenant bigclient")
     eventually(lambda: own_page() == expected, "the same over HTTP")
