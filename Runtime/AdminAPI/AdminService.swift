@@ -285,7 +285,7 @@ package final class AdminService: HTTPService {
                 json.viewer(viewer, catalog)
                 json.endObject()
             }
-        case .status: status(isForTenant: viewer.tenant != nil, into: &answer)
+        case .status: status(for: viewer.tenant, into: &answer)
         case .traffic: traffic(for: viewer, into: &answer)
         case .members: members(into: &answer)
         case .voters: answer.json { write(cluster.voters, into: &$0) }

@@ -32,7 +32,8 @@ extension AdminService {
     /// Section 10.5's element for this node.
     ///
     /// A tenant's own key does not get the figures that include other tenants' suppressions.
-    func status(isForTenant: Bool, into answer: inout HTTPAnswer) {
+    func status(for tenant: KnownTenant?, into answer: inout HTTPAnswer) {
+        let isForTenant: Bool = tenant != nil
         let now = now().bootNanos
         let staleness = monitor.stalenessNanos(now: now)
         let counts: (marks: Int, owed: Int, probations: Int) = monitor.counts()
@@ -85,7 +86,10 @@ extension AdminService {
             json.endArray()
             json.key("functions")
             json.beginArray()
-            for state in deploys.runtime.states { json.function(state) }
+            for state in deploys.runtime.states {
+                let owner: [UInt8]? = FunctionName(state.name).tenant.map { Array($0.utf8) }
+                if !isForTenant || owner == nil || owner == tenant?.name { json.function(state) }
+            }
             json.endArray()
             json.endObject()
         }

@@ -192,6 +192,7 @@ extension JSONWriter {
         )
         field("generation", Int(clamping: state.generation))
         field("source", state.version == nil && !state.isMissing ? "built-in" : "deployed")
+        if state.isRule, state.name != FunctionSpec.check.name { field("named_rule", true) }
         let problem = state.problem ?? state.version?.tally.lastFailure?.word
         if detail != .name, let problem {
             field("error", problem)

@@ -491,7 +491,8 @@ async function about(tenant, address, result) {
     (await get("v1/check", { tenant, ...list, address })).results[0]));
   // A frequency cap counts messages, and a lookup sends none.
   const isCapped = status.ready &&
-    status.functions.some((one) => one.name === "check" && one.source === "deployed");
+    status.functions.some((one) =>
+      (one.name === "check" || one.named_rule) && one.source === "deployed");
   const denied = lists.filter((_, at) => verdicts[at].decision === "deny");
   // A check denies a whole stream as soon as one of its topics is stopped.
   const isPartly = (list) => list.topic === "*" && denied.includes(list) &&

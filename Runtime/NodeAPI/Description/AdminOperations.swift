@@ -605,7 +605,7 @@ extension Shape {
         ],
         optional: [
             "error": text, "calls": count, "overruled": count, "failures": anyObject,
-            "log": list(text), "routes": list(text), "image": text,
+            "log": list(text), "routes": list(text), "image": text, "named_rule": flag,
             "lines": functionLines, "faults": functionFaults,
         ]
     ).named("FunctionStatus")

@@ -661,3 +661,12 @@ def test_a_delivery_backend_can_filter_recipients_and_report_on_the_message(own,
         with mock.patch(path + ".send_messages", send):
             result = message.send(fail_silently=True), message.extra_headers, message.tried
         """, people=[stopped(own), ann, bob]) == [0, {"status": 400}, [bob]]
+
+
+def test_attributes_reach_the_check(shop):
+    shop.run("""
+        mail.EmailMessage("Hi", "x", None, [ann],
+                          headers={"X-Quell-Attributes": "country=DE; plan = pro"}).send()
+        """, ann=address())
+    assert json.loads(shop.proxy.asked[0].body)["attributes"] == {"country": "DE", "plan": "pro"}
+    assert b"X-Quell" not in shop.sink.mails[0].content

@@ -280,3 +280,22 @@ def test_tls(tmp_path: Path) -> None:
             """, files=[str(root.file), str(own.cert), str(own.key)])
     assert said[0] == "send" and said[1].startswith("retry") and event["type"] == "fresh"
     assert said[2].startswith("retry") and "certificate" in said[2]
+
+
+def test_attributes_and_the_rules_reason(project: Project) -> None:
+    """Joined calls keep each recipient's attributes, and a bad one fails only its own call."""
+    def deny(asked: Asked) -> bytes:
+        return reply(results(asked, decision="deny", rule="acme/law", rule_reason="no_consent"))
+    with Pretender(deny) as node:
+        found = project.evaluate("""
+            const quell = client({ nodes: given.url });
+            const ask = (to, more) => quell.check(to, { ...NEWS, preview: true, ...more });
+            const [{ toDrop }] = await Promise.all([
+              ask(["a@example.com", "b@example.com"], { attributes: [{ country: "DE" }, null] }),
+              ask(["c@example.com"], { attributes: { country: "FR", plan: undefined } })]);
+            const bad = await failure(() => ask(["d@example.com"], { attributes: { age: 3 } }));
+            return [toDrop[0].reason, toDrop[0].rule, toDrop[0].ruleReason, JSON.stringify(bad)];
+            """, url=node.url)
+    assert found[:3] == ["function", "acme/law", "no_consent"] and "`age`" in found[3]
+    [body] = [json.loads(asked.body) for asked in node.asked]
+    assert body["attributes"] == [{"country": "DE"}, None, {"country": "FR"}] and body["preview"]

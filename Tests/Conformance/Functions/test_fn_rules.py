@@ -15,7 +15,7 @@ import redis
 from quell_client import Client
 
 from api import Api, problem, visit
-from cluster import Cluster, Node, address, eventually, quell, split
+from cluster import Cluster, Node, address, call, eventually, quell, split
 from fn import CACHE, admin, edit, fn, has_noted, printed
 from milter import MailServer, port_of
 from rules import activate_for, new_tenant
@@ -176,6 +176,10 @@ def test_a_deploy_key_stays_in_its_tenant(four: Cluster, tmp_path: Path) -> None
         assert ask(node, shop_key, [address()]) == [("deny", f"{shop}/check", None)]
     listing = run("list", "--json", env=env)
     assert f"{acme}/check" in listing and shop not in listing
+    viewer = quell("key", "add", "viewer", "--tenant", acme, "--scopes", "view", "--cluster",
+                   four.file).stdout.split()[0]
+    status = call(four.node.admin, "GET", "/v1/status", None, {"Authorization": f"Bearer {viewer}"})
+    assert f"{acme}/check" in status.text and shop not in status.text
     refused = quell("key", "add", "other", "--tenant", acme, "--scopes", "deploy", "--functions",
                     f"{shop}/check", "--cluster", four.file)
     assert refused.returncode != 0 and "another tenant" in refused.stderr
@@ -391,18 +395,17 @@ def is_listening(node: Node) -> bool:
         return False
 
 
-def test_many_tenants_have_a_rule_each(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
+def test_many_tenants_have_a_rule_each(four: Cluster, tmp_path: Path) -> None:
     """More than the 16 shared functions; at full length, more than a thread keeps instances."""
-    cluster = fresh("--loops", "1")
     folder = rule(tmp_path, "check", 'export default { check: () => "deny" };')
     run("build", folder)
-    tenants = [new_tenant(cluster) for _ in range(140 if FULL else 20)]
+    tenants = [new_tenant(four) for _ in range(140 if FULL else 20)]
     for name, _ in tenants:
-        activate_for(cluster, folder / ".build" / "check.qfn", name)
-    eventually(lambda: ask(cluster.node, tenants[-1][1], [address()]) != [ALLOW], "the last rule")
-    for name, key in tenants * 2:
-        assert ask(cluster.node, key, [address()]) == [("deny", f"{name}/check", None)]
-    assert ask(cluster.node, cluster.api_key, [address()]) == [ALLOW]
+        activate_for(four, folder / ".build" / "check.qfn", name)
+    for node, (name, key) in itertools.product(four.nodes + four.caches, tenants * 2):
+        wanted = [("deny", f"{name}/check", None)]
+        eventually(lambda n=node, k=key, w=wanted: ask(n, k, [address()]) == w, name, seconds=60)
+    assert ask(four.node, four.api_key, [address()]) == [ALLOW]
 
 
 def test_rules_wait_for_the_upgrade(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
