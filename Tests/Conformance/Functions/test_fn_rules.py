@@ -150,7 +150,7 @@ def test_the_strictest_result_wins(four: Cluster, tmp_path: Path) -> None:
     assert ask(four.node, acme_key, recipients[1:2]) == [("deny", None, None)]
     assert "another kind" in run(
         "deploy", project(tmp_path, "blocklist", "export default { fetch: () => new Response() };"),
-        "--cluster", four.file, code=1)
+        "--cluster", four.file, code=64)
     run("rm", "blocklist", "--cluster", four.file)
     assert ask(four.node, shop_key, recipients[1:2]) == [ALLOW]
 
@@ -184,7 +184,8 @@ def test_a_deploy_key_stays_in_its_tenant(four: Cluster, tmp_path: Path) -> None
                     f"{shop}/check", "--cluster", four.file)
     assert refused.returncode != 0 and "another tenant" in refused.stderr
     run("deploy", allows, env=pipeline(four, acme, "check", "--all-tenants"))
-    assert "nobody" in run("deploy", allows, "--tenant", "nobody", "--cluster", four.file, code=1)
+    assert "Unknown tenant" in run(
+        "deploy", allows, "--tenant", "nobody", "--cluster", four.file, code=64)
 
 
 def test_pages_and_forwarders_belong_to_a_tenant(four: Cluster, tmp_path: Path) -> None:
