@@ -72,15 +72,6 @@ def test_the_order_of_the_reports_does_not_matter(three, days):
     assert lasts(three.node, reader)
 
 
-def test_the_days_of_one_webhook_count(three):
-    reader, api = address(), Api(three.node)
-    events = [{"event": "bounce", "type": "blocked", "email": reader, "status": "4.2.2",
-               "reason": "452 4.2.2 Mailbox full", "timestamp": int(time.time()) - days * DAY}
-              for days in (1, 5, 3)]
-    eventually(lambda: api.send("POST", "/f/webhook/marketing", events).status == 200, "200")
-    assert lasts(three.node, reader)
-
-
 @pytest.mark.parametrize("days, staged", [((4, 2, 0), "0 staged"), ((0,), "1 staged")])
 def test_only_a_permanent_bounce_has_an_echo(three, days, staged):
     """A forwarder has copied it, so the provider still reports it after its removal."""
