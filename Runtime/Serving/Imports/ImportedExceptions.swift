@@ -58,7 +58,8 @@ extension ImportService {
         if known.isInEffect(key) { return [] }
         guard !known.isErased, let id = session.plan.origin?.id,
             let evidence = session.plan.exceptionEvidence, let wide = key.overridden,
-            key.scope.width < wide.scope.width
+            key.scope.width < wide.scope.width,
+            PreferenceCaller.key(lift: PreferenceCaller.listedReasons).mayRemove(wide.reason)
         else { return nil }
         // The suppression has expired since the export.
         guard let mark = known.records.first(where: { $0.key == wide })?.mark,
