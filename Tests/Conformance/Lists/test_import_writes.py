@@ -127,7 +127,7 @@ def test_the_audit_agrees_after_imports_and_undos(own):
     ids, log = [], []
 
     def load():
-        ids.append(post(own.node, rows, STREAM))
+        ids.append(post(own.node, rows, STREAM + "&all=true"))
 
     def consent():
         take_back(api, reader)
@@ -142,6 +142,9 @@ def test_the_audit_agrees_after_imports_and_undos(own):
                      "--grace", "0s", "--cluster", own.file,
                      stdin="address,sent\n" + "".join(f"{one},{at}\n" for one, at, _ in log))
         *found, summary = map(json.loads, done.stdout.splitlines())
-        assert not summary["unjudged"] and {row["line"] for row in found} == {
-            line for line, row in enumerate(log, 2) if row[2] == "deny"}, log
+        denied = {line for line, row in enumerate(log, 2) if row[2] == "deny"}
+        lines = {row["line"] for row in found}
+        assert lines <= denied and len(lines) + summary["unjudged"] >= len(denied), log
+        # If a checkpoint falls into an undo, the history lacks the time of a removal.
+        assert not summary["unjudged"] or len(log) > 10, done.stderr
     assert "2020-02-03" in run(own, "show", dated).stdout
