@@ -1,43 +1,43 @@
-// Whose settings are believed: the one gate that every register passes, from peers and from disk.
+// Decides which replicated settings (registers) are valid. Every setting from a peer or from disk
+// passes through here.
 //
-//     cluster/secret      signed by F           F is the founder: the first one that is seen
-//     recovery/, signers/                       who signs (Roster.swift)
-//     any other setting   signed by an admin    believed for as long as that one signs
-//     function/NAME       signed by a key that an admin lets deploy it (DeployRight.swift)
-//     voters              by nobody, above 1    chosen by a majority, which no signature can show;
-//                                               in a later era with its charter (Charter.swift)
-//     function/NAME       by nobody             voters took a version back; it runs no code but
-//                                               what a trusted deployer has signed
-//     an unknown kind                           means nothing here; kept for the release that
-//                                               knows it
+//     cluster/secret       signed by F           F is the founder: the first such signer seen
+//     recovery/, signers/                        name the admin keys (Roster.swift)
+//     any other setting    signed by an admin    valid until that admin key is retired
+//     function/NAME        signed by an API key that may deploy it (DeployRight.swift)
+//     voters, after gen. 1 unsigned              chosen by a majority, which cannot sign; after a
+//                                                restore it embeds a charter (Charter.swift)
+//     function/NAME        unsigned              an automatic rollback, which can only select code
+//                                                that a trusted deployer has signed
+//     an unknown kind                            ignored, but kept for a release that knows it
 //
-// The best register of each name is kept for each signer apart (Filing.swift), and what is believed
-// is a function of that set: of each name the best among those who sign now. So the order of
-// arrival decides nothing. A register of somebody who is not named yet waits where it is, and one
-// of somebody who was retired loses to anything.
+// For each name, the node keeps the winning setting of every signer (Filing.swift). The setting in
+// effect is the winner among the current admins' settings, so the order of arrival does not matter.
+// A setting from an unknown signer is kept in case that key becomes an admin. A setting from a
+// retired key has no effect.
 //
-// What can never count is refused: in its place stands an empty register under one name, `refused`.
-// The write counts as held, and nobody asks for it again.
+// A setting that can never become valid is replaced by an empty setting named `refused`. The node
+// then holds that write ID, and does not request the write again.
 //
-// A directory that has no founder yet believes whom it joins. What all this proves and what it does
-// not: Docs/decisions/0015-signed-settings.md and 0026-retiring-an-admin.md.
+// A node that knows no founder yet trusts the cluster that it joins. For the guarantees and their
+// limits, see Docs/decisions/0015-signed-settings.md and 0026-retiring-an-admin.md.
 
 public import Suppression
 
-/// Why a register is not believed.
+/// The reason why a setting is not valid.
 public enum RegisterFault: Equatable, Sendable {
-    /// The value is none of its kind, or belongs to another name.
+    /// The value cannot be decoded, or belongs to a setting of another name.
     case malformed
-    /// No signature that fits, where one must be.
+    /// The setting needs a signature and has no valid one.
     case unsigned
-    /// Signed by somebody who is no admin of this cluster, as far as is known.
+    /// The signer is not a known admin key of this cluster.
     case stranger
     /// Signed by an admin key that was retired.
     case retired
-    /// Another value for what is written once.
+    /// The setting can be written only once, and already has another value.
     case second
 
-    /// For the log.
+    /// The reason as text for the log.
     public var words: String {
         switch self {
         case .malformed: "the value does not match the setting's name"
@@ -49,46 +49,48 @@ public enum RegisterFault: Equatable, Sendable {
     }
 }
 
-/// The registers of a cluster, and which of them count.
+/// A cluster's replicated settings from all signers, and the ones that are in effect.
 public struct Signatories: Sendable {
-    /// Of each name the register that counts.
+    /// The setting in effect under each name.
     public private(set) var believed: [[UInt8]: Register] = [:]
-    /// Who signs; nil while the founder is not known.
+    /// The current and retired admin keys; nil until the founder is known.
     public private(set) var roster: Roster?
-    /// The register that says so; nil while those sign that the founder began with.
+    /// The setting that defines `roster`; nil while the cluster has its original admin keys.
     public private(set) var rosterRegister: Register?
-    /// Both public halves of each recovery key, the first one first.
+    /// The two public keys of each recovery key, oldest recovery key first.
     public private(set) var recoveryKeys: [[UInt8]] = []
-    /// By name, then by patron.
+    /// The winning settings by name, and then by the admin key that authorized them (`patron`).
     private var kept: [[UInt8]: [[UInt8]: Register]] = [:]
     private var secret: Register?
     /// The names under which `believed` has changed since `takeChanged`.
     private var changed: Set<[UInt8]> = []
 
-    /// Knows nobody.
+    /// Creates a value with no settings and no founder.
     public init() {}
 
-    /// Who signed the cluster's secret; nil while that has not been seen.
+    /// The key that signed the cluster's secret; nil until that setting has arrived.
     public var founder: [UInt8]? { secret?.author }
 
-    /// All that is kept, believed or not.
+    /// All stored settings, including those that are not in effect.
     public var all: [Register] { kept.values.flatMap(\.values) }
 
-    /// Each signer's latest register of one name, believed or not.
+    /// Returns each signer's winning setting of one name, whether or not it is in effect.
     package func all(named name: [UInt8]) -> [Register] { kept[name]?.values.map { $0 } ?? [] }
 
-    /// The names under which another register, or none, is believed since the last call.
+    /// Returns the names whose setting in effect has changed since the last call.
     package mutating func takeChanged() -> Set<[UInt8]> {
         defer { changed = [] }
         return changed
     }
 
-    /// Whether a register can never count; learns the founder from the first secret.
+    /// Checks whether a setting must be refused for good.
+    ///
+    /// The signer of the first cluster secret becomes the founder.
     ///
     /// - Parameters:
-    ///   - register: as it came, from a peer or a disk.
-    ///   - isSigned: whether the author named in it has signed it, and that of its `grant` that.
-    /// - Returns: nil when it may be kept.
+    ///   - register: the setting as it came from a peer or from disk.
+    ///   - isSigned: whether its signature is valid, and that of its `grant`, if it has one.
+    /// - Returns: the reason to refuse it, or nil if it may be stored.
     public mutating func refuses(_ register: Register, isSigned: Bool) -> RegisterFault? {
         guard !register.name.starts(with: Register.folder) else { return .malformed }
         let setting: Setting
@@ -108,7 +110,7 @@ public struct Signatories: Sendable {
         guard isSigned else { return .unsigned }
         switch setting {
         case .clusterSecret:
-            // A second one would be a second cluster.
+            // Only the first secret counts; another one would belong to another cluster.
             if secret == nil { secret = register }
             guard register.author == founder else { return .stranger }
             return register.value == secret?.value ? nil : .second
@@ -120,7 +122,7 @@ public struct Signatories: Sendable {
         }
     }
 
-    /// Why a register that is not refused does not count now; nil when its signer does.
+    /// Returns why a stored setting's signer has no authority now; nil if the signer has.
     public func doubts(_ register: Register) -> RegisterFault? {
         guard let roster else { return nil }
         switch register.standing {
@@ -137,9 +139,9 @@ public struct Signatories: Sendable {
         }
     }
 
-    /// Takes a register that is not refused.
+    /// Stores a setting that `refuses` has passed.
     ///
-    /// - Returns: whether anything is believed now that was not, or the other way round.
+    /// - Returns: whether the settings in effect may have changed.
     @discardableResult
     public mutating func keep(_ register: Register) -> Bool {
         guard shelve(register) else { return false }
@@ -153,10 +155,10 @@ public struct Signatories: Sendable {
         return now.map { before?.says(as: $0) != true } ?? (before != nil)
     }
 
-    /// Takes the registers of a disk, or all that a holder shows, in any order.
+    /// Stores many settings in any order, such as all from disk or from an upstream node.
     ///
-    /// `isSigned` is asked about each, as for one register.
-    /// - Returns: those that would change something and do not count.
+    /// `isSigned` checks each setting's signatures, as for `refuses`.
+    /// - Returns: the invalid settings, except harmless ones from retired or unknown signers.
     public mutating func keep(
         _ registers: [Register],
         isSigned: (Register) -> Bool
@@ -181,18 +183,20 @@ public struct Signatories: Sendable {
         }
     }
 
-    /// Whether a register would change anything if it counted.
+    /// Whether a setting would change anything if it were valid.
     ///
-    /// What a retired key signed in its time is handed on for ever, and is no forgery.
+    /// Nodes keep replicating what a key signed before it was retired. Such a setting changes
+    /// nothing, and must not be reported as forged.
     public func isNews(_ register: Register) -> Bool {
         if register.standing == .roster { return !roots.contains(register.author) }
         guard let now = believed[register.name] else { return true }
         return register.wins(over: now) && !register.says(as: now)
     }
 
-    /// A register under the name that it has on the disk.
+    /// Returns the setting under the name that it has on disk, which may include its signer.
     ///
-    /// `hasOthers` tells a node that knows no founder yet that there may be more admins than one.
+    /// A node that knows no founder yet uses `hasOthers` to tell whether there may be several admin
+    /// keys.
     public func filed(_ register: Register, hasOthers: Bool) -> Register {
         guard register.standing == .setting || register.standing == .roster else { return register }
         guard let founder else { return hasOthers ? register.filed : register }
@@ -201,9 +205,10 @@ public struct Signatories: Sendable {
         return isAlone ? register : register.filed
     }
 
-    /// What another admin has to sign so that nothing changes when this one signs no more.
+    /// Returns the settings that another admin must sign again before `admin` is retired.
     ///
-    /// Also what nobody has signed: it may lie where the founder could write over it.
+    /// Unsigned settings are included. On disk they can share a name with the founder's settings,
+    /// so the founder's key could overwrite them.
     public func resting(on admin: [UInt8]) -> [(register: Register, generation: UInt64)] {
         believed.values.compactMap { register -> (register: Register, generation: UInt64)? in
             guard register.standing == .setting, register.name != Setting.votersName,
@@ -214,21 +219,22 @@ public struct Signatories: Sendable {
             }
             let next = others.values.max { $1.wins(over: $0) }
             if next?.says(as: register) == true { return nil }
-            // Between two of one generation the bytes decide, and the author's are among them.
+            // A tie within a generation is decided by bytes that include the signer, so the new
+            // signature might lose. The next generation wins for certain.
             let isTied = next?.generation == register.generation
             return (register, register.generation + (isTied ? 1 : 0))
         }
         .sorted { $0.register.name.lexicographicallyPrecedes($1.register.name) }
     }
 
-    /// What the next roster begins from.
+    /// The current roster, updated to name the current voters, as the basis for the next one.
     public var nextRoster: Roster? {
         var next = roster
         next?.charter = believed[Setting.votersName]?.seal ?? []
         return next
     }
 
-    /// The halves of the recovery keys that sign.
+    /// The public signing key of each recovery key.
     public var roots: [[UInt8]] { recoveryKeys.map { Array($0.suffix(32)) } }
 
     private mutating func shelve(_ register: Register) -> Bool {
@@ -272,7 +278,7 @@ public struct Signatories: Sendable {
 }
 
 extension Register {
-    /// What a register is to the question of who signs.
+    /// The role that a setting has in deciding who may sign.
     fileprivate enum Standing { case secret, recovery, roster, setting, unknown }
 
     fileprivate var standing: Standing {
@@ -285,31 +291,31 @@ extension Register {
         }
     }
 
-    /// Its meaning; nil for a kind that is not known, and for a value that is none of its kind.
+    /// The decoded setting; nil if its kind is unknown or its value is malformed.
     public var setting: Setting? {
         do { return try Setting(self) } catch { return nil }
     }
 
-    /// Whether it says who signs, or began the cluster: a restore writes those anew.
+    /// Whether this is the cluster secret, a recovery key or a roster, which a restore rewrites.
     public var isOfFounding: Bool { standing != .setting && standing != .unknown }
 
-    /// Author and signature of the register that lets these voters vote; empty for none.
+    /// The author and signature of the setting that authorizes these voters; empty if unsigned.
     fileprivate var seal: [UInt8] {
         let signed = grant ?? self
         return signed.author + signed.signature
     }
 
-    /// The same but for who has signed.
+    /// Whether two settings are equal apart from their signers.
     fileprivate func says(as other: Register) -> Bool {
         generation == other.generation && final == other.final && value == other.value
     }
 }
 
 extension Setting {
-    /// Whether voters may have written this without a person.
+    /// Whether voters may write this setting without an admin's signature.
     ///
-    /// That is: later voters, or a version taken back. Such generations stay low, so that whoever
-    /// signs can always go above them.
+    /// That applies to a change of voters and to an automatic rollback of a function. Their
+    /// generations are bounded, so that an admin can always write a higher one.
     fileprivate func isOfVoters(_ register: Register) -> Bool {
         guard !register.final, register.generation > 1,
             register.generation < Limits.unsignedGenerationsEnd

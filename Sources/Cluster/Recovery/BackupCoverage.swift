@@ -1,26 +1,27 @@
 // Which writes a backup covers, in a size that does not grow with the number of restarts.
 //
-// The next backup needs that set to know what to add. Each run of each node is an entry of its own,
-// but an entry no longer changes once the run has ended and its writes have spread. So a long set
-// keeps each node's latest run, and a fingerprint of the earlier ones. The node that makes the next
-// backup takes the earlier runs from its own held set, and makes a full backup if they differ.
+// The next incremental backup needs that set to know what to add. The set has one entry for each
+// run of each node, but an entry no longer changes once the run has ended and its writes have
+// replicated. A long set is therefore stored as each node's latest run, plus a fingerprint of the
+// earlier runs. The node that makes the next backup takes the earlier runs from its own held set.
+// If their fingerprint differs, it makes a full backup.
 
 package import Suppression
 
 /// The writes that a backup and its predecessors contain.
 package struct BackupCoverage: Equatable, Sendable {
-    /// The writes that are named.
+    /// The writes that the backup's header lists explicitly.
     package let named: HeldSet
-    /// The fingerprint of the runs before each node's named one; nil if `named` is everything.
+    /// The fingerprint of the earlier runs that `named` leaves out; nil if it leaves out none.
     package let earlierRuns: UInt64?
 
-    /// Puts together what the head of a backup says.
+    /// Creates a coverage from the two fields of a backup's header.
     package init(named: HeldSet, earlierRuns: UInt64?) {
         self.named = named
         self.earlierRuns = earlierRuns
     }
 
-    /// Describes a held set in at most so many intervals; nil if that is impossible.
+    /// Describes a held set in at most `intervalsCount` intervals; nil if that is impossible.
     package init?(_ held: HeldSet, intervalsCount: Int) {
         guard held.intervalCount > intervalsCount else {
             self.init(named: held, earlierRuns: nil)
@@ -36,7 +37,8 @@ package struct BackupCoverage: Equatable, Sendable {
         self.init(named: latest, earlierRuns: held.runs(before: latest).fingerprint())
     }
 
-    /// All the writes; nil if a node that holds `held` cannot tell which they are.
+    /// Returns all covered writes, taking the earlier runs from `held`; nil if those do not match
+    /// the fingerprint.
     package func writes(knowing held: HeldSet) -> HeldSet? {
         guard let earlierRuns else { return named }
         var all: HeldSet = held.runs(before: named)
@@ -47,7 +49,7 @@ package struct BackupCoverage: Equatable, Sendable {
 }
 
 extension HeldSet {
-    /// The writes of the runs that precede a node's run in `latest`.
+    /// Returns the writes from each node's runs before the run that `latest` lists for it.
     fileprivate func runs(before latest: HeldSet) -> HeldSet {
         var epochs: [NodeID: Epoch] = [:]
         for entry in latest.entries { epochs[entry.origin.node] = entry.origin.epoch }

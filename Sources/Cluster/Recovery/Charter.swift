@@ -1,20 +1,22 @@
-// Voters that an operator names, after the majority is gone: the first of a new era.
+// The voters that an operator names after a majority is lost. They are the first voters of a new
+// era (restore generation), and the signed setting that names them is the era's charter.
 //
-//     generation  E * 2^32 + 1     signed by an admin, with the era that it opens
-//                 E * 2^32 + 2 ... chosen by voters as ever; each carries that one, its charter
+//     generation  E * 2^32 + 1     signed by an admin, who opens era E with it
+//                 E * 2^32 + 2 ... chosen by the voters as usual; each one embeds the charter
 //
-// The number is above all that the absent can have come to among themselves, so whoever meets them
-// both goes by the era. Counted on, g + 1 would exist twice, and the digest might pick theirs.
+// These numbers are higher than any that the lost voters can reach by themselves, so a node that
+// hears from both groups follows the new era. If the new voters simply continued with generation g
+// + 1, the lost voters could choose a g + 1 too, and theirs might win the tie.
 
 import Suppression
 
 extension Era {
-    /// The era in which a generation of the voters was chosen.
+    /// Returns the era to which a generation of the voters belongs.
     public init(of generation: UInt64) { number = UInt32(truncatingIfNeeded: generation >> 32) }
 }
 
 extension VoterSet {
-    /// One node that goes on without the others.
+    /// Returns the first voters of an era in which one node continues alone.
     public static func alone(_ node: Candidate, in era: Era) -> VoterSet {
         let slot = VoterSlot(
             name: node.name,
@@ -25,9 +27,10 @@ extension VoterSet {
         return VoterSet(generation: era.base + 1, slots: [slot])
     }
 
-    /// The same seats, bound to the lives that are there; who is not there has to catch up first.
+    /// Returns the same voters as the first ones of a new era, bound to their current epochs.
     ///
-    /// Each of those that are there must hold all that any of them does.
+    /// A voter that is not in `present` becomes a learner. The caller must ensure that each present
+    /// voter holds every write that any of them holds.
     public func again(among present: [Candidate], in era: Era) -> VoterSet {
         let generation = era.base + 1
         let staying = slots.filter { $0.side != .leaving }
@@ -46,9 +49,9 @@ extension VoterSet {
         )
     }
 
-    /// The register that says so, as voters write it under the generation in force.
+    /// Returns the replicated setting for this set of voters; `force` is the current set.
     func register(under force: VoterSet) -> Register {
-        // What an admin has signed is said again as it was.
+        // A set that an admin has signed keeps its signed setting.
         if generation == force.generation, let signed = charterRegister,
             signed.generation == generation
         {
@@ -67,7 +70,7 @@ extension VoterSet {
         )
     }
 
-    /// The signed register that opened the era; nil in the first one.
+    /// The signed setting that opened this era; nil if the cluster was never restored.
     var charterRegister: Register? {
         guard !charter.isEmpty else { return nil }
         var cursor = ByteCursor()
@@ -76,7 +79,7 @@ extension VoterSet {
 }
 
 extension Register {
-    /// The voters in it, with what lets the next ones follow them.
+    /// Decodes the set of voters in this setting, with the charter that later sets must embed.
     func voters(at cursor: inout ByteCursor) throws(DecodeError) -> VoterSet {
         var set = try VoterSet(value.span, at: &cursor)
         if !author.isEmpty {
@@ -87,7 +90,7 @@ extension Register {
         return set
     }
 
-    /// Whether voters of this era may have written it: an admin has named its first ones.
+    /// Whether this unsigned setting embeds an admin's charter for its era, and is newer than it.
     func isChartered(by isAdmin: ([UInt8]) -> Bool) -> Bool {
         guard let charter = grant, charter.name == name, !charter.final else { return false }
         return charter.generation == Era(of: generation).base + 1

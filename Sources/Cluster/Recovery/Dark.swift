@@ -1,55 +1,57 @@
-// Voters in the dark: off for so long that others may have gone on without them.
+// Dark voters: voters that were offline for so long that the cluster may have continued without
+// them.
 //
-//     start, long after the last note ──► in the dark: confirms nothing, votes on nothing, and its
-//        │                                receipts count for nothing, through restarts as well
-//        ├─ every other voter is linked, awake or in the dark too, and what they hold is merged
-//        │  here ──► awake: no majority can have lived without one of them
-//        ├─ a majority that is awake binds this life anew, and it catches up (Seat.swift)
-//        └─ an operator accepts what may be missing ──► a new era binds it as it is (Charter.swift)
+//     start after a long downtime ──► dark: its confirmations, votes and acknowledgments do not
+//        │                            count, even after a restart
+//        ├─ it is connected to every other voter, dark or not, and has merged their writes
+//        │  ──► awake, because any majority that continued included one of those voters
+//        ├─ a majority that is awake binds its new epoch, and it catches up (Seat.swift)
+//        └─ an operator accepts the possible loss ──► a new era binds it (Charter.swift)
 //
-// Without it n2 and n3, ruled out by `quell recover --from n1`, come back cut off from n1 and allow
-// whom n1 has acknowledged. That the others are in the dark they say themselves: `doubted`, of
-// their own life.
+// Suppose that `quell recover --from n1` has excluded n2 and n3. Without this rule, those two could
+// return while cut off from n1, form a majority, and allow a recipient whose opt-out n1 has
+// acknowledged. A voter announces that it is dark by sending `doubted` with its own epoch.
 
 import Suppression
 
-/// What a voter in the dark has heard of the others.
+/// What a dark voter has heard from the other voters.
 struct Dark: Sendable {
     private struct Companion {
         let life: Origin
-        /// It has said that it is in the dark as well.
+        /// Whether that voter has announced that it is dark too.
         var isDark = false
-        /// What it held when it was linked and is not merged here; nil before it has said so.
+        /// Writes that the voter held when it connected and that this node still lacks; nil until
+        /// it has sent its held set.
         var missing: HeldSet?
     }
 
     private var companions: [Companion] = []
-    /// When the others are told next that this one is in the dark.
+    /// When this node next announces that it is dark.
     var tellNanos: UInt64 = 0
 
-    /// A voter says that it is in the dark.
+    /// Records that another voter is dark.
     mutating func met(_ life: Origin) {
         let at = index(of: life)
         companions[at].isDark = true
     }
 
-    /// A voter says what it holds.
+    /// Records the first held set that a voter sends; `held` is this node's own.
     mutating func told(_ set: HeldSet, by life: Origin, held: HeldSet) {
         let at = index(of: life)
         if companions[at].missing == nil { companions[at].missing = set.subtracting(held) }
     }
 
-    /// More is committed here.
+    /// Removes newly committed writes from those that this node still lacks.
     mutating func advance(held: HeldSet) {
         for at in companions.indices where companions[at].missing?.isEmpty == false {
             companions[at].missing = companions[at].missing?.subtracting(held)
         }
     }
 
-    /// A link went down.
+    /// Forgets a voter whose connection has closed.
     mutating func left(_ node: NodeID) { companions.removeAll { $0.life.node == node } }
 
-    /// Whether this life is in the dark as well, and all that it held is here.
+    /// Whether that voter is dark too, and this node has all the writes that it reported.
     func hasMerged(_ life: Origin) -> Bool {
         companions.contains { $0.life == life && $0.isDark && $0.missing?.isEmpty == true }
     }
@@ -63,22 +65,24 @@ struct Dark: Sendable {
 }
 
 extension Core {
-    /// Whether this voter waits for all the others, or for an operator.
+    /// Whether this voter was offline for long, and waits for all other voters or an operator.
     public var isDark: Bool { dark != nil }
 
-    /// A life says of itself that it is in doubt: no lease stands on what it has confirmed.
+    /// Handles a voter's announcement that it is dark, and discards its earlier confirmations.
     mutating func heardDark(_ life: Origin) {
         guard voters.slot(of: life) != nil else { return }
         dark?.met(life)
         freshness.forget(life.node)
     }
 
-    /// A voter has said what it holds.
+    /// Passes a voter's held set to `dark`, if this node is dark.
     mutating func heardHeld(_ set: HeldSet, by life: Origin) {
         if voters.slot(of: life) != nil { dark?.told(set, by: life, held: gate.held) }
     }
 
-    /// Once a tick: all voters may be back.
+    /// Announces that this node is dark, and wakes it once all other voters are back.
+    ///
+    /// Called on every tick.
     mutating func wakeTogether(now: Instant, into effects: inout [Effect]) {
         guard let tellNanos = dark?.tellNanos else { return }
         if now.bootNanos >= tellNanos {
@@ -98,7 +102,7 @@ extension Core {
         }
         guard isEverybody || bugs.has(.darkBelieved) else { return }
         wake(into: &effects)
-        // Until now they heard that this node speaks under no generation.
+        // While it was dark, this node's held sets named no generation, so it sends them again.
         for node in spread.holders { sayHeld(to: node, into: &effects) }
     }
 
@@ -108,8 +112,10 @@ extension Core {
         gate.becomeSure(into: &effects)
     }
 
-    /// An era that an admin has signed binds lives as they are; and who has no seat in later voters
-    /// vouches for nothing, and need not wait.
+    /// Ends the doubt about this node's disk if the next set of voters makes that safe.
+    ///
+    /// That is so if an admin's new era binds this node's current epoch, or if this node is dark
+    /// and is no longer a voter.
     mutating func endDoubt(by next: VoterSet, into effects: inout [Effect]) {
         guard isDoubted else { return }
         let isLaterEra = Era(of: voters.generation) < Era(of: next.generation)

@@ -1,55 +1,56 @@
-// Eras: a cluster that began again from a copy, and may lack what came after it.
+// Eras, or restore generations: each restore of a cluster begins one, and may have lost writes.
 //
-//     restore ──► era/E, signed        closed: whom no mark denies is unknown; opt-outs are taken
-//     accept  ──► accept/E, signed     open: leases count again
+//     restore ──► era/E, signed       closed: checks return deny or unknown; opt-outs are stored
+//     accept  ──► accept/E, signed    open: checks can return allow again
 //
-// A copy that is put back allows whoever opted out after it was made. So the node that restores it
-// signs an era, numbered by the second in which it was opened and above any that the copy knows,
-// and no node of the cluster shows a lease before an operator has accepted that very era: an
-// acceptance that lies in a backup opens nothing when the backup is restored.
+// A restored backup would allow every recipient who opted out after the backup was made. The
+// restoring node therefore signs a new era. Its number is the current time in seconds, and is
+// higher than that of any era in the backup. No node lets checks use a lease until an operator has
+// accepted that specific era. An older acceptance in the backup thus has no effect.
 //
-// Settings that are signed within an era count on from `base`, and so win over every one from
-// before, whatever somebody wrote after the copy. Voters and functions are the exception: their
-// generations are written by voters too, and stay below 2^32 (Signatories.swift).
+// Settings that are signed within an era have generations above its `base`. They therefore win over
+// all earlier settings, including those written after the backup. Voters and functions are the
+// exception: voters can write those without an admin, so their generations stay below 2^32
+// (Signatories.swift).
 
 public import Suppression
 
-/// Numbers the beginnings of a cluster; 0 is its bootstrap.
+/// Identifies one restore of a cluster; 0 is the era in which the cluster was created.
 public struct Era: Equatable, Comparable, Sendable {
     /// Seconds since 1970 when it was opened.
     public let number: UInt32
 
-    /// Takes a stored number.
+    /// Creates an era from its stored number.
     public init(number: UInt32) { self.number = number }
 
-    /// Opens one after all that are known; nil once there are no numbers left.
+    /// Creates an era that is later than all known ones; nil if no number is left.
     public init?(after known: [Era], nowMillis: UInt64) {
         let last = known.max()?.number ?? 0
         let now = UInt32(clamping: nowMillis / 1_000)
-        // The last one would leave no generations below `Limits.generationsEnd`.
+        // The highest number would leave no generations below `Limits.generationsEnd`.
         guard max(now, last) < .max - 1 else { return nil }
         number = max(now, last + 1)
     }
 
-    /// The generation that settings from before the era get with it; later ones are above.
+    /// The generation that the restore gives to restored settings; later ones are higher.
     public var base: UInt64 { UInt64(number) << 32 }
 
     /// Orders by time.
     public static func < (a: Era, b: Era) -> Bool { a.number < b.number }
 }
 
-/// What the registers say of eras.
+/// The eras and acceptances that a node knows from its replicated settings.
 public struct Eras: Equatable, Sendable {
-    /// The latest; nil in a cluster that was never restored.
+    /// The latest era and the time up to which its data is complete; nil if never restored.
     public private(set) var latest: (era: Era, wholeMillis: UInt64)?
-    /// Every one that is known.
+    /// All known eras.
     public private(set) var known: [Era] = []
     private var accepted: [Era] = []
 
-    /// Of a cluster that was never restored.
+    /// Creates the state of a cluster that was never restored.
     public init() {}
 
-    /// Takes note of a setting, if it is about eras.
+    /// Records a setting that opens or accepts an era, and ignores any other.
     public mutating func learn(_ setting: Setting) {
         switch setting {
         case .era(let era, let wholeMillis):
@@ -60,18 +61,19 @@ public struct Eras: Equatable, Sendable {
         }
     }
 
-    /// The latest era while nobody has accepted it: then no node may vouch for anything.
+    /// The latest era if no operator has accepted it yet, in which case no node may allow mail.
     public var closed: Era? {
         guard let latest, !accepted.contains(latest.era) else { return nil }
         return latest.era
     }
 
-    /// The latest era that was accepted; nil for none.
+    /// The latest era that an operator has accepted; nil if there is none.
     public var lastAccepted: Era? { accepted.filter(known.contains).max() }
 
-    /// Whether a register came with the copy into an era that is closed.
+    /// Whether a setting came from the backup of a restore that is not yet accepted.
     ///
-    /// It may have been revoked since: what it permits sleeps until the era is accepted.
+    /// Such a key may have been revoked after the backup, so its permissions are suspended until
+    /// the era is accepted.
     public func isAsleep(_ register: Register) -> Bool {
         closed.map { register.generation <= $0.base } ?? false
     }
@@ -79,7 +81,7 @@ public struct Eras: Equatable, Sendable {
     /// The generation above which a new setting is written.
     public var base: UInt64 { latest?.era.base ?? 0 }
 
-    /// Compares what is known.
+    /// Compares the known eras, the acceptances and the latest era's time.
     public static func == (a: Eras, b: Eras) -> Bool {
         a.known == b.known && a.accepted == b.accepted
             && a.latest?.wholeMillis == b.latest?.wholeMillis

@@ -1,38 +1,42 @@
-// Whether this machine has lost time, by the boot clocks of its peers.
+// Detects that this machine has lost time, by comparing its boot clock with those of its peers.
 //
-//     this node reads s ──► the peer reads p, and says both ──► here it is r
-//                                                               s - p <= own - peer's <= r - p
+//     this node sends its time s ──► the peer replies with s and its own time p ──► received at r
+//     therefore: s - p <= (own clock - peer's clock) <= r - p
 //
-// A machine that is put back with its memory goes on in the same life, and gives the numbers of its
-// writes again: peers "have" them already, and an opt-out would be acknowledged on one disk. Its
-// own clocks cannot tell, but it remembers how far they were from those of its peers. Its links are
-// gone, and each new one begins with the peer's clock: a difference below all that was possible
-// before means that the own clock has stood, or gone back.
+// A machine that is restored from a memory snapshot continues in the same epoch, and reuses write
+// IDs. Peers would take its new writes for duplicates, so an opt-out could be acknowledged while it
+// is on only one disk. The machine's own clocks do not reveal the restore, but the node remembers
+// their offset from each peer's clock. Its connections have closed, and each new one starts with
+// the peer's time. If the offset is now below the remembered lower bound, this machine's clock has
+// stopped or gone back.
 //
-// Only the lower bound is kept. A word that was late makes it lower than it could be, never higher,
-// so neither a slow network nor a stopped process looks like lost time.
+// Only the lower bound is stored. A delayed message can lower that bound but never raise it, so
+// neither a slow network nor a stopped process looks like lost time.
 
 public import Suppression
 
-/// What is known of the clocks of peers; a plain value.
+/// The offset of this node's clock from each peer's clock.
 public struct PeerClocks: Sendable {
     private struct Known {
         let life: Origin
-        /// What it read last.
+        /// The time in the peer's latest message.
         var theirNanos: UInt64 = 0
-        /// The own clock is at least so far ahead, as of `ownNanos`.
+        /// The lower bound of this node's clock minus the peer's, as measured at `ownNanos`.
         var low: Int64?
         var ownNanos: UInt64
-        /// Nothing was said on its present link yet.
+        /// Whether the peer has not yet sent its time on the current connection.
         var isFirst = true
     }
 
     private var known: [NodeID: Known] = [:]
 
-    /// Knows none.
+    /// Creates a value that knows no peers.
     public init() {}
 
-    /// A link came up; of another life nothing carries over, as its machine may be another.
+    /// Records a new connection.
+    ///
+    /// If the peer has restarted, its old offset is discarded, because it may now run on another
+    /// machine.
     public mutating func linked(_ life: Origin, nowNanos: UInt64) {
         guard known[life.node]?.life != life else {
             known[life.node]?.isFirst = true
@@ -46,14 +50,15 @@ public struct PeerClocks: Sendable {
         known[life.node] = Known(life: life, ownNanos: nowNanos)
     }
 
-    /// What to say to a peer now.
+    /// Returns the clock message to send to a peer now.
     public func word(to node: NodeID, nowNanos: UInt64) -> Message {
         .clock(nanos: nowNanos, heardNanos: known[node]?.theirNanos ?? 0)
     }
 
-    /// A peer has said its clock, and what it had last heard of this one.
+    /// Handles a peer's time, `nanos`, and the latest time that it has received from this node.
     ///
-    /// - Returns: how much time this machine has lost at least, where that must end its life.
+    /// - Returns: the least time that this machine has lost, if it is so much that the node must
+    ///   exit; otherwise nil.
     public mutating func heard(
         _ nanos: UInt64,
         heardNanos: UInt64,

@@ -1,28 +1,29 @@
-// Testimony: writes that were durable once, as somebody remembers who is no voter's disk.
+// Testimony: a witness's record of durable writes, kept outside the voters' disks.
 //
-//     a node with a lease ──► cache nodes, heads of backups, cursors of the feed, the witness file
-//     any of them, later  ──► heard ──a lease younger than that──► all of it is shown: dismissed
-//                                                              └─► some is not: upheld
+//     a node with a lease ──► cache nodes, backup headers, feed cursors, the witness file
+//     any of them, later  ──► reported ──► a newer lease ──► all writes are visible: dismissed
+//                                                        └─► a write is missing: upheld
 //
-// A lease proves that everything is shown that was durable before it (Lease.swift). So a write that
-// was durable, and is missing under a later lease, was forgotten by a majority: their disks went
-// back. Nothing else is a reason. A node that lags, a voter that was put back alone and has caught
-// up, and snapshots behind which nobody wrote accuse nobody (Docs/decisions/0028-testimony.md).
+// A lease proves that the node has every write that was durable before it (Lease.swift). If a write
+// was durable and is missing under a later lease, a majority has lost it: their disks were rolled
+// back. Only that upholds a report. A lagging node, a single restored voter that has caught up, and
+// a snapshot with no later writes do not (Docs/decisions/0028-testimony.md).
 //
-// An operator who opens an era has looked: what was said in an earlier one counts no more.
+// Reports from an earlier era are ignored, because the operator who opened the new era has dealt
+// with the loss.
 
 public import Suppression
 
-/// The latest writes that somebody knows to have been on a majority of the voters.
+/// The latest writes that a witness knows to have been on a majority of the voters.
 public struct Testimony: Equatable, Sendable {
-    /// The latest era that was known then.
+    /// The latest era that was known when the testimony was made.
     public let era: Era
-    /// When it was said, in milliseconds since 1970; never a reason to uphold it.
+    /// When it was made, in milliseconds since 1970; never used to decide that writes are lost.
     public let millis: UInt64
-    /// Of each node the writes of its latest life: disks that go back lose those first.
+    /// The last writes of each node's latest epoch, which a rolled-back disk loses first.
     public let durable: HeldSet
 
-    /// Keeps what a bounded message has room for.
+    /// Keeps only as much of `all` as fits into a message of bounded size.
     public init(era: Era, millis: UInt64, durable all: HeldSet) {
         self.era = era
         self.millis = millis
@@ -35,7 +36,7 @@ public struct Testimony: Equatable, Sendable {
         durable = latest.prefix(intervals: Limits.testimonyNodesCount)
     }
 
-    /// What somebody knows who has heard both; of two eras the later one.
+    /// Combines two testimonies; if their eras differ, returns the one from the later era.
     public func joined(_ other: Testimony) -> Testimony {
         guard era == other.era else { return era < other.era ? other : self }
         var both = durable
@@ -43,7 +44,9 @@ public struct Testimony: Equatable, Sendable {
         return Testimony(era: era, millis: max(millis, other.millis), durable: both)
     }
 
-    /// One write that an earlier one did not name, for where there is room for no more.
+    /// Returns a testimony of a single write, preferably one that `before` does not name.
+    ///
+    /// It is for places that have no room for more, such as a feed cursor.
     public func news(since before: Testimony?) -> Testimony {
         let added = durable.subtracting(before?.durable ?? HeldSet())
         var one = HeldSet()
@@ -53,14 +56,14 @@ public struct Testimony: Equatable, Sendable {
         return Testimony(era: era, millis: millis, durable: one)
     }
 
-    /// Appends era u32, moment u64 and the writes as a held set.
+    /// Appends the era (u32), the time (u64) and the writes as a held set.
     public func encode(into out: inout [UInt8]) {
         out.append(bigEndian: era.number)
         out.append(bigEndian: millis)
         durable.encode(into: &out)
     }
 
-    /// Reads what `encode` wrote, and nothing that it could not have.
+    /// Decodes a testimony, and rejects bytes that `encode` could not have written.
     public init(_ bytes: Span<UInt8>, at cursor: inout ByteCursor) throws(DecodeError) {
         let era = Era(number: try cursor.u32(bytes))
         let millis = try cursor.u64(bytes)
@@ -70,48 +73,49 @@ public struct Testimony: Equatable, Sendable {
     }
 }
 
-/// Testimony that names more than a node shows, until a lease decides; a plain value.
+/// Reports of writes that this node lacks, which wait until a newer lease decides them.
 public struct Hearing: Sendable {
-    /// Who has brought it.
+    /// The kind of witness that made a report.
     public enum Source: String, Sendable {
-        /// A node that keeps no marks.
+        /// A cache node.
         case cache = "a cache node"
-        /// The head of a backup.
+        /// The header of a backup.
         case backup = "a backup"
-        /// A reader of the feed.
+        /// The cursor of a change feed reader.
         case cursor = "a cursor of the feed"
-        /// The file of the configuration.
+        /// The file that the configuration key `witness` names.
         case file = "the witness file"
     }
 
-    /// One that waits, or was upheld.
+    /// A report that is undecided or was upheld.
     public struct Accusation: Equatable, Sendable {
-        /// What is said.
+        /// The writes that the witness reports as durable.
         public let testimony: Testimony
-        /// By whom.
+        /// The witness.
         public let source: Source
         let heardNanos: UInt64
     }
 
     private var waiting: [Accusation] = []
     private var upheldIn = Era(number: 0)
-    /// A majority has forgotten what this one names; it stands until an era is opened.
+    /// A report of writes that a majority has lost; it stays until a new era is opened.
     public private(set) var upheld: Accusation?
 
-    /// Has heard nothing.
+    /// Creates a value without reports.
     public init() {}
 
-    /// Whether nothing waits and nothing stands.
+    /// Whether no report is undecided or upheld.
     public var isQuiet: Bool { waiting.isEmpty && upheld == nil }
 
-    /// Whether checks must do without a lease.
+    /// Whether checks must not use the lease, because a report is upheld or still undecided.
     ///
-    /// What was said during this life may be a moment ahead of it, and voids nothing by itself.
+    /// An undecided report counts only if it predates this node's start. A newer one may simply
+    /// name writes that are still on their way here.
     public func withholds(beganMillis: UInt64) -> Bool {
         upheld != nil || waiting.contains { $0.testimony.millis < beganMillis }
     }
 
-    /// Somebody says so, by the boot clock at this moment.
+    /// Adds a witness's report; `nowNanos` is the boot clock's time.
     public mutating func hear(_ testimony: Testimony, from source: Source, nowNanos: UInt64) {
         guard upheld == nil, waiting.count < Limits.accusationsCount,
             !waiting.contains(where: { $0.testimony == testimony })
@@ -119,7 +123,7 @@ public struct Hearing: Sendable {
         waiting.append(Accusation(testimony: testimony, source: source, heardNanos: nowNanos))
     }
 
-    /// Decides what can be decided, under the latest era that the node knows.
+    /// Dismisses or upholds the reports that can be decided; `era` is the latest known one.
     public mutating func judge(by core: Core, in era: Era) {
         if upheldIn < era { upheld = nil }
         waiting.removeAll {
@@ -135,12 +139,14 @@ public struct Hearing: Sendable {
 }
 
 extension Core {
-    /// Writes that are held here, and by a majority of each party under the generation in force.
+    /// The writes that this node holds and knows to be on a majority of the current voters.
+    ///
+    /// During a change of voters, a write needs a majority of both the old and the new ones.
     public var durable: HeldSet {
         var all = gate.held
         for party in voters.parties {
             let majority = VoterSet.majority(of: party)
-            // What at least 1, 2, ... of the slots so far hold.
+            // `levels[n]` holds the writes that at least n + 1 of the slots so far have.
             var levels = [HeldSet](repeating: HeldSet(), count: majority)
             for slot in voters.slots.indices where party.contains(slot) {
                 let held = gate.heldBySlot[slot]
@@ -155,10 +161,10 @@ extension Core {
         return all
     }
 
-    /// An accusation was upheld: which of the disks went back nobody knows, so all are doubted.
+    /// Doubts all voters after a report was upheld, because any of their disks may be rolled back.
     ///
-    /// The lease that upheld it came from a majority, so none is left that could bind the others
-    /// anew: only an operator can (Charter.swift).
+    /// No majority then remains that could bind the voters again, so only an operator can
+    /// (Charter.swift).
     public mutating func accuseVoters(into effects: inout [Effect]) {
         for peer in spread.peers where isOnFormerDisk(peer.origin) {
             doubt(peer.origin, into: &effects)
@@ -166,9 +172,10 @@ extension Core {
         if ownSlot != nil { becomeDoubted(into: &effects) }
     }
 
-    /// A voter says what it holds, first of all on a link and before it has pulled anything there.
+    /// Doubts a restarted voter if its first held set lacks writes that it held before.
     ///
-    /// By its first confirmation it may have got back from this node what its disk had lost.
+    /// The voter sends that set before it pulls anything on the connection. Waiting for its first
+    /// confirmation would be too late: by then it may have pulled the lost writes back.
     mutating func compareLives(
         _ set: HeldSet,
         of life: Origin,
@@ -182,7 +189,7 @@ extension Core {
         doubt(life, into: &effects)
     }
 
-    /// Whether a voter's word rests on what its lives before this one have written.
+    /// Whether the voter was bound in an earlier epoch, and so must still have that epoch's data.
     private func isOnFormerDisk(_ life: Origin) -> Bool {
         voters.slot(of: life).map { voters.slots[$0].lowestEpoch != life.epoch } ?? false
     }
