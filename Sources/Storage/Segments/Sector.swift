@@ -1,40 +1,42 @@
-// A sector of the log: 512 bytes that prove what they are, where they belong and since when.
+// A sector of the log: 512 bytes, with a checksum that covers their content, position and
+// generation.
 //
 //     0 count u16 | 2 index u16 | 4 first record u16 | 6 generation u64 | 14 payload | 504 sum u64
 //
-// A power cut leaves each sector of a write old or new, in any mixture, and a segment is written
-// over again and again. So each carries the generation of its segment, and that, the store and its
-// place are the key of its sum: what an earlier use left there, or a disk put in the wrong place,
-// never counts as written. Docs/formats.md, `N.log`, shows the bytes.
+// A power cut can leave any mixture of old and new sectors, and segments are reused. Each sector
+// therefore stores its segment's generation. The checksum is keyed with that generation, the
+// store's ID and the sector's position. Data from an earlier use of the segment, or data that the
+// disk wrote to the wrong position, thus never counts as written. Docs/formats.md shows the bytes,
+// under `N.log`.
 
 internal import Suppression
 
-/// Where things lie in a sector, and what one that was read is worth.
+/// The layout of a sector, and the functions that validate one.
 enum Sector {
     static let byteCount = 512
-    /// What is written at once: no smaller piece of a disk is certain to be left alone.
+    /// The unit of writing, because a disk may rewrite a whole block to change a part of it.
     static let blockBytes = 4_096
     static let perBlock = blockBytes / byteCount
     static let generationOffset = 6
     static let payloadOffset = 14
     static let payloadCount = 490
     static let sumOffset = 504
-    /// In the place of an offset: no record begins here.
+    /// The value of the field "first record" if no record begins in the sector.
     static let noRecord = 0xFFFF
 
-    /// What was found in the place of a sector.
+    /// The result of validating a sector.
     enum State {
-        /// Proves, under the generation that is read.
+        /// Valid, and of the generation that is being read.
         case written
-        /// Proves under another one: not written since.
+        /// Valid, but left over from another generation.
         case old
         /// Zeros: never written.
         case blank
-        /// None of these: damage.
+        /// Damaged.
         case broken
     }
 
-    /// The sum of the sector that begins at `offset` of `bytes` and belongs at `place`.
+    /// Returns the checksum of the sector at `offset` in `bytes`; `place` is its sector number.
     static func sum(
         _ bytes: Span<UInt8>,
         from offset: Int,
@@ -46,7 +48,7 @@ enum Sector {
             .hash(bytes, in: offset..<(offset + sumOffset))
     }
 
-    /// The generation under which a sector of a segment proves; nil for none.
+    /// Returns the generation of a sector if its checksum is valid, and nil otherwise.
     static func provenGeneration(
         _ segment: Span<UInt8>,
         at place: Int,
@@ -61,7 +63,7 @@ enum Sector {
         return generation
     }
 
-    /// What a sector is worth to whoever reads this generation.
+    /// Classifies a sector for a reader of the given generation.
     static func state(
         _ segment: Span<UInt8>,
         at place: Int,
@@ -76,37 +78,38 @@ enum Sector {
         return segment.isZero(offset..<(offset + byteCount)) ? .blank : .broken
     }
 
-    /// Sectors in the group.
+    /// Returns the number of sectors in this sector's group.
     static func count(_ segment: Span<UInt8>, _ place: Int) -> Int {
         Int(segment.number(at: place * byteCount, width: 2))
     }
 
-    /// Which of them this one is.
+    /// Returns the position of this sector within its group.
     static func index(_ segment: Span<UInt8>, _ place: Int) -> Int {
         Int(segment.number(at: place * byteCount + 2, width: 2))
     }
 
-    /// Where in the payload the first record begins that begins here.
+    /// Returns the payload offset of the first record that begins in this sector, or `noRecord`.
     static func firstRecord(_ segment: Span<UInt8>, _ place: Int) -> Int {
         Int(segment.number(at: place * byteCount + 4, width: 2))
     }
 }
 
 extension Span<UInt8> {
-    /// A big-endian number that lies within.
+    /// Reads a big-endian number of `width` bytes, which must be within bounds.
     func number(at offset: Int, width: Int) -> UInt64 {
         var value: UInt64 = 0
         for at in offset..<(offset + width) { value = value << 8 | UInt64(self[at]) }
         return value
     }
 
-    /// Whether nothing was written there.
+    /// Whether all bytes in the range are zero.
     func isZero(_ range: Range<Int>) -> Bool {
         precondition(range.lowerBound >= 0 && range.upperBound <= count)
         let raw = unsafe bytes
         var at = range.lowerBound
         while at + 8 <= range.upperBound {
-            // Bounds are checked above; a prepared segment is 16 MiB of zeros.
+            // Reads eight bytes at a time, because a new segment is 16 MiB of zeros. The
+            // precondition above checks the bounds.
             let word = unsafe raw.unsafeLoadUnaligned(fromByteOffset: at, as: UInt64.self)
             if word != 0 { return false }
             at += 8

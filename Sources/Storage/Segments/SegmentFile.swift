@@ -1,18 +1,20 @@
-// A segment as a file: written with zeros once, then over and over, past the page cache.
+// A segment's file. It is filled with zeros once and then reused, and bypasses the page cache.
 //
-// A write with O_DIRECT and O_DSYNC returns when the device has flushed it, and costs a third of an
-// LMDB commit. Zeros come first because blocks that a file system has only promised cost a commit
-// of its journal at their first write, and because kernels have skipped the flush for them.
+// A write with O_DIRECT and O_DSYNC returns when the device has flushed it, and takes a third of
+// the time of an LMDB commit. Filling the file first matters for two reasons. The first write to a
+// block that is only reserved also commits the file system's journal, and some kernels have skipped
+// the flush for such blocks.
 //
-// Reading goes past the cache as well: after a failed flush that shows what the disk never got.
-// Where the file system refuses O_DIRECT, O_DSYNC alone does it, and the cache is dropped first.
+// Reads bypass the cache too, because after a failed flush the cache can show data that never
+// reached the disk. If the file system refuses O_DIRECT, the file is opened with O_DSYNC alone, and
+// its cached pages are dropped before each read.
 
 internal import CLMDB
 internal import Glibc
 
 /// An open segment.
 final class SegmentFile: Sendable {
-    /// N of `N.log`.
+    /// The N in the file name `N.log`.
     let number: Int
     let path: String
     private let descriptor: Int32
@@ -31,7 +33,7 @@ final class SegmentFile: Sendable {
         "\(directory)/\(number).log"
     }
 
-    /// Makes a segment of zeros; on a full disk nothing stays behind.
+    /// Creates a segment filled with zeros, and deletes it again if that fails.
     static func create(
         _ directory: String,
         _ number: Int,
@@ -50,7 +52,7 @@ final class SegmentFile: Sendable {
             try flush(directory: directory)
             return try SegmentFile(directory, number)
         } catch {
-            unsafe unlink(path)  // whether or not it came to be
+            unsafe unlink(path)  // harmless if the file was never created
             throw error
         }
     }
@@ -63,19 +65,19 @@ final class SegmentFile: Sendable {
         let direct = unsafe Glibc.open(path, all | quell_o_direct, 0o600)
         if direct >= 0 { return (direct, true) }
         guard errno == EINVAL else { throw systemError("open", path: path) }
-        // The refusal may have come after the file was made.
+        // Drops O_EXCL, because the failed call may already have created the file.
         let buffered = unsafe Glibc.open(path, all & ~O_EXCL, 0o600)
         guard buffered >= 0 else { throw systemError("open", path: path) }
         return (buffered, false)
     }
 
-    /// Writes whole blocks from a sector on; they are flushed when it returns.
+    /// Writes whole blocks, starting at sector `place`, and returns when they are flushed.
     func write(_ bytes: [UInt8], at place: Int) throws(StorageError) {
         try AlignedBytes(bytes[...])
             .write(to: descriptor, at: place * Sector.byteCount, path)
     }
 
-    /// Bytes of the file.
+    /// Returns the file's size in bytes.
     func size() throws(StorageError) -> Int {
         var about = stat()
         guard unsafe fstat(descriptor, &about) == 0 else {
@@ -84,10 +86,10 @@ final class SegmentFile: Sendable {
         return Int(about.st_size)
     }
 
-    /// Reads the first bytes, or all; blocks that cannot be read come as damage.
+    /// Reads up to `limit` bytes from the start; an unreadable block is returned as damaged data.
     func read(_ limit: Int = .max) throws(StorageError) -> AlignedBytes {
         let count = min(try size(), limit)
-        if !isDirect { posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED) }  // only a wish
+        if !isDirect { posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED) }  // best effort
         let bytes = AlignedBytes(count: count)
         var at = 0
         while at < count {
@@ -109,15 +111,15 @@ final class SegmentFile: Sendable {
     }
 }
 
-/// Memory that a device can write from and read into.
+/// A buffer that is aligned to blocks, as O_DIRECT requires.
 @safe struct AlignedBytes: ~Copyable {
     private let buffer: UnsafeMutableRawBufferPointer
 
     let count: Int
 
-    /// Zeros.
+    /// Creates a buffer of `count` zeros.
     init(count: Int) {
-        // Whole blocks, because a direct read fills them.
+        // Rounds up to whole blocks, because a direct read always fills whole blocks.
         let whole = (count + Sector.blockBytes - 1) / Sector.blockBytes * Sector.blockBytes
         let room = UnsafeMutableRawBufferPointer.allocate(
             byteCount: max(whole, Sector.blockBytes),
@@ -128,7 +130,7 @@ final class SegmentFile: Sendable {
         self.count = count
     }
 
-    /// A copy.
+    /// Creates an aligned copy of the bytes.
     init(_ bytes: ArraySlice<UInt8>) {
         self.init(count: bytes.count)
         unsafe bytes.withUnsafeBytes { unsafe buffer.copyMemory(from: $0) }
@@ -136,7 +138,7 @@ final class SegmentFile: Sendable {
 
     deinit { unsafe buffer.deallocate() }
 
-    /// Lends the bytes.
+    /// Calls `body` with the buffer's bytes.
     func withSpan<Result>(_ body: (Span<UInt8>) -> Result) -> Result {
         let bytes = unsafe UnsafeBufferPointer(
             start: buffer.baseAddress?.assumingMemoryBound(to: UInt8.self),
@@ -145,7 +147,7 @@ final class SegmentFile: Sendable {
         return body(unsafe bytes.span)
     }
 
-    /// Writes all; one call unless the system cuts it short.
+    /// Writes the whole buffer, continuing after a partial write.
     fileprivate func write(
         to descriptor: Int32,
         at offset: Int,
@@ -168,7 +170,7 @@ final class SegmentFile: Sendable {
         }
     }
 
-    /// Reads to where it came from; the system's answer.
+    /// Reads from the file into the same offset of this buffer, and returns `pread`'s result.
     fileprivate func read(_ count: Int, from descriptor: Int32, at offset: Int) -> Int {
         let whole = (count + Sector.blockBytes - 1) / Sector.blockBytes * Sector.blockBytes
         precondition(unsafe offset + whole <= buffer.count)
@@ -180,7 +182,7 @@ final class SegmentFile: Sendable {
         )
     }
 
-    /// Makes bytes such that no sector of them proves or looks unwritten.
+    /// Overwrites a range so that its sectors count as damaged, not as valid or blank.
     fileprivate func spoil(_ range: Range<Int>) {
         unsafe buffer[range].initializeMemory(as: UInt8.self, repeating: 0xFF)
     }

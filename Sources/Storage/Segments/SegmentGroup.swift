@@ -1,27 +1,27 @@
-// What one write of the log carries: a group of records, or the head of a segment.
+// The two things that one write to the log can contain: a group of records, or a segment's head.
 //
-//     record    length u32 | number u64 | a change, or 00 and the last number u64: a gap
-//     group     the records behind one another, cut into the payloads of sectors; length 0 ends it
-//     head      `quell-log` | store u64 | life u64 | after u64: the last number before the segment
+//     record    length u32 | number u64 | a change, or for a gap 00 and its last number u64
+//     group     consecutive records, split over the payloads of sectors; length 0 ends it
+//     head      `quell-log` | store u64 | epoch u64 | after u64: the last number before it
 //
-// Both end at a whole block, so that nothing is written twice in a generation: a drive that writes
-// a block over again may spoil what was acknowledged beside it when the power goes.
+// Both are padded to whole blocks, so that no block is written twice in a generation. If the power
+// failed while a block was being rewritten, acknowledged records in that block could be destroyed.
 
 internal import Suppression
 
-/// Records on their way into a segment; the buffer is reused.
+/// Collects the records for one write to a segment; its buffer is reused.
 struct SegmentGroup {
     private var payload: [UInt8] = []
-    /// Where each record begins.
+    /// The offset of each record in `payload`.
     private var starts: [Int] = []
 
-    /// Begins again.
+    /// Empties the group, and keeps its buffers.
     mutating func removeAll() {
         payload.removeAll(keepingCapacity: true)
         starts.removeAll(keepingCapacity: true)
     }
 
-    /// Adds a record; numbers rise.
+    /// Adds a record, whose number must be higher than the previous one's.
     mutating func add(_ number: UInt64, _ encode: (inout [UInt8]) -> Void) {
         let start = payload.count
         starts.append(start)
@@ -35,7 +35,7 @@ struct SegmentGroup {
         }
     }
 
-    /// Adds numbers that were refused.
+    /// Adds a gap: a record that marks these log numbers as refused.
     mutating func add(gap numbers: ClosedRange<UInt64>) {
         add(numbers.lowerBound) { out in
             out.append(0)
@@ -43,15 +43,15 @@ struct SegmentGroup {
         }
     }
 
-    /// Sectors that it takes.
+    /// The number of sectors that the group needs.
     var sectorCount: Int { (payload.count + Sector.payloadCount - 1) / Sector.payloadCount }
 
-    /// The same up to the end of a block.
+    /// `sectorCount`, rounded up to whole blocks.
     var paddedCount: Int {
         (sectorCount + Sector.perBlock - 1) / Sector.perBlock * Sector.perBlock
     }
 
-    /// The bytes to write at `place` of a segment, whole blocks.
+    /// Returns the group as whole blocks with checksums, to be written at sector `place`.
     func sealed(_ store: UInt64, _ generation: UInt64, at place: Int) -> [UInt8] {
         var out: [UInt8] = []
         out.reserveCapacity(paddedCount * Sector.byteCount)
@@ -74,7 +74,7 @@ struct SegmentGroup {
     }
 }
 
-/// What stands before a sector's payload.
+/// The fields that precede a sector's payload.
 private struct Header {
     let count: Int
     let index: Int
@@ -83,7 +83,7 @@ private struct Header {
 }
 
 extension [UInt8] {
-    /// Appends a sector; `place` is that of the group's first.
+    /// Appends a sector; `place` is the number of the group's first sector.
     fileprivate mutating func append(
         _ header: Header,
         _ payload: ArraySlice<UInt8>,
@@ -107,25 +107,25 @@ extension [UInt8] {
     }
 }
 
-/// The first sector of a segment: since when it is used, and what lay before it.
+/// The first sector of a segment, which gives its generation and its position in the log.
 struct SegmentHead: Equatable {
     private static let name = Array("quell-log".utf8)
 
-    /// Counter u32, random u32; the newest segment has the highest.
+    /// A counter (u32) followed by a random number (u32); the newest segment has the highest.
     let generation: UInt64
-    /// The life that wrote it.
+    /// The epoch of the node when it wrote this head.
     let life: UInt64
-    /// The last number before this segment; what an older one says of later numbers is void.
+    /// The last log number before this segment; higher numbers in older segments are invalid.
     let after: UInt64
 
-    /// Puts one together.
+    /// Creates a head from its fields.
     init(generation: UInt64, life: UInt64, after: UInt64) {
         self.generation = generation
         self.life = life
         self.after = after
     }
 
-    /// Reads the head of a segment; nil when it proves nothing, or not for this store.
+    /// Reads a segment's head; nil if it is damaged or belongs to another store.
     init?(_ segment: Span<UInt8>, _ store: UInt64) {
         guard segment.count >= Sector.byteCount,
             let generation = Sector.provenGeneration(segment, at: 0, store)
@@ -141,7 +141,7 @@ struct SegmentHead: Equatable {
         after = segment.number(at: at + 16, width: 8)
     }
 
-    /// The bytes of the first block.
+    /// Returns the segment's first block, which contains this head.
     func sealed(_ store: UInt64) -> [UInt8] {
         var payload = SegmentHead.name
         for number in [store, life, after] { payload.append(bigEndian: number) }
@@ -157,7 +157,7 @@ struct SegmentHead: Equatable {
         return out
     }
 
-    /// Which store a segment names that is not ours, if its head proves under that.
+    /// Returns the ID of another store if the segment has a valid head of that store.
     static func foreignStore(_ segment: Span<UInt8>, _ store: UInt64) -> UInt64? {
         guard segment.count >= Sector.byteCount else { return nil }
         let at = Sector.payloadOffset + name.count

@@ -1,23 +1,25 @@
-// The start of a log in segments: read them, merge them, and only then write a head over one.
+// Replays the log at a start: the node reads and merges all segments before it reuses any.
 //
-//     log.mdb says no     nothing is logged here yet: what a broken-off switch left goes
-//     log.mdb says yes    merge all into the state; say every doubt; then begin a new generation
+//     log.mdb names no generation    segments are not in use yet; delete those that an
+//                                    interrupted switch to segments has left
+//     log.mdb names a generation     merge all records into state.mdb, report any sign of loss,
+//                                    and then begin a new generation
 //
-// Nothing is removed or renamed before the doubt that it raised is written down.
+// A file that suggests a loss is deleted or renamed only after that doubt is stored on disk.
 
 internal import Glibc
 internal import Suppression
 
-/// What a start found in place of a log of segments.
+/// The segment files that a starting node found, and what to do with each.
 struct SegmentsFound {
-    /// A file that is not used on.
+    /// A file that the node will not use again.
     struct Leftover {
         let path: String
-        /// Its new name's ending, for whoever wants to look into it; nil when it may go.
+        /// The suffix with which to keep the file for inspection; nil to delete it.
         let aside: String?
     }
 
-    /// Why something may be missing.
+    /// The reason to suspect that records are missing; nil if there is none.
     var doubt: String?
     fileprivate(set) var kept: [SegmentShelf.Kept] = []
     fileprivate(set) var leftovers: [Leftover] = []
@@ -26,8 +28,10 @@ struct SegmentsFound {
 }
 
 extension SegmentShelf {
-    /// Merges what the last life left; log.mdb names the life before this one, `logEpoch`, and the
-    /// newest generation.
+    /// Merges the records that the previous run left in the segments.
+    ///
+    /// `logEpoch` and `generation` are the previous epoch and the newest generation, as log.mdb has
+    /// them.
     func replay(
         into checkpoint: inout Checkpoint,
         logEpoch: UInt64,
@@ -63,7 +67,7 @@ extension SegmentShelf {
         return found
     }
 
-    /// Finds what is there although the log is not written here.
+    /// Lists the segment files of a store that, according to log.mdb, does not use segments.
     func unused() throws(StorageError) -> SegmentsFound {
         var found = SegmentsFound()
         for survey in try survey().0 {
@@ -77,7 +81,7 @@ extension SegmentShelf {
         return found
     }
 
-    /// Removes or renames what is not used on.
+    /// Deletes or renames the files that the node will not use again.
     func tidy(_ found: SegmentsFound) throws(StorageError) {
         for leftover in found.leftovers {
             let path = leftover.path
@@ -108,7 +112,7 @@ extension SegmentShelf {
 }
 
 extension SegmentsFound {
-    /// Decides what becomes of a segment once all is merged.
+    /// Decides whether to reuse, rename or delete a segment after the replay.
     fileprivate mutating func add(
         _ survey: SegmentSurvey,
         _ file: SegmentFile?,
@@ -128,7 +132,7 @@ extension SegmentsFound {
         }
     }
 
-    /// What a large import needed goes back to the disk.
+    /// Marks surplus segments for deletion, to free the space that a large import needed.
     fileprivate mutating func dropSurplus() {
         kept.sort { $0.generation > $1.generation }
         for entry in kept.dropFirst(Limits.segmentsKeptCount) {

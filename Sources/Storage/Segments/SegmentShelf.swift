@@ -1,40 +1,41 @@
-// The segments of a data directory: which are in use, up to where, and which may be written over.
+// Tracks the segments of a data directory: how far each is written, and which can be reused.
 //
-//     log writer      begins a segment, and says how far each group has brought it
-//     checkpointer    reads what was not handed over, frees what the marks show, keeps a spare
+//     log writer      begins a segment, and reports its end after each group
+//     checkpointer    reads changes that it did not get in memory, frees merged segments, and
+//                     keeps a spare segment ready
 //
-// A segment is free once the state's committed watermark covers it, but for the newest: until a
-// later head is flushed, that alone knows how far the numbers have come.
+// A segment can be reused once all its records are committed to state.mdb. The newest segment is
+// the exception: until a later head is flushed, it is the only record of the last log number.
 
 internal import Glibc
 internal import Suppression
 internal import Synchronization
 
-/// All segments, shared by both threads of the store.
+/// All segments of a store, shared by the log writer and the checkpointer.
 final class SegmentShelf: Sendable {
-    /// A segment and what it is used for.
+    /// A segment file and the state of its contents.
     struct Kept {
         let file: SegmentFile
-        /// 0 when nothing in it counts.
+        /// The segment's generation, or 0 if it holds nothing valid.
         var generation: UInt64 = 0
-        /// The last number that it accounts for.
+        /// The last log number in the segment, including gaps.
         var last: UInt64 = 0
-        /// Sectors that were written and flushed.
+        /// The number of sectors that are written and flushed.
         var end = 0
     }
 
     private struct Work {
         var entries: [Kept] = []
-        /// Numbers of files that exist, or are being made.
+        /// The numbers of the files that exist or are being created.
         var numbers: Set<Int> = []
-        /// The counter of the newest generation that any segment has seen.
+        /// The counter part of the newest generation in any segment.
         var counter: UInt32 = 0
-        /// What the marks show.
+        /// The last log number that is merged into state.mdb.
         var watermark: UInt64 = 0
-        /// The last change that was committed here; gaps do not count.
+        /// The log number of the last committed change; gaps do not count.
         var committed: UInt64 = 0
 
-        /// A segment that may be written over.
+        /// The index of a segment that can be reused; nil if there is none.
         var free: Int? {
             let newest = entries.max { $0.generation < $1.generation }?.generation ?? 0
             return entries.indices.first { at in
@@ -46,16 +47,16 @@ final class SegmentShelf: Sendable {
     }
 
     let directory: String
-    /// Of this data directory; keys every sum.
+    /// The ID of this data directory, which is part of every checksum's key.
     let store: UInt64
-    /// The present one; every head names it.
+    /// The node's current epoch, which every new head stores.
     let life: UInt64
     let segmentBytes: Int
-    /// Segments at most.
+    /// The maximum number of segments.
     let bound: Int
     private let work = Mutex(Work())
 
-    /// An empty shelf.
+    /// Creates a shelf that knows no segments yet.
     init(_ directory: String, store: UInt64, life: UInt64, _ options: StoreOptions) {
         precondition(options.segmentBytes % Sector.blockBytes == 0)
         self.directory = directory
@@ -65,7 +66,7 @@ final class SegmentShelf: Sendable {
         bound = max(2, options.logMapBytes / options.segmentBytes)
     }
 
-    /// Takes in what the last life left.
+    /// Adds the segments that the previous run left.
     func add(_ entries: [Kept], numbers: [Int], counter: UInt32) {
         work.withLock { work in
             work.entries += entries
@@ -74,7 +75,7 @@ final class SegmentShelf: Sendable {
         }
     }
 
-    /// A generation above all before it.
+    /// Returns a generation that is higher than all earlier ones.
     func nextGeneration() throws(StorageError) -> UInt64 {
         let random = UInt32(truncatingIfNeeded: try randomBits())
         let counter = work.withLock { work -> UInt32? in
@@ -86,14 +87,14 @@ final class SegmentShelf: Sendable {
         return UInt64(counter) << 32 | UInt64(random)
     }
 
-    /// A segment to write over, made when there is none.
+    /// Returns a segment that can be reused, or creates one if there is none.
     func takeFree() throws(StorageError) -> SegmentFile {
         let free = work.withLock { work in work.free.map { work.entries[$0].file } }
         if let free { return free }
         return try create()
     }
 
-    /// Makes a spare when nothing is free, so that the log writer need not wait for one.
+    /// Creates a spare segment if none is free, so that the log writer need not wait for one.
     func prepare() throws(StorageError) {
         let isDue = work.withLock { !$0.entries.isEmpty && $0.free == nil }
         if isDue { _ = try create() }
@@ -117,12 +118,12 @@ final class SegmentShelf: Sendable {
         }
     }
 
-    /// A head was flushed: this segment is the newest.
+    /// Records that a head was flushed, which makes this segment the newest.
     func began(_ file: SegmentFile, _ head: SegmentHead) {
         set(Kept(file: file, generation: head.generation, last: head.after, end: Sector.perBlock))
     }
 
-    /// A group was flushed; `committed` is the last change in it, if there is one.
+    /// Records that a group was flushed; `committed` is its last change, if it has one.
     func wrote(_ entry: Kept, committed: UInt64?) {
         set(entry)
         if let committed { work.withLock { $0.committed = committed } }
@@ -135,17 +136,17 @@ final class SegmentShelf: Sendable {
         }
     }
 
-    /// The marks show all up to here, and that is committed.
+    /// Records that all changes up to `watermark` are committed to state.mdb.
     func free(through watermark: UInt64) {
         work.withLock { $0.watermark = max($0.watermark, watermark) }
     }
 
-    /// Whether the marks show every change.
+    /// Whether `watermark` covers every change that is committed to the log.
     func isShown(through watermark: UInt64) -> Bool {
         work.withLock { $0.committed <= watermark }
     }
 
-    /// The first segment that has anything above `after`, and whether it is the only one.
+    /// Returns the oldest segment with numbers above `after`, and whether no other has any.
     func next(after: UInt64) -> (entry: Kept?, isLast: Bool) {
         work.withLock { work in
             let rest = work.entries.filter { $0.generation > 0 && $0.last > after }
@@ -153,7 +154,7 @@ final class SegmentShelf: Sendable {
         }
     }
 
-    /// Reads the rest of a segment above `after`.
+    /// Reads the records above `after` from the segment that `next(after:)` returned.
     func page(
         _ next: (entry: Kept?, isLast: Bool),
         after: UInt64

@@ -1,39 +1,39 @@
-// Reading the log back: what was acknowledged, in order, and a word for all that is missing.
+// Reads the log: returns the acknowledged records in order, and reports any that are missing.
 //
-//     survey    each segment by itself: since when it is used, what lay before it
-//     steps     by generation; a later head voids what an older segment says of later numbers
-//     read      the groups of one segment
+//     survey    inspects each segment alone, for its generation and its position in the log
+//     steps     orders the segments; a later head invalidates higher numbers in older segments
+//     read      reads the groups of one segment
 //
-// Pure functions over bytes, so that tests can cut and flip them, and a fuzzer can do worse.
+// These are pure functions of bytes, so that tests and the fuzzer can truncate and corrupt them.
 //
-// One group is in flight at a time, and is answered when its write has returned. So whatever lies
-// before the group that began last had been flushed, and a sector that is not written there is
-// damage; behind it the log just ends, torn or not, and nothing is said. That is the only way to
-// tell rot from a tear, and the writer must never break it.
+// The writer starts a group only after the previous one is flushed. An invalid sector before the
+// last group is therefore damage. An unwritten sector in or after the last group is just the end of
+// the log, perhaps after an interrupted write, and is not reported. There is no other way to
+// distinguish the two cases, so the writer must never have two groups in flight.
 
 internal import Suppression
 
-/// What one segment says of itself.
+/// What can be learned from one segment without the others.
 struct SegmentSurvey: Equatable {
-    /// Its file's number.
+    /// The number in the segment's file name.
     let file: Int
     let byteCount: Int
-    /// The highest that any of its sectors proves; 0 for none.
+    /// The highest generation of any valid sector; 0 if no sector is valid.
     private(set) var generation: UInt64 = 0
-    /// The life that began it, if its head says so.
+    /// The epoch in the segment's head; nil if the head is damaged.
     private(set) var life: UInt64?
-    /// The last number before it, by its head or else its first record.
+    /// The last log number before this segment, from its head or else from its first record.
     private(set) var after: UInt64?
-    /// Nothing but zeros: prepared, or half prepared, and never begun.
+    /// Whether the file contains only zeros, so that it was never used.
     private(set) var isBlank: Bool
-    /// Something follows the first block.
+    /// Whether there is any data after the first block.
     private(set) var hasGroups: Bool
-    /// The store that it belongs to, if that is another one.
+    /// The ID of the store to which the segment belongs, if that is not this store.
     private(set) var foreignStore: UInt64?
-    /// What is wrong with it.
+    /// A description of the segment's damage; nil if the survey found none.
     private(set) var doubt: String?
 
-    /// Looks at every sector.
+    /// Inspects every sector of a segment.
     init(_ bytes: Span<UInt8>, file: Int, _ store: UInt64) {
         self.file = file
         byteCount = bytes.count
@@ -71,10 +71,10 @@ struct SegmentSurvey: Equatable {
     }
 }
 
-/// A segment in its turn.
+/// A segment, with its place in the order of reading.
 struct SegmentStep: Equatable {
     let survey: SegmentSurvey
-    /// What it says of numbers above this one is void.
+    /// The last valid log number in this segment; a later segment invalidates any higher ones.
     let until: UInt64
     let isNewest: Bool
 
@@ -92,25 +92,25 @@ struct SegmentStep: Equatable {
     }
 }
 
-/// A walk through the segments, oldest first.
+/// Reads the segments in order, oldest first, and keeps track of missing records.
 struct SegmentWalk {
     private let store: UInt64
-    /// What a segment has from its first day on.
+    /// The size with which every segment is created; a shorter file was truncated.
     private let segmentBytes: Int
     private let watermark: UInt64
-    /// Every number up to here was delivered, is a gap, or is counted as lost.
+    /// Every log number up to this one was delivered, is a gap, or is counted as lost.
     private(set) var last: UInt64
-    /// The highest number that the log has seen.
+    /// The highest log number found so far.
     private(set) var highest: UInt64 = 0
-    /// Numbers that lay on the disk once and cannot be read.
+    /// The number of records that were once on disk and can no longer be read.
     private(set) var lostCount: UInt64 = 0
-    /// The first reason to think that something is missing.
+    /// The first reason to suspect that records are missing.
     private(set) var doubt: String?
-    /// The last group is not whole, and never was.
+    /// Whether the last group is incomplete, because its write was interrupted.
     private(set) var isTorn = false
     private var payload: [UInt8] = []
 
-    /// Begins behind what the marks show already.
+    /// Starts a walk after `watermark`, the last log number that is already in state.mdb.
     init(after watermark: UInt64, _ store: UInt64, segmentBytes: Int) {
         self.store = store
         self.segmentBytes = segmentBytes
@@ -118,8 +118,9 @@ struct SegmentWalk {
         last = watermark
     }
 
-    /// Takes in what the heads say of all segments, before the first is read; `newest` is the
-    /// newest generation that is written down elsewhere.
+    /// Checks that the set of segments is complete, before any of them is read.
+    ///
+    /// `newest` is the newest generation according to log.mdb.
     mutating func begin(_ surveys: [SegmentSurvey], _ steps: [SegmentStep], newest: UInt64) {
         for survey in surveys { doubt = doubt ?? survey.doubt }
         for (step, next) in zip(steps, steps.dropFirst())
@@ -134,11 +135,11 @@ struct SegmentWalk {
         }
     }
 
-    /// Begins a segment; false when nothing in it is still to be read.
+    /// Moves on to a segment, and returns whether it has records that must be read.
     mutating func enters(_ step: SegmentStep) -> Bool {
         if let after = step.survey.after, after < Limits.sequencesEnd {
             highest = max(highest, after)
-            if after > last {  // nobody has these
+            if after > last {  // no segment has the records in between
                 lose(
                     through: after,
                     "the log begins at \(after + 1), but the records end at \(last)"
@@ -148,7 +149,7 @@ struct SegmentWalk {
         return step.until > last || step.isNewest
     }
 
-    /// Reads one segment; `take` gets each number with its change.
+    /// Reads one segment, and calls `take` with the log number and bytes of each change.
     mutating func read(
         _ step: SegmentStep,
         _ bytes: Span<UInt8>,
@@ -156,11 +157,12 @@ struct SegmentWalk {
     ) {
         let lostBefore = lostCount
         let found = readGroups(step, bytes, take)
-        // Else the next head tells whether anything is missing.
+        // In an older segment, damage that cost no record so far is ignored. The next segment's
+        // head shows whether any record is missing.
         if lostCount > lostBefore || step.until == .max { doubt = doubt ?? found }
     }
 
-    /// Ends the walk.
+    /// Finishes the walk, and reports a log that ends before the last merged record.
     mutating func end() {
         guard highest < watermark else { return }
         doubt = doubt ?? "the log ends at \(highest), state.mdb at \(watermark)"
@@ -172,7 +174,7 @@ struct SegmentWalk {
         doubt = doubt ?? why
     }
 
-    /// Returns what is damaged, if anything is.
+    /// Reads the segment's groups, and returns a description of the first damage, if any.
     private mutating func readGroups(
         _ step: SegmentStep,
         _ bytes: Span<UInt8>,
@@ -188,7 +190,7 @@ struct SegmentWalk {
             states[place] = found
             return found
         }
-        // Where the group begins that began last.
+        // The first sector of the last group that the writer began.
         var newest = 0
         var place = Sector.perBlock
         while place < count {
@@ -242,7 +244,9 @@ struct SegmentWalk {
         return damage
     }
 
-    /// Reads the records in proven sectors of one group, from an offset of the first payload on.
+    /// Reads the records in consecutive valid sectors of one group.
+    ///
+    /// The first record begins at `offset` in the first sector's payload.
     private mutating func readRun(
         _ bytes: Span<UInt8>,
         _ places: Range<Int>,
@@ -261,11 +265,11 @@ struct SegmentWalk {
         while at + 12 <= payload.count {
             let length = Int(payload.span.number(at: at, width: 4))
             let number = payload.span.number(at: at + 4, width: 8)
-            // The end of the group, or of what is left of it.
+            // Stops at the end of the group, or of its readable part.
             guard length > 0, length <= payload.count - at - 12 else { break }
             let value = (at + 12)..<(at + 12 + length)
             at = value.upperBound
-            // Refused, or never answered: a later segment says so.
+            // A later segment's head shows that this record was refused or never acknowledged.
             guard number <= until else { break }
             let isGap = payload[value.lowerBound] == 0 && length == 9
             let through =

@@ -1,14 +1,16 @@
-// Appends groups to the log: one write, flushed once, and then it counts.
+// Appends groups of records to the log. Each group is committed with one write and one flush.
 //
 //     head, flushed  ->  group  ->  group  ->  ...  ->  the segment is full: the next head
 //
-// A new generation begins at each start, with each segment, and after a write that a full disk
-// refused: what arrived of that must not come back after a crash, and the next head, which says
-// where the log ended, makes it void. Only then is the refusal said. If even that head cannot be
-// written, the store latches. After any other error nothing is tried again, flushes least of all.
+// A new generation begins at each start, in each new segment, and after a full disk has refused a
+// write. Parts of a refused write may be on disk, and must not reappear after a crash. The next
+// head invalidates them, because it records where the log ended. The writer reports the refusal
+// only after that head is flushed. If it cannot write the head either, the store fails permanently.
+// No other error is retried, especially not a failed flush.
 //
-// log.mdb is told of each generation before the first group goes there. So a start misses the
-// newest segment when it is gone, empty or an older copy, which the others cannot know.
+// The writer stores each generation in log.mdb before it writes the first group. A starting node
+// can then detect that the newest segment is missing, empty or an older copy, which the other
+// segments would not reveal.
 
 internal import Glibc
 internal import Suppression
@@ -17,28 +19,29 @@ internal import Suppression
 struct SegmentWriter: Sendable {
     private let log: LogFile
     private var shelf: SegmentShelf { log.segments }
-    /// Where groups go, and how far they have come; nil when a head must come first.
+    /// The segment that takes the next group; nil if a new head must be written first.
     private var current: SegmentShelf.Kept?
-    /// The last number that the log accounts for.
+    /// The last log number that was written, including gaps.
     private var last: UInt64
 
-    /// The present generation, or the last one; the caller of `init` tells log.mdb of the first.
+    /// The latest generation; the caller of `init` must store the first one in log.mdb.
     private(set) var generation: UInt64 = 0
 
-    /// Begins a generation behind `last`, which everything older must have reached.
+    /// Begins a new generation after the log number `last`, up to which the log must be merged.
     init(_ log: LogFile, after last: UInt64) throws(StorageError) {
         self.log = log
         self.last = last
         try begin()
     }
 
-    /// Bytes of a group at most; one change more fits as well.
+    /// The size limit of a group in bytes; a segment has room for one change beyond it.
     var groupBytes: Int { min(Limits.commitBytes, shelf.segmentBytes / 4) }
 
-    /// Writes a group; it is stored when this returns.
+    /// Writes a group, and returns when it is on disk.
     ///
-    /// It accounts for all numbers up to `through`; `committed` is the last change in it, nil when
-    /// it only says what was refused. `.full` means that nothing of it will ever count.
+    /// The group covers all log numbers up to `through`. `committed` is its last change, or nil if
+    /// it contains only gaps. The error `.full` guarantees that no part of the group will be
+    /// replayed.
     mutating func append(
         _ group: SegmentGroup,
         through: UInt64,
@@ -71,12 +74,13 @@ struct SegmentWriter: Sendable {
         do {
             try log.write(generation: generation)
         } catch {
-            // On a full disk the next one says it: until then a start may miss less.
+            // A full disk is tolerated, and the next rotation updates log.mdb. Until then, a
+            // starting node cannot detect that this segment is missing.
             guard case .full = error else { throw error }
         }
     }
 
-    /// Flushes the head of another segment, which ends the one before.
+    /// Writes and flushes the head of another segment, which ends the previous segment.
     private mutating func begin() throws(StorageError) {
         let file = try shelf.takeFree()
         let head = SegmentHead(
@@ -84,7 +88,8 @@ struct SegmentWriter: Sendable {
             life: shelf.life,
             after: last
         )
-        // Whatever becomes of this write, the head may be there and say that the log ended here.
+        // Stop using the old segment first. Even if the write fails, the new head may be on disk,
+        // and it says that the old segment ends here.
         current = nil
         try file.write(head.sealed(shelf.store), at: 0)
         shelf.began(file, head)
