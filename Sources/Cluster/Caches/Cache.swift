@@ -1,24 +1,26 @@
-// A cache node: answers checks without a copy of the marks.
+// The state machine of a cache node, which answers checks without a copy of all records.
 //
-//     check ──► an entry that is young enough, and vouched for?  answer at once
-//           ──► otherwise ask a holder, the misses of a turn together; later checks join in
-//           ──► or, for a batch of new recipients, ask for verdicts alone (CacheScans.swift)
+//     check ──► a fresh entry for the recipient?  answer at once
+//           ──► otherwise look up the turn's misses together at an upstream node (`Holder`)
+//           ──► or, for a batch of new recipients, ask only for verdicts (CacheScans.swift)
 //
-// What an answer rests on is one number, `asOf`: everything that was durable before that moment is
-// in the entry. The holder says how old its lease was when the question came; counted back from
-// the moment at which the question left, that is never too young, however late the answer is. An
-// allow older than S is never given, and this needs no news, no order and no luck.
+// Each entry has a time, `asOf`, and contains every write that was durable before it. The upstream
+// node reports how old its lease was when the lookup arrived. The cache node subtracts that age
+// from the time at which it sent the lookup, so a late answer never looks fresher than it is. It
+// returns no `allow` if `asOf` is older than the staleness bound. That guarantee depends neither on
+// notifications nor on the order of messages.
 //
-// Both clocks are compared (HolderClock): a machine that stood still with its clock takes what it
-// knows for younger than it is.
+// The cache node also compares clocks with the upstream node (`HolderClock`), because a machine
+// that was paused together with its clock would underestimate the age of its data.
 //
-// News make it prompt. A holder tells what changes about the people who were asked for lately, and
-// counts it; beats carry the count. Where one is missing, or where nothing comes for 600 ms,
-// whatever the link vouched for is asked anew.
+// Notifications (`news`) make opt-outs take effect sooner. The upstream node reports changes to
+// recently requested recipients, and its heartbeats carry the number of reports so far. If one is
+// missing, or the connection is silent for 600 ms, the cache node looks up that connection's
+// entries again.
 
 public import Suppression
 
-/// How far a holder is from a cache node.
+/// The distance between a cache node and an upstream node.
 public enum HolderDistance: Comparable, Sendable {
     /// In the same zone of the same region.
     case zone
@@ -28,82 +30,82 @@ public enum HolderDistance: Comparable, Sendable {
     case far
 }
 
-/// What happened to a cache node.
+/// An input to a cache node's state machine.
 public enum CacheEvent: Sendable {
-    /// A link to a holder came up.
+    /// A connection to an upstream node has opened.
     case linked(CacheLink, NodeID, HolderDistance = .zone)
-    /// It is gone.
+    /// The connection has closed.
     case unlinked(CacheLink)
-    /// The holder said something.
+    /// The upstream node has sent a message.
     case received(CacheLink, CacheMessage)
-    /// Somebody wants to write.
+    /// A client has requested a write.
     case requested(Ticket, HandedWrite)
-    /// The own disk has this write.
+    /// The write with this ID is now on this node's disk.
     case stored(Recipient)
-    /// The own disk had it when this life began.
+    /// The write was on this node's disk when the node started.
     case found(HandedWrite)
-    /// The loop that takes the writes of this node has said yes, or is about to.
+    /// The thread that handles this node's writes is acknowledging a write, or has finished one.
     case promised(CachePromise)
-    /// Somebody asks whether to send, and no entry answers it.
+    /// A check has no usable entry in the cache.
     case missed(Ticket, Query)
     /// A request needs verdicts for the queries at these positions, which `judge` has missed.
     case scan(Ticket, [Query?], positions: [Int], wantsReasons: Bool)
-    /// All that came in one turn of the loop is handled.
+    /// All input of this turn of the event loop has been handled.
     case turned
-    /// Time went by.
+    /// The timer has fired.
     case ticked
 }
 
-/// What the shell must do, in this order.
+/// An action that the runtime must carry out, in the order of the list.
 public enum CacheEffect: Equatable, Sendable {
-    /// Send over a link; if it has no room, leave it out.
+    /// Send a message, or drop it if the connection's buffer is full.
     case send(CacheLink, CacheMessage)
-    /// End a link: the other end makes no sense.
+    /// Close a connection, because it is one too many or has violated the protocol.
     case end(CacheLink)
-    /// Judge by this register from now on.
+    /// Apply this replicated setting.
     case set(Register)
-    /// Answer a check, and say how old the answer is; nil for `unknown` and for a deny that nothing
-    /// dates.
+    /// Answer a check, with the age of its data; the age is nil for `unknown`, and for a denial
+    /// that no lease supports.
     case answer(Ticket, Verdict, stalenessNanos: UInt64?)
     /// The scan of a request has ended: `judge` the request again with this result.
     case scanned(Ticket, ScanResult)
-    /// Let every other loop of this node hear of it, before any later effect.
+    /// Tell this node's other threads about the write, before any later effect.
     case promise(CachePromise)
-    /// Answer a write with yes; no dots where no holder has minted any yet.
+    /// Acknowledge a write; the write IDs are nil if no upstream node has assigned any yet.
     case acknowledge(Ticket, Durability, DotRange?, undoable: [Int] = [])
-    /// Answer a write with no.
+    /// Refuse a write.
     case refuse(Ticket, Refusal)
-    /// Put a write on the own disk, and say `stored`.
+    /// Store a write on this node's disk, and then send the event `stored`.
     case keep(HandedWrite)
-    /// Take it from there.
+    /// Delete the write with this ID from this node's disk.
     case forget(Recipient)
 }
 
-/// What a cache node knows; a plain value.
+/// The entries, connections and pending requests of a cache node.
 public struct Cache: Sendable {
     struct Link: Sendable {
         let link: CacheLink
         let node: NodeID
-        /// All registers are here: it may be asked.
+        /// Whether all settings have arrived, so that this connection can take lookups.
         var isFed = false
-        /// Those that came so far, where more of them follow.
+        /// The settings received so far, while further parts are expected.
         var arriving: [Register] = []
-        /// Items of news that came, or are known to be missing.
+        /// The number of notifications that have arrived or are known to be lost.
         var count: UInt64 = 0
         var gaps: UInt32 = 0
         var heardNanos: UInt64
-        /// When the first question left that nothing has answered since.
+        /// When the oldest lookup since the last answer was sent.
         var askedNanos: UInt64?
-        /// Of the holder's lease, as it said last; nil for none.
+        /// The age of the upstream node's lease, as last reported; nil if it has no lease.
         var stalenessNanos: UInt64?
-        /// The same as a moment of the own clock, never too late.
+        /// The time of that lease on this node's clock; it can be too early, but never too late.
         var asOfNanos: UInt64?
         var clock = HolderClock()
-        /// On its clock: leases from before this moment prove nothing.
+        /// When this node began to watch the upstream node's clock, in that clock's time.
         ///
-        /// It may have stood still since, and only from here on is its clock watched.
+        /// Older leases do not count, because the upstream node may have been paused unnoticed.
         var watchedNanos: UInt64?
-        /// When it last proved something, or came up.
+        /// When the upstream node last showed a valid lease, or else when it connected.
         var provedNanos: UInt64
         var load: UInt32 = 0
         var distance = HolderDistance.zone
@@ -113,10 +115,10 @@ public struct Cache: Sendable {
 
     struct Question: Sendable {
         let number: UInt64
-        /// Nobody: only the age of the lease is asked for.
+        /// The recipients to look up; empty if only the age of the lease is wanted.
         let people: [Person]
         var sentNanos: UInt64
-        /// The link, and its gaps when the question left.
+        /// The connection, and its number of gaps when the lookup was sent.
         let voucher: Voucher
         var isHedged: Bool
     }
@@ -126,37 +128,38 @@ public struct Cache: Sendable {
     )
     var links: [Link] = []
     var scans: Scans = Scans()
-    /// Clocks of holders whose links have ended: one that comes back is believed at once.
+    /// The clocks of recently disconnected upstream nodes, so that their leases count at once when
+    /// they reconnect.
     private var known: [NodeID: (link: Link, endedNanos: UInt64)] = [:]
     private var questions: [Question] = []
     var questionsCount: UInt64 = 0
-    /// Questions about nobody are numbered apart; a shell has 10 bits of a number for itself.
+    /// Lease-only lookups have their own range of numbers, which leaves 10 bits for the runtime.
     private var proofsCount: UInt64 = 1 << 37
     private var missed: [Person] = []
-    /// Taken here, and not known to be on a majority; oldest first.
+    /// Writes accepted here that are not known to be durable, oldest first.
     var owed: [OwedWrite] = []
-    /// What this node has said yes to.
+    /// The writes that this node has recently acknowledged.
     var promises = Promises()
-    /// Entries by the time of their questions, so that old ones are found without a search.
+    /// The entries in the order of their lookups, so that expired ones are found without a search.
     private var aging: [(person: Person, sentNanos: UInt64)] = []
     private var agedCount = 0
     let bounds: CacheBounds
     let bugs: SeededBugs
 
-    /// A cache node that knows nothing.
+    /// Creates an empty cache.
     public init(bounds: CacheBounds = CacheBounds(), bugs: SeededBugs = SeededBugs()) {
         self.bounds = bounds
         self.bugs = bugs
     }
 
-    /// What one more loop of this node begins with: the same links and promises, and no entries.
+    /// Creates the cache for another thread, with the same connections and promises but no entries.
     ///
-    /// - Parameter before: what that loop had until now; its questions' numbers are not used again.
-    /// - Returns: the cache of the new loop.
+    /// - Parameter before: that thread's previous cache, whose lookup numbers must not be reused.
+    /// - Returns: the thread's new cache.
     public func sibling(after before: Cache) -> Cache {
         var sibling = Cache(bounds: bounds, bugs: bugs)
         sibling.links = links
-        // Loops hear of settings by the catalog.
+        // Worker threads get settings through the catalog instead.
         for at in links.indices {
             sibling.links[at].arriving = []
             sibling.links[at].askedNanos = nil
@@ -168,7 +171,7 @@ public struct Cache: Sendable {
         return sibling
     }
 
-    /// Takes one event and appends what must be done.
+    /// Handles one event, and appends the resulting effects.
     public mutating func step(
         _ event: CacheEvent,
         now: UInt64,
@@ -203,12 +206,12 @@ public struct Cache: Sendable {
 
     // MARK: checks
 
-    /// What memory says of a check; nil when a holder must be asked.
+    /// Answers a check from memory; nil if an upstream node must be asked.
     ///
     /// - Parameters:
-    ///   - query: who is to be written to, and about what.
-    ///   - now: CLOCK_BOOTTIME, read after the last byte of the request came.
-    /// - Returns: the verdict and how old it is; nil for a deny of whom this node owes.
+    ///   - query: the recipient and the kind of mail.
+    ///   - now: CLOCK_BOOTTIME, read after the last byte of the request arrived.
+    /// - Returns: the verdict and its age; the age is nil for an opt-out that is not yet durable.
     @inline(__always)
     public func answer(
         _ query: Query,
@@ -239,12 +242,12 @@ public struct Cache: Sendable {
         return (denial ?? .allow, now - min(now, asOf))
     }
 
-    /// What is known here of a key; empty where nothing was heard of it lately.
+    /// Returns the cached record of a key; it is empty if the recipient is not cached.
     public func mark(_ key: MarkKey) -> Mark {
         promises.joined(entries[key.person]?.marks ?? PersonMarks(), of: key.person)[key]
     }
 
-    /// How old an answer would be if a holder were asked now; nil when none could prove anything.
+    /// Returns the age of the freshest lease among the responsive upstream nodes; nil for none.
     public func reachNanos(now: UInt64) -> UInt64? {
         links.compactMap { link in
             let silence = now - min(now, link.heardNanos)
@@ -253,37 +256,37 @@ public struct Cache: Sendable {
         }.min()
     }
 
-    /// Everything durable before this moment can be known here; nil when no holder proves anything.
+    /// The time of the newest upstream lease; nil if no upstream node has a lease.
     public var asOfNanos: UInt64? {
         links.filter(\.isFed).compactMap(\.asOfNanos).max()
     }
 
-    /// Whether a holder has proved something lately, or has only just come up.
+    /// Whether an upstream node has recently shown a valid lease, or has only just connected.
     public func isProving(_ link: CacheLink, now: UInt64) -> Bool {
         links.contains { $0.link == link && now <= $0.provedNanos + Limits.unprovedNanos }
     }
 
-    /// How far a holder is that could answer everything by itself now; nil for any other.
+    /// Returns the distance of an upstream node that is fresh and responsive; otherwise nil.
     public func distance(ofServing link: CacheLink, now: UInt64) -> HolderDistance? {
         links.first { $0.link == link && $0.isFed && $0.asOfNanos != nil && !rests($0, now) }?
             .distance
     }
 
-    /// People in memory.
+    /// The number of cached recipients.
     public var peopleCount: Int { entries.count }
 
-    /// S.
+    /// The staleness bound.
     public var stalenessBoundNanos: UInt64 { bounds.stalenessNanos }
 
-    /// Whether somebody without a mark would be allowed now.
+    /// Whether a recipient without suppressions would be allowed now.
     public func mayAllow(now: UInt64) -> Bool {
         reachNanos(now: now).map { $0 <= bounds.stalenessNanos } ?? false
     }
 
-    /// Whether an entry answers by itself.
+    /// Whether an entry is fresh enough to answer checks.
     ///
-    /// One life for both answers: a deny that lived longer would outlast a consent of which the
-    /// news were lost, and gain nothing, for who does not know does not send either.
+    /// Denials expire as soon as allows. A denial that lasted longer would hide a consent whose
+    /// notification was lost. It would add no safety, because senders do not send on `unknown`.
     func isLive(_ entry: CacheEntry, _ now: UInt64) -> Bool {
         guard let asOf = entry.asOfNanos, let voucher = entry.voucher else { return false }
         return isLive(asOf, entry.sentNanos, voucher, now)
@@ -295,9 +298,9 @@ public struct Cache: Sendable {
             && isHeard(voucher, now)
     }
 
-    /// Whether the link has told everything since, and is not silent.
+    /// Whether the entry's connection is open, is not silent, and has lost no notification since.
     private func isHeard(_ voucher: Voucher, _ now: UInt64) -> Bool {
-        // By their places: each check comes here, and a copied link costs more than the rest.
+        // Uses indices because every check comes here, and copying a `Link` would dominate.
         links.indices.contains { at in
             let isSame =
                 links[at].link == voucher.link
@@ -323,7 +326,8 @@ public struct Cache: Sendable {
             return effects.append(.answer(ticket, .unknown, stalenessNanos: nil))
         }
         var entry = entries[query.person] ?? CacheEntry(bornNanos: now)
-        // What a log refused after it was shown stands here for S at most.
+        // An entry is rebuilt after the staleness bound, to drop any write that the upstream node
+        // reported but its log then refused.
         if !entry.isAsked, now > entry.bornNanos + bounds.stalenessNanos {
             entry = CacheEntry(bornNanos: now)
         }
@@ -335,7 +339,7 @@ public struct Cache: Sendable {
         entries[query.person] = entry
     }
 
-    /// Whoever is not asked about may go at any time: the next check asks again.
+    /// Evicts old entries until the recipient fits; an entry with a pending lookup stays.
     private mutating func makeRoom(for person: Person) -> Bool {
         while entries.count >= bounds.entriesCount, entries[person] == nil {
             guard agedCount < aging.count else { return false }
@@ -358,8 +362,7 @@ public struct Cache: Sendable {
 
     // MARK: questions
 
-    /// The holder to ask: a fresh one before a stale or silent one, then the nearer, then the less
-    /// busy.
+    /// Chooses the upstream node to ask: fresh and responsive first, then nearer, then less busy.
     func best(except other: CacheLink? = nil, _ now: UInt64) -> Link? {
         links.filter { $0.isFed && $0.link != other }.min { a, b in
             let (restsA, restsB) = (rests(a, now), rests(b, now))
@@ -367,32 +370,31 @@ public struct Cache: Sendable {
         }
     }
 
-    /// Its lease is old, or it has none, or it says nothing: the other holder is asked as long as
-    /// that one is better.
+    /// Whether to prefer the other upstream node, because this one is silent or has no fresh lease.
     func rests(_ link: Link, _ now: UInt64) -> Bool {
         isSilent(link, now) || link.stalenessNanos.map { $0 > Limits.restNanos } ?? true
     }
 
-    /// Two beats are missing; or they come, and no answer does: it may not hear what is asked.
+    /// Whether two heartbeats are missing, or a lookup has gone unanswered for as long.
     func isSilent(_ link: Link, _ now: UInt64) -> Bool {
         let since = min(link.heardNanos, link.askedNanos ?? .max)
         return now - min(now, since) > bounds.silenceNanos
     }
 
-    /// A question leaves; nil for the end of its answer.
+    /// Records that a lookup was sent at `now`, or with nil that an answer has arrived.
     mutating func asks(_ link: CacheLink, at now: UInt64?) {
         guard let at = links.firstIndex(where: { $0.link == link }) else { return }
         links[at].askedNanos = now.map { min($0, links[at].askedNanos ?? $0) }
     }
 
-    /// One question for all that was missed in this turn.
+    /// Sends the misses of this turn as one lookup, or as several if they are too many.
     private mutating func ask(_ now: UInt64, _ effects: inout [CacheEffect]) {
         guard !missed.isEmpty else { return }
         let link = best(now)
         var people: [Person] = []
         for person in missed {
             entries[person]?.isMissed = false
-            // Who has waited for too long is told so; without a link everybody has.
+            // Checks that have waited too long get `unknown`; without a connection, all do.
             let sinceNanos = link == nil ? now : now - min(now, bounds.lookupNanos)
             giveUp(person, since: sinceNanos, &effects)
             if entries[person]?.waiters.isEmpty == false {
@@ -409,7 +411,7 @@ public struct Cache: Sendable {
         }
     }
 
-    /// Each question has a number and a time of its own, also where it repeats another.
+    /// Sends a lookup with a new number and time, even if it repeats an earlier lookup.
     private mutating func send(
         _ people: [Person],
         _ link: Link,
@@ -432,8 +434,9 @@ public struct Cache: Sendable {
         effects.append(.send(link.link, .lookup(number: questionsCount, people)))
     }
 
-    /// Asks how old the lease of a holder is, where that was not heard lately, or where it may not
-    /// hear what is said to it.
+    /// Asks an upstream node for the age of its lease, unless it has answered recently.
+    ///
+    /// With `isDoubted` it always asks, to find out whether that node still receives messages.
     mutating func askForProof(
         _ at: Int,
         isDoubted: Bool = false,
@@ -459,7 +462,7 @@ public struct Cache: Sendable {
         effects.append(.send(link.link, .lookup(number: proofsCount, [])))
     }
 
-    /// Who has waited since then, or for longer, gets no better answer than this.
+    /// Answers `unknown` to the recipient's checks that began to wait at or before `nanos`.
     private mutating func giveUp(
         _ person: Person,
         since nanos: UInt64,
@@ -471,7 +474,7 @@ public struct Cache: Sendable {
         entries[person]?.waiters.removeAll { $0.sinceNanos <= nanos }
     }
 
-    /// A question about a person ended: those who still wait ask again.
+    /// Handles the end of a recipient's lookup, and schedules another if checks still wait.
     private mutating func ended(_ person: Person, _ now: UInt64) {
         guard let entry = entries[person], !entry.isAsked else { return }
         if entry.waiters.isEmpty { return forget(person, now) }
@@ -479,7 +482,7 @@ public struct Cache: Sendable {
         missed.append(person)
     }
 
-    /// Drops an entry that answers nothing more and that nobody asks about.
+    /// Drops an entry that is unanswered or expired, unless a lookup for it is pending.
     private mutating func forget(_ person: Person, _ now: UInt64) {
         guard let entry = entries[person], !entry.isAsked else { return }
         if entry.asOfNanos == nil || now > entry.sentNanos + bounds.entryNanos {
@@ -492,18 +495,18 @@ public struct Cache: Sendable {
         for person in some.flatMap(\.people) {
             entries[person]?.questionsCount -= 1
             ended(person, now)
-            // Its note may have gone while it was asked about.
+            // The entry may have left `aging` while its lookup was pending, so add it again.
             guard let entry = entries[person], !entry.isAsked else { continue }
             aging.append((person, entry.sentNanos))
         }
     }
 
-    // MARK: what holders say
+    // MARK: messages from upstream nodes
 
     private mutating func unlinked(_ link: CacheLink, _ now: UInt64) {
         if let gone = links.first(where: { $0.link == link }) { known[gone.node] = (gone, now) }
         links.removeAll { $0.link == link }
-        // An answer that was read for this link counts nothing over another.
+        // An answer is valid only on the connection that carried its lookup.
         end(questions.filter { $0.voucher.link == link }, now)
         scans.dropQuestions(over: link)
     }
@@ -519,10 +522,10 @@ public struct Cache: Sendable {
         switch message {
         case .registers(let count, let registers, let isLast):
             counted(count, at)
-            // Who feeds is not idle, however many there are.
+            // A node that is still sending its settings must not be replaced for lack of a lease.
             if !links[at].isFed { links[at].provedNanos = now }
             links[at].arriving += registers
-            // Judged together: whoever signed a setting may come after it.
+            // Apply them together, because a setting can arrive before its signer's key.
             guard isLast else { return }
             for register in links[at].arriving { effects.append(.set(register)) }
             links[at].arriving = []
@@ -547,16 +550,17 @@ public struct Cache: Sendable {
         case .written(let id, let outcome, let marks):
             written(id, outcome, marks, at, now, &effects)
         case .kept(let id): copied(id, now, &effects)
-        // For another machine of the node.
+        // Other state machines of the node handle these.
         case .rollout, .testimony, .counts: break
         case .lookup, .scan, .write, .keep: effects.append(.end(link))
         }
     }
 
-    /// A holder says how old its lease was at a moment of its clock, and the own one was not before
-    /// `ownNanos` then.
+    /// Records the age that an upstream node's lease had at `holderNanos`, on that node's clock.
     ///
-    /// - Returns: that age, if it counts.
+    /// At that moment, this node's clock showed at least `ownNanos`.
+    ///
+    /// - Returns: the age, or nil if there is no lease or it cannot be trusted.
     @discardableResult
     mutating func prove(
         _ stalenessNanos: UInt64?,
@@ -581,7 +585,8 @@ public struct Cache: Sendable {
         return staleness
     }
 
-    /// This machine stood still and did not notice: all that it knows is older than it seems.
+    /// Invalidates all entries and lookups, because this machine was paused and their ages are
+    /// wrong.
     private mutating func stoodStill(_ now: UInt64) {
         for at in links.indices {
             links[at].gaps &+= 1
@@ -612,13 +617,16 @@ public struct Cache: Sendable {
         return true
     }
 
-    /// Compares the holder's count with what came.
+    /// Counts a gap if the upstream node has sent more notifications than have arrived.
     private mutating func counted(_ count: UInt64, _ at: Int, items: UInt64 = 0) {
         if count != links[at].count &+ items { links[at].gaps &+= 1 }
         links[at].count = count
     }
 
-    /// News count for a question in flight as well: the answer may have been read before them.
+    /// Merges a notification into its entry.
+    ///
+    /// This includes an entry whose lookup is pending, because the answer may have been read before
+    /// the change.
     mutating func heard(_ item: KeyedMark) {
         let person = item.key.person
         guard let entry = entries[person], let mark = item.mark else { return }
@@ -659,7 +667,7 @@ public struct Cache: Sendable {
         }
     }
 
-    /// A holder that can prove nothing of them answered first: the other one is asked at once.
+    /// Asks the other upstream node at once about recipients for whom the answer gave no guarantee.
     private mutating func askOther(
         _ people: [Person],
         _ question: Question,
@@ -672,7 +680,7 @@ public struct Cache: Sendable {
         send(people, other, isHedged: true, now, &effects)
     }
 
-    /// One person's part of an answer.
+    /// Merges one recipient's records from an answer, and answers the waiting checks.
     private mutating func take(
         _ marks: [KeyedMark],
         of person: Person,
@@ -689,14 +697,14 @@ public struct Cache: Sendable {
         for item in marks { item.mark.map { entry.marks.merge(item.key, $0) } }
         let damaged = marks.filter { $0.mark == nil }.map(\.key)
         guard let staleness = stalenessNanos else {
-            // Nothing is proved. It may deny those who wait, and is not kept.
+            // Without a lease, the records can deny the waiting checks, but are not cached.
             entry.marks.damaged += damaged
             entries[person] = before
             return settle(person, entry.marks, wallSeconds, nil, now, &effects)
         }
         let sent = bugs.has(.countedFromArrival) ? now : question.sentNanos
         let asOf = sent - min(sent, bugs.has(.stalenessLeftOut) ? 0 : staleness)
-        // What cannot be read at one holder counts as long as no younger answer could read it.
+        // A record counts as damaged until a fresher answer has it intact.
         if asOf >= entry.asOfNanos ?? 0 { entry.marks.damaged = damaged }
         entry.asOfNanos = max(asOf, entry.asOfNanos ?? 0)
         entry.sentNanos = sent
@@ -709,7 +717,7 @@ public struct Cache: Sendable {
         settle(person, entry.marks, wallSeconds, entry.asOfNanos, now, &effects)
     }
 
-    /// Answers those who wait for a person, as far as this answer can.
+    /// Answers the recipient's waiting checks that these records can decide.
     private mutating func settle(
         _ person: Person,
         _ marks: PersonMarks,
@@ -732,7 +740,7 @@ public struct Cache: Sendable {
             }
         }
         entries[person]?.waiters = left
-        // Both holders were asked, and neither has a lease that is young enough.
+        // No lookup is pending and no answer had a fresh lease, so the rest get `unknown`.
         if !mayAllow, entries[person]?.isAsked == false {
             giveUp(person, since: now, &effects)
         }

@@ -1,11 +1,11 @@
-// A message between a cache node and a holder as bytes (Docs/formats.md, Cache links).
+// Encodes the messages between a cache node and an upstream node (Docs/formats.md, Cache links).
 //
 //     version u8 = 1 | kind u8, 64 to 73, 100 or 101 | body
 //
-// The kinds are those of no other message, so a frame on the wrong link is malformed and not
-// another word; function versions and counts travel as between members. Counts are checked before
-// anything is allocated, and numbers against what a correct sender can mean: they are counted on
-// from.
+// No other protocol uses these kinds, so a frame on the wrong connection is rejected instead of
+// misread. Messages about function versions and counts have the same encoding as between members.
+// The decoder checks lengths before it allocates. It also bounds numbers, because later arithmetic
+// on them must not overflow.
 
 public import Suppression
 
@@ -164,7 +164,7 @@ extension CacheAnswer {
 }
 
 extension HandedWrite {
-    /// Appends the write, for a link or for the disk that keeps it.
+    /// Appends the write; the encoding is the same on a connection and on disk.
     public func encode(into out: inout [UInt8]) {
         out.append(recipient: stamp.id)
         out.append(bigEndian: stamp.body)
@@ -291,7 +291,7 @@ extension [UInt8] {
         append(bigEndian: recipient.low)
     }
 
-    /// 0, or 1 and the nanoseconds.
+    /// Appends a byte 0 for nil, or a byte 1 followed by the nanoseconds.
     mutating func append(staleness nanos: UInt64?) {
         append(nanos == nil ? 0 : 1)
         if let nanos { append(bigEndian: nanos) }

@@ -1,11 +1,11 @@
-// How a cache node judges all checks of one request: by its entries, and by the request's scan.
+// Decides all checks of one request on a cache node, from its entries and the request's scan.
 //
-// What neither decides is "missed". The caller scans the missed queries or looks up their records,
-// as ScanPolicy.swift advises, and judges the request again.
+// A check that neither decides is a miss. The caller scans the missed queries or looks up their
+// records, as ScanPolicy.swift advises, and then calls `judge` again.
 
 public import Suppression
 
-/// A verdict from entries, and its age; nil for the denial of an opt-out that is not durable yet.
+/// A cached verdict and its age; the age is nil for an opt-out that is not yet durable.
 public typealias CacheHit = (verdict: Verdict, stalenessNanos: UInt64?)
 
 /// What a cache node knows about the queries of one request.
@@ -14,9 +14,9 @@ public struct CachedVerdicts: Sendable {
     public var verdicts: VerdictList
     /// The positions of the queries that an upstream node must be asked about, in order.
     public fileprivate(set) var missed: [Int] = []
-    /// Queries that entries have answered.
+    /// The number of queries that cache entries have answered.
     public fileprivate(set) var hitsCount: Int = 0
-    /// The age of the oldest verdict; nil if one has no proof.
+    /// The age of the oldest verdict; nil if a verdict has no lease behind it.
     public fileprivate(set) var stalenessNanos: UInt64? = 0
     /// Whether the result of a scan was used.
     public fileprivate(set) var isScanned: Bool = false

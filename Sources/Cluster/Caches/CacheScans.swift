@@ -3,9 +3,9 @@
 //     request ──► queue ──► batch ──► one upstream node ──► verdicts ──► result of the request
 //                             └── late or undecided: once more, to the other node if any
 //
-// A verdict serves only the request that was waiting when its question left, and is then dropped.
-// So a scan needs no entry, no interest and no news. Its age is that of an entry: the time at which
-// the question left, minus the age of the upstream node's lease.
+// A verdict serves only the request that was waiting when the scan was sent, and is then dropped. A
+// scan therefore needs no cache entry, subscription or notification. It is dated like an entry: the
+// time at which it was sent, minus the age of the upstream node's lease.
 //
 // The window keeps the connection and the upstream node from being flooded. Time in the queue does
 // not count while answers keep arriving, so load makes a scan slow, but not `unknown`.
@@ -18,11 +18,11 @@ public struct ScanResult: Equatable, Sendable {
     let queries: [Query?]
     /// The positions that were scanned, in order.
     let positions: [Int]
-    /// One for each of `positions`.
+    /// One verdict for each of `positions`.
     fileprivate(set) var verdicts: VerdictList
     /// The allows account for every write that was durable at this time of the node's own clock.
     fileprivate(set) var asOfNanos: UInt64?
-    /// Whether every part was answered under a fresh lease.
+    /// Whether every part of the scan was answered under a fresh lease.
     fileprivate(set) var isProved: Bool = true
 }
 
@@ -31,7 +31,7 @@ struct Scans: Sendable {
     fileprivate struct Request: Sendable {
         var result: ScanResult
         let wantsReasons: Bool
-        /// How many of the positions are in batches, or were.
+        /// The number of positions that have been put into batches so far.
         var sentCount: Int = 0
         var batchesCount: Int = 0
     }
@@ -61,7 +61,7 @@ struct Scans: Sendable {
     fileprivate var batches: [Batch] = []
     fileprivate var flyingCount: Int = 0
     fileprivate var answeredNanos: UInt64 = 0
-    /// Recipients that wait for a verdict.
+    /// The number of recipients that wait for a verdict.
     fileprivate(set) var waitingCount: Int = 0
 
     mutating func add(
@@ -82,7 +82,7 @@ struct Scans: Sendable {
         waitingCount += positions.count
     }
 
-    /// Answers that are still on their way over this link, or over any, will not be believed.
+    /// Forgets the scans in flight on one connection, or on all, so that their answers are ignored.
     mutating func dropQuestions(over link: CacheLink? = nil) {
         for at in batches.indices {
             batches[at].questions.removeAll { link == nil || $0.link == link }
@@ -132,7 +132,7 @@ struct Scans: Sendable {
         var next: Int = 0
         let hasReasons: Bool = !verdicts.reasons.isEmpty
         for (ticket, range) in batches[at].parts {
-            // Taken out, so that its verdicts change in place.
+            // Removing the request from the table lets its verdicts change without a copy.
             guard var request = requests.removeValue(forKey: ticket) else {
                 preconditionFailure("a request outlives its batches")
             }
@@ -171,7 +171,7 @@ struct Scans: Sendable {
         }
     }
 
-    /// What has not been sent stays `unknown`.
+    /// Gives up on queued queries, which stay `unknown`.
     fileprivate mutating func abandonQueue(_ effects: inout [CacheEffect]) {
         for ticket in queue {
             guard let count = requests[ticket]?.result.positions.count else { continue }
@@ -193,7 +193,7 @@ struct Scans: Sendable {
 }
 
 extension Cache {
-    /// Recipients whose scan is waiting or in flight.
+    /// The number of recipients whose scan is waiting or in flight.
     public var scanningCount: Int { scans.waitingCount }
 
     /// Asks again where a connection has closed, and fills the window from the queue.
@@ -223,14 +223,15 @@ extension Cache {
             } else if age > bounds.scanRepeatNanos, !scans.batches[at].isRepeated,
                 let first = scans.batches[at].questions.first?.link
             {
-                // With one upstream node the question or its answer may have found no room.
+                // With only one upstream node, ask it again: a full buffer may have dropped a
+                // message.
                 scans.batches[at].isRepeated = true
                 send(batch: at, over: best(except: first, now)?.link ?? first, now, &effects)
             }
         }
     }
 
-    /// Takes an answer that came over the link at this position.
+    /// Handles the answer to a scan; `at` is the index of its connection.
     mutating func scanned(
         _ answer: ScanAnswer,
         _ linkAt: Int,
@@ -267,7 +268,7 @@ extension Cache {
         if scans.batches[at].questions.isEmpty { scans.finish(at, &effects) }
     }
 
-    /// Each question has its own number and time, also if it repeats another.
+    /// Sends a scan with a new number and time, even if it repeats an earlier scan.
     private mutating func send(
         batch at: Int,
         over link: CacheLink,

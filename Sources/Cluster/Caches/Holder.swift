@@ -1,95 +1,97 @@
-// What a node that keeps every mark does for cache nodes: it answers, and tells what changes.
+// The state machine of an upstream node: it answers cache nodes, and notifies them of changes.
 //
-//     linked     ──► all registers, part by part, then questions may come
-//     lookup     ──► note the interest ──► take the lease's age ──► have the marks read ──► answer
-//     scan       ──► take the lease's age ──► have the checks decided ──► answer; no interest
-//     the Core   ──► show: news to who asked lately, registers to everybody; vouch: the new lease
-//     tick       ──► a beat to each link: the count of its news, and how old the lease is
+//     connected  ──► send all settings, in parts; only then can lookups arrive
+//     lookup     ──► subscribe ──► note the lease's age ──► read the records ──► answer
+//     scan       ──► note the lease's age ──► decide the checks ──► answer; no subscription
+//     `Core`     ──► show: notify subscribers, and send settings to all; vouch: store the lease
+//     tick       ──► send each connection a heartbeat: its notification count and the lease's age
 //
-// The shell hands on what the Core has it do, effect by effect and in that order. So nobody is told
-// what this node does not show itself, and a register is on its way before the lease that counts
-// it is.
+// The runtime passes on each effect of `Core` in the order in which it carries them out. A cache
+// node therefore never learns of a change that this node's own checks do not see. It also gets a
+// setting before any lease that covers that setting.
 
 public import Suppression
 
-/// What happened to a holder's links.
+/// An input to an upstream node's state machine.
 public enum HolderEvent: Equatable, Sendable {
-    /// A link came up; these are all registers that this node shows.
+    /// A cache node has connected; the list has all settings of this node.
     case linked(CacheLink, [Register])
-    /// It is gone.
+    /// The connection has closed.
     case unlinked(CacheLink)
-    /// It has no room for more; or it has, after a part of the registers or at last again.
+    /// The connection's buffer has become full (true), or has room again (false).
     case filled(CacheLink, Bool)
-    /// The cache node said something.
+    /// The cache node has sent a message.
     case received(CacheLink, CacheMessage)
-    /// The shell has done this for the Core.
+    /// The runtime has carried out this effect of `Core`.
     case did(Effect)
-    /// The marks of a reading's people, in their order.
+    /// The result of the effect `read`: each recipient's records, in the requested order.
     case read(UInt64, [PersonReading])
     /// The verdicts of a scan.
     case decided(UInt64, VerdictList)
-    /// What became of a write that this machine asked for.
+    /// The outcome of the effect `write`.
     case wrote(UInt64, HandedOutcome)
-    /// The own disk has this copy.
+    /// The copy with this ID is now on this node's disk.
     case stored(Recipient)
-    /// The own disk had it when this life began.
+    /// The copy was on this node's disk when the node started.
     case found(HandedWrite)
-    /// Time went by.
+    /// The timer has fired.
     case ticked
 }
 
-/// What a holder found of one person.
+/// The records that an upstream node has found for one recipient.
 public struct PersonReading: Equatable, Sendable {
-    /// Under their keys.
+    /// The records, with their keys.
     public let marks: [KeyedMark]
-    /// These are all that this node shows; otherwise some could not be found by person, as those of
-    /// an import that the state does not have yet.
+    /// Whether these are all the recipient's records.
+    ///
+    /// Records of a large import cannot be looked up until they are merged into the database.
     public let isWhole: Bool
 
-    /// Pairs the two.
+    /// Creates a reading.
     public init(marks: [KeyedMark], isWhole: Bool) {
         self.marks = marks
         self.isWhole = isWhole
     }
 }
 
-/// What the shell must do, in this order.
+/// An action that the runtime must carry out, in the order of the list.
 public enum HolderEffect: Equatable, Sendable {
-    /// Send over a link.
+    /// Send a message.
     case send(CacheLink, CacheMessage)
-    /// End a link.
+    /// Close a connection.
     case end(CacheLink)
-    /// Read the marks of these people as a check would, not before this is seen, and answer with
+    /// Read these recipients' records from a view taken after this effect, and send the event
     /// `read`.
     case read(UInt64, [Person])
-    /// Decide these checks as the node's own, not before this is seen, and answer with `decided`.
+    /// Decide these checks from a view taken after this effect, and send the event `decided`.
     case decide(UInt64, Scan)
-    /// Ask the Core for this write under its stamp, and say `wrote`. What the stamp's dots did is
-    /// done anew where `isUndone` says so.
+    /// Submit this write to `Core` under its request ID, and send the event `wrote`.
+    ///
+    /// The runtime decides whether a repeated request needs a new write (`needsRewrite`).
     case write(UInt64, HandedWrite, isAgain: Bool)
-    /// Put a copy on the own disk, and say `stored`.
+    /// Store a copy on this node's disk, and then send the event `stored`.
     case keep(HandedWrite)
-    /// Take it from there.
+    /// Delete the copy with this ID from this node's disk.
     case forget(Recipient)
 }
 
-/// One node's side of its links to cache nodes; a plain value.
+/// The state of an upstream node's connections to cache nodes.
 public struct Holder: Sendable {
     private struct Guest {
         let link: CacheLink
-        /// Items of news so far.
+        /// The number of notifications so far, including dropped ones.
         var count: UInt64 = 0
         var isFull = false
         var beatNanos: UInt64 = 0
         var readingsCount = 0
-        /// Registers that it must have before anything else is said; nil: it has all.
+        /// The settings to send before any other message; nil if the cache node has all.
         var owed: [Register]?
-        /// Those in front that have left.
+        /// How many of `owed` have been sent.
         var leftCount = 0
-        /// Of them, those that were set after the link came up.
+        /// How many of `owed` were written after the connection opened.
         var laterCount = 0
 
-        /// Nothing that may be left out is said now.
+        /// Whether all messages except settings are dropped for now.
         var isHeld: Bool { isFull || owed != nil }
     }
 
@@ -99,39 +101,39 @@ public struct Holder: Sendable {
         let people: [Person]
         let stalenessNanos: UInt64?
         var bootNanos: UInt64 = 0
-        /// Set: not a question, but the answer to a write.
+        /// Set if the records are read to answer a write instead of a lookup.
         var written: (id: Recipient, outcome: HandedOutcome)?
     }
 
-    /// Places stay what they are while a link stands: the notes name them.
+    /// A connection keeps its index while it is open, because `interest` refers to it by index.
     private var guests: [Guest?] = []
     private var readings: [UInt64: Reading] = [:]
     private var readingsCount: UInt64 = 0
-    /// Writes that the Core was asked for; no link for an own copy.
+    /// The writes submitted to `Core`; `link` is nil for a copy that this node submits itself.
     var handed: [UInt64: (link: CacheLink?, write: HandedWrite)] = [:]
     var handedCount: UInt64 = 0
-    /// Copies of what cache nodes owe; oldest first.
+    /// Copies of cache nodes' writes that are not yet durable, oldest first.
     var copies: [KeptCopy] = []
     private var interest: Interest?
     private var lease = Lease.void
     private var links: [Int] = []
-    /// Only a seeded bug looks at the clock of the turn before.
+    /// The time of the previous event; only a seeded bug uses it.
     private var beforeNanos: UInt64 = 0
-    /// And keeps registers for the next beat.
+    /// Settings that wait for the next heartbeat; only a seeded bug uses this.
     private var late: [Register] = []
     let bounds: CacheBounds
     let bugs: SeededBugs
 
-    /// A holder without links.
+    /// Creates the state of a node without connections from cache nodes.
     public init(bounds: CacheBounds = CacheBounds(), bugs: SeededBugs = SeededBugs()) {
         self.bounds = bounds
         self.bugs = bugs
     }
 
-    /// Links from cache nodes.
+    /// The number of connections from cache nodes.
     public var linksCount: Int { guests.count { $0 != nil } }
 
-    /// Takes one event and appends what must be done.
+    /// Handles one event, and appends the resulting effects.
     public mutating func step(
         _ event: HolderEvent,
         now: Instant,
@@ -180,10 +182,10 @@ public struct Holder: Sendable {
         feed(at, &effects)
     }
 
-    /// One part of the registers that a link lacks; the next one leaves once there is room for it.
+    /// Sends the next part of the settings that a cache node lacks, if the connection has room.
     ///
-    /// A cache node that judges marks by older registers than the lease counts allows what they
-    /// forbid. So nothing is asked before all of them are there, and nothing overtakes a later one.
+    /// A cache node with settings older than the lease could allow mail that newer settings forbid.
+    /// It therefore sends no lookup until it has all settings, and no message overtakes a setting.
     private mutating func feed(_ at: Int, _ effects: inout [HolderEffect]) {
         guard let guest = guests[at], let owed = guest.owed, !guest.isFull else { return }
         var (last, bytes) = (guest.leftCount, 0)
@@ -227,14 +229,14 @@ public struct Holder: Sendable {
         switch message {
         case .lookup(let number, let people):
             guard beginReading(number, people, at, now) else { return }
-            // Before anything is read: a write between reading and noting would be told to nobody.
+            // Subscribe before reading, or a write between the two steps would be missed.
             if !bugs.has(.interestAfterReading) { note(people, at, now) }
             effects.append(.read(readingsCount, people))
         case .scan(let number, let scan):
             if beginReading(number, [], at, now) { effects.append(.decide(readingsCount, scan)) }
         case .write(let write, let isAgain): hand(write, isAgain: isAgain, link, &effects)
         case .keep(let write): keep(write, link, now, &effects)
-        // For another machine of the node.
+        // Other state machines of the node handle these.
         case .rollout, .counts: break
         case .testimony: break  // for the node's Hearing
         case .marks, .verdicts, .news, .registers, .beat, .written, .kept:
@@ -242,7 +244,8 @@ public struct Holder: Sendable {
         }
     }
 
-    /// Notes a question under the next `readingsCount`; false if its link has too many.
+    /// Registers a lookup or scan under the next `readingsCount`; false if too many are in
+    /// progress.
     private mutating func beginReading(
         _ number: UInt64,
         _ people: [Person],
@@ -252,8 +255,8 @@ public struct Holder: Sendable {
         guard let guest = guests[at], guest.readingsCount < Limits.readingsCount else {
             return false
         }
-        // The lease, and its age now that the question is here; then the marks. The other way
-        // round a write between the two is counted by the lease and missing in the marks.
+        // Note the lease's age before the records are read. In the other order, the lease could
+        // cover a write that the records lack.
         let clock = bugs.has(.clockOfTurnBefore) ? beforeNanos : now.bootNanos
         readingsCount += 1
         guests[at]?.readingsCount += 1
@@ -280,7 +283,7 @@ public struct Holder: Sendable {
         }
     }
 
-    /// The answer to a write, with all that is shown of its people by now.
+    /// Reads the current records of a write's recipients, to send them with its outcome.
     mutating func readWritten(
         _ id: Recipient,
         _ outcome: HandedOutcome,
@@ -320,7 +323,7 @@ public struct Holder: Sendable {
             // Several records of thousands of node runs each would not fit into a frame.
             let fits: Bool = size <= Limits.answerBytes
             if fits { marks += found.marks }
-            // The lease counts every write that this node shows; marks that lack one prove nothing.
+            // Incomplete records may lack a write that the lease covers, so mark them as partial.
             if !found.isWhole || !fits, !bugs.has(.partsVouched) { partial.append(peopleCount) }
             bytes += size
             peopleCount += 1
@@ -378,13 +381,13 @@ public struct Holder: Sendable {
             if let register = change.register { tell(register, &effects) }
         case .vouch(let lease): self.lease = lease
         case .persist(_, let change):
-            // A consent that only memory has is lost when this node dies: it never was.
+            // The bug reports a consent before its commit, although a crash could still lose it.
             if bugs.has(.toldBeforeCommit) { tell(change, now, &effects) }
         case .acknowledge, .refuse, .halt, .send, .readPage: break
         }
     }
 
-    /// News of a change to each link that asked about one of its people lately.
+    /// Sends a change to each connection that has recently looked up one of its recipients.
     private mutating func tell(
         _ change: Change,
         _ now: Instant,
@@ -403,7 +406,7 @@ public struct Holder: Sendable {
             guard var guest = guests[at], let all = items[at] else { continue }
             for first in stride(from: 0, to: all.count, by: Limits.newsCount) {
                 let some = Array(all[first..<min(first + Limits.newsCount, all.count)])
-                // Counted whether there is room or not: the next word tells that they are missing.
+                // Dropped notifications are counted too, so that the cache node notices the gap.
                 if !guest.isFull || !bugs.has(.skippedNewsUncounted) {
                     guest.count += UInt64(some.count)
                 }
@@ -413,7 +416,7 @@ public struct Holder: Sendable {
         }
     }
 
-    /// A register goes to everybody now, ahead of every lease that counts it.
+    /// Sends a setting to all cache nodes, ahead of every lease that covers it.
     private mutating func tell(_ register: Register, _ effects: inout [HolderEffect]) {
         if bugs.has(.registersOvertaken) { return late.append(register) }
         for at in guests.indices {
@@ -424,7 +427,7 @@ public struct Holder: Sendable {
             if !guest.isHeld {
                 feed(at, &effects)
             } else if guest.laterCount == Limits.owedRegistersCount {
-                // It reads nothing; linked again, it gets what there is by then.
+                // The cache node has stopped reading. It gets all settings when it reconnects.
                 effects.append(.end(guest.link))
             }
         }
@@ -452,7 +455,7 @@ public struct Holder: Sendable {
         }
     }
 
-    /// Sends what may be left out.
+    /// Sends a message, or drops it if the buffer is full or settings are waiting.
     private func send(_ message: CacheMessage, _ at: Int, _ effects: inout [HolderEffect]) {
         guard let guest = guests[at], !guest.isHeld else { return }
         effects.append(.send(guest.link, message))
@@ -460,7 +463,7 @@ public struct Holder: Sendable {
 }
 
 extension KeyedMark {
-    /// Bytes on the wire, near enough to bound an answer.
+    /// The approximate encoded size, which is used to limit the size of an answer.
     var approximateBytes: Int {
         guard let mark else { return MarkKey.encodedBytes + 1 }
         return RepairRow(key: key, mark: mark).encodedBytes + 1

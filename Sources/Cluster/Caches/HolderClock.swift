@@ -1,27 +1,27 @@
-// A holder's boot clock beside that of the cache node.
+// Compares the boot clock of an upstream node with that of the cache node.
 //
-//     question leaves s ──► the holder reads H ──► something comes r     s - H <= offset <= r - H
+//     lookup sent at s ──► the upstream node reads H ──► answer at r     s - H <= offset <= r - H
 //
-// The offset of two clocks that run lies within what all questions and messages say, apart from
-// their rates. What lies outside tells that a machine stood still with its clock, as a paused
-// virtual machine does: its lease, or what is remembered here, is older than it seems.
+// Every exchange bounds the offset between the two clocks, apart from their drift. An offset
+// outside those bounds shows that one machine was paused together with its clock. The upstream
+// node's lease, or the cache node's entries, are then older than they seem.
 //
-// The lower bound also says when the holder made a beat. One that waited in a queue, or in a
-// process that was stopped, is never younger than it was; the time of its arrival would be.
+// The lower bound also gives the earliest time at which a heartbeat can have been made. Its time of
+// arrival would make it seem too fresh if it had waited in a queue or in a stopped process.
 
-/// What is known of the difference between the two clocks, own minus holder's; a plain value.
+/// The bounds of the offset between two clocks: this node's minus the upstream node's.
 struct HolderClock: Equatable, Sendable {
-    /// Who stood still.
+    /// Which machine, if any, was paused.
     enum Finding { case none, holder, own }
 
     private var low: Int64?
     private var high: Int64?
-    /// When both were last widened.
+    /// When the bounds were last widened for drift.
     private var nanos: UInt64 = 0
-    /// When a question last came back.
+    /// When a lookup was last answered.
     private(set) var answeredNanos: UInt64?
 
-    /// For the next link with the same holder, which is asked at once.
+    /// The state for a new connection to the same node, which triggers a lease request at once.
     var again: HolderClock {
         var clock = self
         clock.answeredNanos = nil
@@ -36,7 +36,7 @@ struct HolderClock: Equatable, Sendable {
         nanos = now
     }
 
-    /// The holder read its clock, and now it is here.
+    /// Checks a reading of the upstream node's clock that has just arrived.
     mutating func heard(_ holderNanos: UInt64, now: UInt64) -> Finding {
         widen(now)
         let latest = Int64(now) - Int64(holderNanos)
@@ -49,7 +49,7 @@ struct HolderClock: Equatable, Sendable {
         return .none
     }
 
-    /// It read its clock after this question left.
+    /// Checks a reading that the upstream node took after a lookup was sent at `sentNanos`.
     mutating func answered(_ holderNanos: UInt64, sentNanos: UInt64, now: UInt64) -> Finding {
         widen(now)
         let (earliest, latest) = (
@@ -66,7 +66,7 @@ struct HolderClock: Equatable, Sendable {
         return .none
     }
 
-    /// The own clock at or before the moment at which the holder's was this.
+    /// Converts a time of the upstream node to the earliest possible time on this node's clock.
     func ownNanos(_ holderNanos: UInt64) -> UInt64? {
         low.map { UInt64(max(Int64(holderNanos) + $0, 0)) }
     }

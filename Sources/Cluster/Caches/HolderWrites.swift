@@ -1,24 +1,24 @@
-// Opt-outs that cache nodes have taken: a holder mints their dots, and keeps copies.
+// An upstream node assigns write IDs to the opt-outs of cache nodes, and keeps copies for them.
 //
-//     write ──► the Core, under the click's id ──► on a majority, `local` or refused ──► written
-//     keep  ──► own disk ──► kept ──► 10 s later, if need be ──► the Core ──► a majority: forgotten
+//     write ──► `Core`, under the request's ID ──► durable, `local` or refused ──► written
+//     keep  ──► own disk ──► kept ──► `Core`, if still here after 10 s ──► durable: copy deleted
 //
-// An answer may be lost, so a write is handed over until it is known to be safe. The id in it says
-// that it is the same click.
+// An answer can be lost, so a cache node repeats a write until it knows that the write is durable.
+// The request's ID lets the upstream node recognize a repeat.
 
 import Suppression
 
-/// A copy of what a cache node owes.
+/// A copy of a write that a cache node has accepted and that is not yet durable.
 struct KeptCopy: Sendable {
     let write: HandedWrite
-    /// When it came, or was last handed to the Core.
+    /// When the copy arrived, or was last submitted to `Core`.
     var sinceNanos: UInt64
-    /// Who waits to hear that it is on disk.
+    /// The connection to notify once the copy is on disk.
     var link: CacheLink?
 }
 
 extension Holder {
-    /// Copies of what cache nodes owe.
+    /// The number of copies that this node keeps for cache nodes.
     public var copiesCount: Int { copies.count }
 
     mutating func hand(
@@ -44,7 +44,7 @@ extension Holder {
             effects.append(.forget(write.id))
         }
         guard let link else { return }
-        // Of a list the dots say enough; its people's marks would cost as much as the list.
+        // For an import, the write IDs are enough; the records would be as large as the write.
         let isList = write.drafts.contains { if case .list = $0 { true } else { false } }
         let people = isList ? [] : Array(write.people.prefix(Limits.lookupPeopleCount))
         readWritten(write.id, outcome, people, link, &effects)
@@ -58,7 +58,7 @@ extension Holder {
     ) {
         guard write.mayBeKept else { return effects.append(.end(link)) }
         if let at = copies.firstIndex(where: { $0.write.id == write.id }) {
-            // Asked again: it is on disk, or will be.
+            // A repeated request: confirm now if the copy is on disk, or else when it is.
             if copies[at].link == nil { effects.append(.send(link, .kept(write.id))) }
             return
         }
@@ -68,7 +68,7 @@ extension Holder {
     }
 
     mutating func stored(_ id: Recipient, _ effects: inout [HolderEffect]) {
-        // A majority was faster than the disk.
+        // The write became durable before its copy reached the disk, so delete the copy.
         guard let at = copies.firstIndex(where: { $0.write.id == id }) else {
             return effects.append(.forget(id))
         }
@@ -76,7 +76,7 @@ extension Holder {
         copies[at].link = nil
     }
 
-    /// Whoever took the write may be gone for good, and its disk too.
+    /// Submits the copies that have waited too long, because their cache node may be gone for good.
     mutating func writeCopies(_ now: Instant, _ effects: inout [HolderEffect]) {
         if bugs.has(.copyWaitsForOwner) { return }
         for at in copies.indices where now.bootNanos > copies[at].sinceNanos + bounds.copyNanos {

@@ -1,23 +1,25 @@
-// Whom to tell of a change: the links over which a person was asked about lately.
+// The subscriptions of cache nodes: which connections have recently looked up which recipients.
 //
-// A write costs one look at one line of eight notes, 64 bytes, chosen by the person:
+// A subscription is a note of 8 bytes. For each write, the node reads one line of eight notes,
+// which the recipient hash selects:
 //
-//     fingerprint u32 | link u16 | end u16, in units of 67 ms
+//     fingerprint u32 | connection u16 | expiry u16, in units of 67 ms
 //
-// It errs towards telling, never towards silence. Two people of one fingerprint are told of
-// together. A fourth link for a person becomes "all links"; a line without room says that for
-// everybody who belongs to it, until a note ends. What is told needlessly costs 90 bytes; a change
-// that is not told stays unseen for as long as an entry lives.
+// The table may cause needless notifications, but never omits one. Two recipients with the same
+// fingerprint share their subscriptions. A recipient's fourth connection turns the subscription
+// into one for all connections. A full line notifies all connections about all its recipients,
+// until that note expires. A needless notification costs 90 bytes, whereas a missing one would hide
+// a change until the cache entry expires.
 
 import Suppression
 
-/// Links that asked about people.
+/// A hash table of the connections that have recently looked up each recipient.
 struct Interest: Sendable {
     private static let slotsCount = 8
-    /// Notes of one person, after which all links are told.
+    /// The most connections noted for one recipient; with more, all connections are notified.
     private static let linksCount = 3
     private static let allLinks = UInt16.max
-    /// Stands for everybody of the line.
+    /// The fingerprint that matches every recipient of a line.
     private static let everybody = UInt32.max
 
     private struct Note {
@@ -39,19 +41,21 @@ struct Interest: Sendable {
 
         var raw: UInt64 { UInt64(fingerprint) << 32 | UInt64(link) << 16 | UInt64(end) }
 
-        /// Ends are compared on a circle of 73 minutes: a note that nobody looked at for half of it
-        /// seems to live again, and tells too much.
+        /// Whether the note has not expired.
+        ///
+        /// Times wrap around after 73 minutes, so a note that is not overwritten within half of
+        /// that time revives, and causes needless notifications.
         func isLive(_ unit: UInt16) -> Bool { raw != 0 && end &- unit < 1 << 15 }
     }
 
-    /// Zero is a free slot.
+    /// The notes, with 0 for a free slot.
     private var slots: [UInt64]
     private var mask: UInt64
 
-    /// Lines in all.
+    /// The number of lines.
     var linesCount: Int { Int(mask) + 1 }
 
-    /// An empty table.
+    /// Creates an empty table.
     ///
     /// - Parameter linesCount: a power of two.
     init(linesCount: Int) {
@@ -60,7 +64,7 @@ struct Interest: Sendable {
         mask = UInt64(linesCount - 1)
     }
 
-    /// Twice as many lines: each note stands in both that take the place of its own.
+    /// Doubles the table, copying each line to both lines that replace it.
     mutating func grow() {
         slots += slots
         mask = mask << 1 | 1
@@ -68,7 +72,8 @@ struct Interest: Sendable {
 
     private func unit(_ nanos: UInt64) -> UInt16 { UInt16(truncatingIfNeeded: nanos >> 26) }
 
-    /// The recipient is a keyed digest already, so its bits are even.
+    /// Returns a recipient's line and fingerprint; the recipient hash is already evenly
+    /// distributed.
     private func place(_ person: Person) -> (line: Range<Int>, fingerprint: UInt32) {
         let mixed = person.recipient.low ^ person.tenant.raw &* 0x9e37_79b9_7f4a_7c15
         let first = Int((mixed ^ mixed >> 32) & mask) * Self.slotsCount
@@ -76,13 +81,13 @@ struct Interest: Sendable {
         return (first..<first + Self.slotsCount, min(max(fingerprint, 1), Self.everybody - 1))
     }
 
-    /// Somebody asked about a person over a link.
+    /// Subscribes a connection to the changes of a recipient.
     ///
     /// - Parameters:
-    ///   - person: whom.
-    ///   - link: its place among the holder's guests.
+    ///   - person: the recipient.
+    ///   - link: the connection's index in `Holder.guests`.
     ///   - now: CLOCK_BOOTTIME.
-    ///   - untilNanos: CLOCK_BOOTTIME up to which it must be told.
+    ///   - untilNanos: the CLOCK_BOOTTIME at which the subscription may end.
     mutating func note(_ person: Person, link: Int, now: UInt64, untilNanos: UInt64) {
         let (line, fingerprint) = place(person)
         let (now, end) = (unit(now), unit(untilNanos) &+ 1)
@@ -107,7 +112,8 @@ struct Interest: Sendable {
         } else if let free {
             slots[free] = Note(fingerprint: fingerprint, link: UInt16(link), end: end).raw
         } else {
-            // In the place of a note that it covers, and it lives at least as long as that one.
+            // The line is full. Replace its first note with one for all recipients and connections,
+            // which must not expire before the note that it replaces.
             let older = Note(raw: slots[line.lowerBound]).end
             let last = older &- end < 1 << 15 ? older : end
             let note = Note(fingerprint: Self.everybody, link: Self.allLinks, end: last)
@@ -115,13 +121,13 @@ struct Interest: Sendable {
         }
     }
 
-    /// Whom to tell of a change.
+    /// Finds the connections to notify of a change.
     ///
     /// - Parameters:
-    ///   - person: who changed.
+    ///   - person: the recipient whose record has changed.
     ///   - now: CLOCK_BOOTTIME.
-    ///   - links: places of links; the caller's buffer.
-    /// - Returns: true for all links, and `links` says nothing then.
+    ///   - links: receives the indices of the connections.
+    /// - Returns: true if all connections must be notified; `links` is then meaningless.
     func isForAll(_ person: Person, now: UInt64, links: inout [Int]) -> Bool {
         links.removeAll(keepingCapacity: true)
         let (line, fingerprint) = place(person)

@@ -10,9 +10,9 @@ import Suppression
 
 /// Values by recipient.
 struct PersonTable<Value: Sendable>: Sendable {
-    /// In no particular order.
+    /// The recipients, in no particular order.
     private(set) var keys: [Person] = []
-    /// One for each key.
+    /// One value for each key, at the same index.
     private(set) var values: [Value] = []
     /// A position in `keys` plus one, or 0 for a free slot; the count is a power of two.
     private var slots: [UInt32] = Array(repeating: 0, count: 16)
@@ -103,7 +103,7 @@ struct PersonTable<Value: Sendable>: Sendable {
 }
 
 extension Person {
-    /// Bits for the tables of a cache node; the upper ones are the best.
+    /// A hash for the tables of a cache node; its upper bits are the most evenly distributed.
     @inline(__always)
     var mixedBits: UInt64 {
         (recipient.low ^ recipient.high ^ tenant.raw) &* 0x9e37_79b9_7f4a_7c15

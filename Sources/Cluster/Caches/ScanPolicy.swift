@@ -11,15 +11,17 @@ public import Suppression
 
 /// Counts recent misses, and advises for or against a scan.
 public struct ScanPolicy: Sendable {
-    /// Misses from which a request is a batch.
+    /// A request with at least this many misses is a batch.
     static let batchCount: Int = 8
-    /// The miss at which a recipient counts as repeated: a list that is checked for a few topics,
-    /// or checked and then prepared, is still scanned.
+    /// The number of misses after which a recipient is worth caching.
+    ///
+    /// It is high enough that a list which is checked for a few topics, or checked and then
+    /// prepared, is still scanned.
     static let repeatsCount: UInt16 = 4
     /// Slots of the table: 32 KiB, which recognises a working set of a few thousand recipients.
     private static let slotsCount: Int = 1 << 14
 
-    /// Thirteen bits of fingerprint, and three of count.
+    /// Each slot has a fingerprint of thirteen bits, and a count of three bits.
     private var slots: [UInt16] = []
     private var clearedNanos: UInt64 = 0
 
