@@ -1,56 +1,58 @@
-// The node loop's part of the feed: what the log has committed goes to the loops that have readers.
+// The node loop's part of the change feed: it passes committed changes to the worker threads that
+// have feed readers.
 //
-//     persist ──► waits ──► committed ──► news: changes, late consents, cuts, how fresh ──► loops
+//     persist ──► waiting ──► committed ──► `FeedNews`: changes, late consents, cuts, freshness
 //
-// A consent is late from the moment when it goes to the log until a majority of the voters has it
-// and the log its repetition. For so long every loop tells the mark as it was before.
+// Readers must not see a consent that could still be lost. A consent is therefore "late" until it
+// is durable and the node has logged its record a second time. While it is late, worker threads
+// report the record without that consent.
 
 package import Cluster
 import EventLoop
 package import Storage
 package import Suppression
 
-/// A change in the log, under its number there.
+/// A change, with its sequence number in this node's log.
 package struct FeedChange: Sendable {
     package let sequence: UInt64
     package let change: Change
 }
 
-/// What stood under a key before a consent that readers are not told of yet.
+/// The state of a record before consents that readers may not see yet.
 package struct LateMark: Sendable {
-    /// Nil where nobody knows any more: the node was started meanwhile.
+    /// The record without those consents; nil if it is unknown, as after a restart.
     package var before: Mark?
-    /// Consents that it waits for.
+    /// The number of late consents to this record.
     package var count = 1
 }
 
-/// What a serving loop with readers hears of the feed.
+/// An update from the node loop to a worker thread that has feed readers.
 package struct FeedNews: Sendable {
-    /// This node in this life.
+    /// This node's ID and current epoch.
     package let own: Origin
-    /// The changes follow this local sequence without a gap.
+    /// The log number after which `changes` begins.
     package let after: UInt64
-    /// Committed, in order.
+    /// The newly committed changes, in log order.
     package let changes: [FeedChange]
-    /// Where senders last said what they call people, up to `after`; 0 for nowhere.
+    /// The log number of the last write of external IDs, but at most `after`; 0 if there is none.
     let refsBefore: UInt64
-    /// Everything up to here is committed.
+    /// The last committed log number.
     package let through: UInt64
     package let late: [MarkKey: LateMark]
     let cuts: FeedCuts
-    /// The set to name to whoever was told everything.
+    /// The cut for the cursor of a reader that has received every change.
     let newestCut: FeedCut?
-    /// All that was durable before this moment is in the feed; nil: nobody knows.
+    /// The feed has every write that was durable before this time; nil if that is unknown.
     package let asOfNanos: UInt64?
-    /// What follows the cursor at the end of an answer (Witnesses.swift).
+    /// The signed witness that is appended to a response's last cursor (Witnesses.swift).
     package var seal = ""
 }
 
-/// What the node loop knows of the feed.
+/// The node loop's state of the change feed.
 package struct FeedDesk {
     private struct Late {
         let key: MarkKey
-        /// Its place in the log.
+        /// The consent's log number.
         let sequence: UInt64
         var isRepeated = false
     }
@@ -58,7 +60,7 @@ package struct FeedDesk {
     private let own: Origin
     private(set) var cutter: FeedCutter
     private var late: [Dot: Late] = [:]
-    /// Their repetitions that are on their way to the log, in its order.
+    /// Second log entries of late consents that are not yet committed, in log order.
     private var repetitions: [(place: UInt64, consent: Dot)] = []
     private var newestCut: FeedCut?
     private var marks: [MarkKey: LateMark] = [:]
@@ -66,22 +68,22 @@ package struct FeedDesk {
     private var committed: [FeedChange] = []
     private var told: UInt64
     package private(set) var through: UInt64
-    /// The last write that said what a sender calls people.
+    /// The log number of the last write of external IDs.
     private var refsThrough: UInt64 = 0
-    /// Serving loops with readers.
+    /// The worker threads that have readers.
     package private(set) var followed: Set<Int> = []
     private var isNews = false
-    /// A proof of freshness, until all that it names has entered.
+    /// A lease's time, which becomes `asOfNanos` once the feed has all changes up to `through`.
     private var proof: (asOfNanos: UInt64, through: UInt64)?
     private var asOfNanos: UInt64?
     private var keptNanos: UInt64 = 0
     private var isKept = true
-    /// The feed has what came after this.
+    /// The feed contains the changes after this log number.
     private var start: UInt64
-    /// As in the news.
+    /// See `FeedNews.seal`.
     package var seal = "" { didSet { isNews = true } }
 
-    /// Goes on behind `last`; what came up to `start` the feed does not have.
+    /// Resumes after the log number `last`; the stored feed begins after `start`.
     package init(
         own: Origin,
         cuts: FeedCuts,
@@ -111,9 +113,10 @@ package struct FeedDesk {
         )
     }
 
-    /// A change goes to the log.
+    /// Records a change that is on its way to the log.
     ///
-    /// While the node joins there are no readers; `before` reads the mark that a consent changes.
+    /// A joining node has no readers, so it ignores pulled records. `before` returns the current
+    /// state of the record that a consent is about to change.
     package mutating func persist(
         _ sequence: UInt64,
         _ change: Change,
@@ -148,7 +151,7 @@ package struct FeedDesk {
         var mark = before(consent.key)
         let known = marks[consent.key]
         if let known {
-            // Also what came since the first of them stands until the last one is sure.
+            // Keep the state before the first late consent, plus any suppressions since then.
             let standing = mark?.withoutConsents
             mark = known.before
             if let standing { mark?.merge(standing) } else { mark = nil }
@@ -157,8 +160,9 @@ package struct FeedDesk {
         isNews = true
     }
 
-    /// A pulled mark may have consents that its donor alone has: they are among the writes that it
-    /// stands for and does not name.
+    /// Postpones the consents in a pulled record, which may exist only on the node that sent it.
+    ///
+    /// They are among the write IDs that the record delivers without containing them.
     private mutating func postpone(
         _ merged: Merged,
         at sequence: UInt64,
@@ -168,14 +172,14 @@ package struct FeedDesk {
         guard let (key, mark) = merged.mark, !mark.covered.isEmpty else { return }
         let named = mark.suppressions.map(\.dot) + mark.covered
         for dot in merged.dots where !named.contains(dot) {
-            // Its own repetition ends the wait.
+            // Skip writes that are already late or are durable.
             guard late[dot] == nil, !cutter.isSafe(dot, held: HeldSet(), among: voters())
             else { continue }
             postpone(LateConsent(dot: dot, key: key), at: sequence, before)
         }
     }
 
-    /// Readers are told of this one now, or it never was.
+    /// Ends a consent's wait, because readers may now see it or the log has refused it.
     private mutating func forget(_ consent: Dot) {
         guard let key = late.removeValue(forKey: consent)?.key else { return }
         marks[key]?.count -= 1
@@ -193,7 +197,7 @@ package struct FeedDesk {
         isNews = true
     }
 
-    /// The log has not taken these.
+    /// Drops the changes that the log has refused.
     package mutating func refuse(_ sequences: ClosedRange<UInt64>) {
         waiting.removeAll { sequences.contains($0.sequence) }
         for one in repetitions where sequences.contains(one.place) {
@@ -207,7 +211,7 @@ package struct FeedDesk {
         cutter.heard(answer, by: origin)
     }
 
-    /// What the node can vouch for, and up to where its log has gone by then.
+    /// Records the current lease, and the last log number that was assigned under it.
     package mutating func prove(_ lease: Lease, through sequence: UInt64) {
         guard let asOf = lease.asOfNanos else {
             proof = nil
@@ -217,7 +221,7 @@ package struct FeedDesk {
         if proof == nil { proof = (asOf, sequence) }
     }
 
-    /// Consents that a majority has and that wait to be repeated: some, where they are many.
+    /// Returns a limited number of late consents that are durable and must be logged again.
     package func due(held: HeldSet, among voters: VoterSet) -> [LateConsent] {
         var due: [LateConsent] = []
         for (dot, one) in late where !one.isRepeated && held.contains(dot) {
@@ -233,7 +237,7 @@ package struct FeedDesk {
         repetitions.append((sequence, consent.dot))
     }
 
-    /// Once a tick, and after each answer of a voter.
+    /// Updates the cuts and the feed's freshness, on each tick and after each voter's confirmation.
     package mutating func settle(held: HeldSet, among voters: VoterSet, now: Instant) {
         let isOther = cutter.settle(
             held: held,
@@ -256,7 +260,7 @@ package struct FeedDesk {
         }
     }
 
-    /// The rows, when it is time to write them down.
+    /// Returns the encoded cuts if they have changed and are due to be stored; otherwise nil.
     package mutating func cutsToKeep(nowNanos: UInt64, isLast: Bool = false) -> [UInt8]? {
         guard !isKept, isLast || nowNanos >= keptNanos + Limits.noteNanos else { return nil }
         keptNanos = nowNanos
@@ -266,10 +270,10 @@ package struct FeedDesk {
         return bytes
     }
 
-    /// Up to where the feed may be forgotten; nil while it is worth keeping.
+    /// Returns the log number up to which the feed can be deleted; nil if it is short enough.
     ///
-    /// Once it is longer than the present state, readers get that in its place. The state ends at a
-    /// cut, so nothing behind the best one goes.
+    /// Once the feed has more entries than there are records, a reader that is far behind gets the
+    /// current records instead. It then continues from a cut, so the entries after that cut stay.
     package mutating func trimmed(marksCount: Int, nowMillis: UInt64) -> UInt64? {
         let most = max(UInt64(marksCount), Limits.feedKeptCount)
         guard through > start, through - start > most,
@@ -281,19 +285,19 @@ package struct FeedDesk {
         return last
     }
 
-    /// A loop has readers, or none any more.
+    /// Records whether a worker thread has readers.
     package mutating func follow(_ loop: Int, _ hasReaders: Bool) {
         guard hasReaders else {
             followed.remove(loop)
             return
         }
-        // What came before its first reader a loop finds in the state.
+        // A thread reads the changes from before its first reader from the database.
         if followed.isEmpty { told = through }
         followed.insert(loop)
         isNews = true
     }
 
-    /// What the loops with readers are to hear; nil for nothing.
+    /// Returns the next update for the worker threads with readers; nil if there is none.
     package mutating func news() -> FeedNews? {
         guard isNews else { return nil }
         isNews = false

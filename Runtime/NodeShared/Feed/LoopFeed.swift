@@ -1,38 +1,39 @@
-// What a serving loop knows of the feed while it has readers: the newest changes, in the log's
-// order.
+// The newest changes of the feed, in log order, which a worker thread keeps in memory while it has
+// readers.
 //
 //     ... state.mdb, table `feed` ... watermark
 //                              after ─── tail ─── through
 //
-// A reader goes on from memory where the tail reaches back to it, else from the state. What neither
-// has waits for the checkpoint: an import that fills the tail, and news that found no room. Single
-// opt-outs do not: somebody far behind hears of the newest ahead of their turn.
+// A reader is served from this tail if the tail reaches back to its position, and otherwise from
+// the database. Changes that are in neither wait for the next checkpoint. That happens when an
+// import overflows the tail, or when a full mailbox drops an update. Single opt-outs do not wait: a
+// reader that is far behind gets the newest ones out of order.
 
 package import Cluster
 package import Suppression
 
-/// The end of the feed, as one loop was told of it.
+/// One worker thread's copy of the end of the feed.
 package struct LoopFeed {
     package private(set) var late: [MarkKey: LateMark] = [:]
     private(set) var cuts = FeedCuts()
-    /// The set to name to whoever was told everything.
+    /// The cut for the cursor of a reader that has received every change.
     private(set) var newestCut: FeedCut?
-    /// All that was durable before this moment is in the feed.
+    /// The feed has every write that was durable before this time.
     package private(set) var asOfNanos: UInt64?
-    /// Committed up to here; nil before the first news.
+    /// The last committed log number; nil before the first update.
     package private(set) var through: UInt64?
-    /// This node in this life.
+    /// This node's ID and current epoch.
     package private(set) var own: Origin?
-    /// What follows the cursor at the end of an answer.
+    /// See `FeedNews.seal`.
     package private(set) var seal = ""
     private var after: UInt64 = 0
     private var tail: [FeedChange] = []
     private var marksCount = 0
-    /// The newest single opt-outs, for whoever is far behind.
+    /// The newest single opt-outs, for readers that are far behind.
     private var newest: [FeedChange] = []
-    /// What senders call people, as far as the tail has it, with the local sequence of each write.
+    /// The external IDs in the tail, each with the log number of its write.
     package private(set) var refs: [MarkKey: (ref: KeptRef, sequence: UInt64)] = [:]
-    /// The last that came before the tail.
+    /// The log number of the last write of external IDs before the tail.
     private(set) var refsBefore: UInt64 = 0
 
     package init() {}
@@ -59,10 +60,10 @@ package struct LoopFeed {
         if marksCount > 2 * Limits.feedTailCount { dropAll() }
     }
 
-    /// It has more than a reader is served from in a few turns.
+    /// Whether the tail is long enough to be trimmed.
     package var isLong: Bool { marksCount > Limits.feedTailCount / 4 }
 
-    /// Lets go what the state has by now, once it is much; and all, where it is too much.
+    /// Drops merged changes from a long tail, and drops the whole tail if it is still too long.
     package mutating func trim(through watermark: UInt64) {
         guard isLong else { return }
         let shown = tail.prefix { $0.sequence <= watermark }
@@ -97,19 +98,20 @@ package struct LoopFeed {
         }
     }
 
-    /// The changes from this line on; nil where the tail does not reach back so far: also to
-    /// somebody in the middle of the last list before it.
+    /// Returns the changes from a position on; nil if the tail does not reach back to it.
+    ///
+    /// A position inside the last write before the tail is also out of reach.
     package func changes(from line: FeedLine) -> ArraySlice<FeedChange>? {
         guard through != nil, line >= FeedLine(through: after) else { return nil }
         return LoopFeed.part(of: tail, from: line.sequence)
     }
 
-    /// The newest single opt-outs, as far as they came after this local sequence.
+    /// Returns the newest single opt-outs after a log number.
     func optOuts(after sequence: UInt64) -> ArraySlice<FeedChange> {
         LoopFeed.part(of: newest, from: sequence + 1)
     }
 
-    /// The age of what a reader knows; nil for one that was not told everything.
+    /// Returns the age of a reader's data; nil if the reader has not received every change.
     package func stalenessNanos(after progress: FeedReader.Progress, now: Instant) -> UInt64? {
         guard case .end = progress, let asOfNanos else { return nil }
         return now.bootNanos - min(asOfNanos, now.bootNanos)
@@ -129,11 +131,11 @@ package struct LoopFeed {
 }
 
 extension Change {
-    /// What it takes in the tail, in marks.
+    /// The size of this change in the tail, as a number of records or external IDs.
     fileprivate var feedCount: Int { refs?.entries.count ?? markCount }
 }
 
 extension FeedChange {
-    /// Somebody has stopped mail, alone and not in a list.
+    /// Whether this is a single suppression, as opposed to an import or another kind of write.
     fileprivate var isOptOut: Bool { if case .suppress = change.body { true } else { false } }
 }
