@@ -1,36 +1,39 @@
-// Which backups add to which, by their heads alone.
+// Arranges backups into chains of a full backup and its increments, using only their headers.
 //
-//     full ◄── increment ◄── increment          whole until the moment of the last one
-//     full ◄── (gone) ◄───── increment          whole until the moment of the full one
+//     full ◄── increment ◄── increment          complete up to the time of the last increment
+//     full ◄── (missing) ◄── increment          complete up to the time of the full backup
 //
-// An increment says when everything was whole on its node. That is true of the files only where
-// none before it is missing: Wednesday's must not hide that Tuesday's is gone. What lies behind a
-// hole is merged all the same, since it claims no more than it adds.
+// An increment's header gives the time up to which its node had all writes. The files are complete
+// up to that time only if no earlier file of the chain is missing. Otherwise Wednesday's increment
+// would hide the loss of Tuesday's. A restore still merges the increments after a gap, because each
+// lists only the writes that it contains.
 //
-// The newest is not always the best: a node that is cut off since Monday makes on Wednesday one
-// that is whole until Monday. The chain that is whole the longest is always restored, and stays.
+// The newest backup is not always the most complete. A node that has been cut off since Monday
+// makes a backup on Wednesday that is complete only up to Monday. The chain that is complete up to
+// the latest time is always restored, and is never deleted.
 
 import Wire
 
-/// Backups of one cluster, as they lie together.
+/// The backups of one cluster, arranged into chains.
 public struct BackupChains {
-    /// A file and its head.
+    /// A backup's path and header.
     public typealias Link = (path: String, head: BackupHead)
 
-    /// The oldest first.
+    /// All backups, oldest first.
     public let links: [Link]
-    /// Of each link the full backup that it stands on; nil behind a hole.
+    /// For each backup, the index of its chain's full backup; nil if the chain has a gap before it.
     private let roots: [Int?]
-    /// Links whose own parent is not among them.
+    /// The indices of the increments whose parent is missing.
     private let orphans: [Int]
 
-    /// Sorts them.
+    /// Sorts the backups, and finds the full backup of each.
     public init(_ found: [Link]) {
         let links = found.sorted { $0.head.madeMillis < $1.head.madeMillis }
         let names = links.enumerated().map { ($1.head.identity, $0) }
         let places = Dictionary(names) { first, _ in first }
-        // Clocks of nodes differ, so a parent may be the younger one. Digests make no circles.
-        // Each link is visited once: a day of increments is a chain of 1,440.
+        // A parent can have the later time, because the clocks of nodes differ. The search always
+        // ends, because parents are named by hashes, which cannot form a cycle. Results are cached
+        // in `known`, because a day of increments can be a chain of 1,440.
         var known: [Int: Int?] = [:]
         func root(_ start: Int) -> Int? {
             var (at, visited): (Int?, [Int]) = (start, [])
@@ -53,28 +56,28 @@ public struct BackupChains {
         }
     }
 
-    /// The newest full one.
+    /// The newest full backup.
     var newestFull: Link? { links.last { $0.head.parent == nil } }
 
-    /// The newest that has no hole before it: what the next increment adds to.
+    /// The newest backup without a gap before it, on which the next increment builds.
     public var newestWhole: Link? { links.indices.last { roots[$0] != nil }.map { links[$0] } }
 
-    /// Those that have no hole before them.
+    /// The backups without a gap before them.
     var wholeLinks: [Link] { links.indices.filter { roots[$0] != nil }.map { links[$0] } }
 
-    /// Everything acknowledged before this moment is in them; 0 for not known.
+    /// The backups have every write that was acknowledged before this time; 0 if unknown.
     public var wholeMillis: UInt64 {
         links.indices.filter { roots[$0] != nil }.map { links[$0].head.wholeMillis }.max() ?? 0
     }
 
-    /// The full one of the newest chain that is whole until then.
+    /// The index of the newest full backup whose chain is complete up to `wholeMillis`.
     private var bestRoot: Int? {
         let best = wholeMillis
         return links.indices.filter { links[$0].head.wholeMillis == best }
             .compactMap { roots[$0] }.max()
     }
 
-    /// The same for people.
+    /// `wholeMillis` as text for messages.
     public var wholeText: String { BackupHead.text(ofWhole: wholeMillis) }
 
     /// A sentence for each backup that is missing.
@@ -98,7 +101,8 @@ public struct BackupChains {
         }
     }
 
-    /// What a restore needs: the best full one, all that came after it, and what those stand on.
+    /// The backups that a restore needs: the full backup of the most complete chain, all later
+    /// files, and the chains of those files.
     public var latest: BackupChains {
         let since = bestRoot.map { links[$0].head.madeMillis } ?? 0
         let later = links.indices.filter { links[$0].head.madeMillis >= since }
@@ -109,7 +113,7 @@ public struct BackupChains {
         return BackupChains(taken.map { links[$0] })
     }
 
-    /// One of them, and those that it stands on, as far as they are there.
+    /// Returns one backup and those of its ancestors that exist.
     public func chain(to last: Link) -> BackupChains {
         var chain = [last]
         while let parent = chain.last?.head.parent,
@@ -120,9 +124,9 @@ public struct BackupChains {
         return BackupChains(chain)
     }
 
-    /// The files that may go where so many full backups stay with their increments, and the best.
+    /// Returns the files to delete, keeping the newest `count` chains and the most complete one.
     ///
-    /// The newest first, so that whoever is stopped halfway leaves no hole.
+    /// The newest file comes first, so that an interrupted deletion leaves no gap in a chain.
     public func expired(keeping count: Int) -> [String] {
         var kept = Array(links.indices.filter { links[$0].head.parent == nil }.suffix(count))
         if let bestRoot { kept.append(bestRoot) }

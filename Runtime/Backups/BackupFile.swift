@@ -1,16 +1,17 @@
-// A backup as a file: head, sealed chunks, and a digest that anybody can compare.
+// A backup file consists of a header, encrypted chunks and a checksum.
 //
-//     head | u32: bit 31 the last one, the rest its length; sealed chunk | ... | SHA-256 of it all
+//     header | u32: bit 31 marks the last chunk, the rest is its length | chunk | ... | SHA-256
 //
-// The digest at the end needs no key, so whoever keeps backups finds a changed byte without being
-// able to read them. Whoever changes the digest as well fails at the seals.
+// The SHA-256 at the end covers the whole file and needs no key, so a machine that stores backups
+// can detect damage without being able to read them. If an attacker also changes the checksum,
+// decrypting the chunks fails.
 
 import Disk
 import Foundation
 import Suppression
 import Token
 
-/// A chunk as it lies in the file.
+/// An encrypted chunk of a backup file.
 struct SealedChunk {
     static let lastBit: UInt32 = 1 << 31
 
@@ -18,7 +19,7 @@ struct SealedChunk {
     let isLast: Bool
     let bytes: [UInt8]
 
-    /// With its length before it.
+    /// The chunk, preceded by its length.
     var framed: [UInt8] {
         var out: [UInt8] = []
         out.reserveCapacity(bytes.count + 4)
@@ -30,7 +31,7 @@ struct SealedChunk {
 
 /// Reads a backup from its beginning to its end.
 public struct BackupFile {
-    /// What stands in the clear.
+    /// The unencrypted header.
     public let head: BackupHead
     let headBytes: [UInt8]
     private let file: FileHandle
@@ -38,7 +39,7 @@ public struct BackupFile {
     private var nextNumber: UInt64 = 0
     private var isOver = false
 
-    /// Opens the file and reads its head.
+    /// Opens the file and reads its header.
     public init(_ path: String) throws(BackupFault) {
         guard let file = FileHandle(forReadingAtPath: path) else { throw .unreadable }
         self.file = file
@@ -49,7 +50,7 @@ public struct BackupFile {
         digest.update(headBytes)
     }
 
-    /// The next chunk; nil behind the last one, once the digest has been compared.
+    /// Returns the next chunk, or nil after the last; reading the last also verifies the checksum.
     mutating func next() throws(BackupFault) -> SealedChunk? {
         guard !isOver else { return nil }
         let length = try BackupFile.read(4, of: file)
@@ -68,7 +69,7 @@ public struct BackupFile {
         return SealedChunk(number: nextNumber, isLast: isOver, bytes: bytes)
     }
 
-    /// Reads the whole file and compares its digest; needs no key.
+    /// Reads the whole file and verifies its checksum, which needs no key.
     public static func check(_ path: String) throws(BackupFault) -> BackupHead {
         var file = try BackupFile(path)
         while try file.next() != nil {}

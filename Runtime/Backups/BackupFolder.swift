@@ -1,4 +1,4 @@
-// Directories of backups: how files are named, which is the newest, and which may go.
+// Names the files in a directory of backups, and lists them.
 
 import EventLoop
 import Foundation
@@ -9,14 +9,15 @@ public enum BackupFolder {
     /// A file that cannot be read as a backup, and why.
     public typealias Strange = (path: String, fault: BackupFault)
 
-    /// Whether there is a directory.
+    /// Whether the path is a directory.
     public static func isFolder(_ path: String) -> Bool {
         var isFolder: ObjCBool = false
         return unsafe FileManager.default.fileExists(atPath: path, isDirectory: &isFolder)
             && isFolder.boolValue
     }
 
-    /// `quell-2026-12-22T03-30-00Z.qbk`, `quell-2026-12-22T04-30-00.123Z-increment.qbk`.
+    /// Returns a name such as `quell-2026-12-22T03-30-00Z.qbk` or
+    /// `quell-2026-12-22T04-30-00.123Z-increment.qbk`.
     ///
     /// A second full backup within one second has milliseconds too, or it would replace the first,
     /// which increments may build on. Where several nodes may upload to one place, the time has
@@ -35,9 +36,10 @@ public enum BackupFolder {
         path.utf8.lastIndex(of: UInt8(ascii: "/")).map { String(path[$0...].dropFirst()) } ?? path
     }
 
-    /// Backups of a cluster or of all, the newest first; and what looks like one and is none.
+    /// Lists the backups of one cluster or of all, newest first, and the files that are unusable.
     ///
-    /// One from the future is none, where the clock is trusted: it would hide all that follow.
+    /// With `trustsClock`, a backup that is dated in the future is unusable, because it would count
+    /// as newer than all later backups.
     public static func backups(
         in folder: String,
         of clusterID: UInt64?,

@@ -1,50 +1,49 @@
-// What stands in the clear at the beginning of a backup: enough to find the right file among many,
-// and nothing about anybody.
+// The unencrypted header of a backup. It has enough to find the right file among many, and no
+// personal data.
 //
 //     `QBK1` | version u8 | length u16 of the rest
-//     cluster id u64 | made u64 | whole until u64 | marks u64
-//     parent: SHA-256 of its head, made u64; zeros for none
-//     length u16, which writes were durable, and which it covers (WitnessSeal.swift)
-//     length u16, file key, sealed for the recovery key | rest: ignored
+//     cluster ID u64 | time made u64 | complete until u64 | number of records u64
+//     parent: SHA-256 of its header, time made u64; zeros in a full backup
+//     length u16, the durable writes and the covered writes (WitnessSeal.swift)
+//     length u16, file key, encrypted for the recovery key | rest: ignored
 //
-// Docs/formats.md, Backup. Every chunk behind it is sealed under a key that the head is a part of,
-// so a head that was changed opens nothing.
+// See Docs/formats.md, Backup. The key of the chunks is derived from the header too, so a backup
+// with an altered header cannot be decrypted.
 
 import Suppression
 import Token
 import Wire
 
-/// The head of a backup.
+/// The header of a backup.
 public struct BackupHead: Equatable, Sendable {
     static let magic = Array("QBK1".utf8)
     static let version: UInt8 = 1
-    /// Bytes before the part whose length they tell.
+    /// The number of bytes up to and including the length field.
     static let openingBytes = 7
 
     /// The backup that an increment adds to.
     public struct Parent: Equatable, Sendable {
-        /// SHA-256 of its head, which has a random key in it.
+        /// The SHA-256 of the parent's header, which is unique because it contains a random key.
         package let identity: [UInt8]
-        /// When it was made: the name of one that is missing.
+        /// When the parent was made, so that a message can name it if it is missing.
         package let madeMillis: UInt64
     }
 
-    /// The cluster, as its links name it.
+    /// The cluster's ID, as used on peer connections.
     public let clusterID: UInt64
     /// When it was made, in milliseconds since 1970.
     public let madeMillis: UInt64
-    /// Everything acknowledged before this moment is in it, or in those that it adds to; 0: not
-    /// known.
+    /// This backup's chain has every write that was acknowledged before this time; 0 if unknown.
     public let wholeMillis: UInt64
-    /// Marks in it.
+    /// The number of suppression records in this backup.
     public let marksCount: UInt64
     /// Nil for a full backup.
     public let parent: Parent?
-    /// Sealed testimony, for nodes alone.
+    /// Authenticated `Testimony` of the durable writes, which only nodes can verify.
     package private(set) var witness: [UInt8]
-    /// The key of the chunks, as only the recovery key opens it.
+    /// The key of the chunks, encrypted so that only the recovery key can decrypt it.
     public let sealedKey: [UInt8]
-    /// Names it among all backups: the SHA-256 of the head.
+    /// The SHA-256 of the header, which identifies this backup.
     package private(set) var identity: [UInt8] = []
 
     init(
@@ -66,7 +65,7 @@ public struct BackupHead: Equatable, Sendable {
         identity = digest
     }
 
-    /// All of it.
+    /// The header as it is stored in the file.
     package var encoded: [UInt8] {
         var rest: [UInt8] = []
         rest.append(bigEndian: clusterID)
@@ -95,17 +94,17 @@ public struct BackupHead: Equatable, Sendable {
         return digest.bytes
     }
 
-    /// All of it, as a node is told what to add to.
+    /// The header in hexadecimal, which a client sends to name the parent of an increment.
     public var hex: String { hexText(encoded) }
 
-    /// How long the rest is, by the first `openingBytes`.
+    /// Returns the length of the rest of the header, from its first `openingBytes`.
     static func restBytes(_ opening: [UInt8]) throws(BackupFault) -> Int {
         guard opening.count == openingBytes, opening.starts(with: magic) else { throw .noBackup }
         guard opening[4] == version else { throw .newer }
         return Int(opening[5]) << 8 | Int(opening[6])
     }
 
-    /// Reads a whole head, as a node gives it as the first piece.
+    /// Decodes a complete header, such as the first piece of a backup that a node sends.
     public init(whole bytes: [UInt8]) throws(BackupFault) {
         let opening = Array(bytes.prefix(BackupHead.openingBytes))
         guard try BackupHead.restBytes(opening) == bytes.count - opening.count else {
@@ -114,17 +113,17 @@ public struct BackupHead: Equatable, Sendable {
         try self.init(Array(bytes.dropFirst(opening.count)))
     }
 
-    /// When it was made, for people.
+    /// `madeMillis` as text for messages.
     public var madeText: String { Timestamp.text(millis: madeMillis) }
 
-    /// From when on something may be missing, for people.
+    /// `wholeMillis` as text for messages.
     public var wholeText: String { BackupHead.text(ofWhole: wholeMillis) }
 
     package static func text(ofWhole millis: UInt64) -> String {
         millis > 0 ? Timestamp.text(millis: millis) : "an unknown moment"
     }
 
-    /// Reads the rest.
+    /// Decodes the part of the header after `openingBytes`.
     init(_ rest: [UInt8]) throws(BackupFault) {
         do throws(DecodeError) {
             var cursor = ByteCursor()
@@ -148,22 +147,22 @@ public struct BackupHead: Equatable, Sendable {
 
 /// Why a backup cannot be read.
 public enum BackupFault: Error, Equatable, CustomStringConvertible {
-    /// It begins as none does.
+    /// The file does not begin like a backup.
     case noBackup
     /// A newer release made it.
     case newer
-    /// Bytes are missing, or others than were written.
+    /// Bytes are missing or were changed.
     case damaged
-    /// It names a moment that has not come.
+    /// It is dated in the future.
     case future
-    /// It is sealed for another recovery key.
+    /// It is encrypted for another recovery key.
     case otherKey
-    /// It has another secret than what was restored before it.
+    /// Its cluster secret differs from that of an earlier source of the same restore.
     case otherCluster
     /// The file cannot be read.
     case unreadable
 
-    /// The cause, and the way out.
+    /// A message with the cause and what to do.
     public var description: String {
         switch self {
         case .noBackup: "is not a Quell backup; name a file that `quell backup` wrote"

@@ -1,20 +1,20 @@
-// What a chunk of a backup holds once it is open: rows, one behind the other.
+// The content of a decrypted chunk of a backup: a sequence of rows.
 //
 //     kind u8 | shared u8 | length u16, rest of the key | length u32, value
 //
-//     1 to 5   a row of the state, as Storage copies it (CopiedTable)
-//     6        an artifact: its file's name, its bytes; and `shelf.txt`
+//     1 to 5   a row of a database table (`CopiedTable`)
+//     6        a function's artifact or `shelf.txt`: the file's name and content
 //     7        the cluster's secret
-//     8        the end: what all of it amounts to
-//     9, 10    a row of the state as well
+//     8        the last row, with the number and digest of all records
+//     9, 10    a row of a database table, like 1 to 5
 //
-// Keys rise within a table, so each leaves out the leading bytes that it shares with the row before
-// in its chunk: 22 of 24 in most rows of the index.
+// The keys of a table are sorted, so each row omits the leading bytes that its key shares with the
+// previous row in the chunk. In the index of write IDs, that is usually 22 of 24 bytes.
 
 import Storage
 import Suppression
 
-/// What a row is; the tables have their own numbers.
+/// The kinds of row that do not belong to a table; `CopiedTable` has the others.
 enum BackupKind {
     static let file: UInt8 = 6
     static let secret: UInt8 = 7
@@ -28,13 +28,13 @@ struct BackupRow {
     let value: [UInt8]
 }
 
-/// Rows on their way into a chunk.
+/// Encodes rows into a chunk.
 struct BackupChunk {
     private(set) var bytes: [UInt8] = []
     /// The key of the row that was added last.
     private(set) var lastKey: [UInt8] = []
 
-    /// Whether it is time to seal it.
+    /// Whether the chunk is large enough to be encrypted and written.
     var isFull: Bool { bytes.count >= Limits.backupChunkBytes }
 
     mutating func add(_ kind: UInt8, _ key: Span<UInt8>, _ value: Span<UInt8>) {
@@ -54,7 +54,7 @@ struct BackupChunk {
         unsafe value.withUnsafeBufferPointer { unsafe bytes.append(contentsOf: $0) }
     }
 
-    /// Begins the next one.
+    /// Returns the chunk's bytes, and starts an empty chunk.
     mutating func take() -> [UInt8] {
         let full = bytes
         self = BackupChunk()
@@ -62,7 +62,7 @@ struct BackupChunk {
     }
 }
 
-/// Rows on their way out of a chunk.
+/// Decodes the rows of a chunk.
 struct BackupRows {
     private let bytes: [UInt8]
     private var cursor = ByteCursor()
@@ -70,7 +70,7 @@ struct BackupRows {
 
     init(_ chunk: [UInt8]) { bytes = chunk }
 
-    /// The next row; nil behind the last.
+    /// Returns the next row, or nil after the last.
     mutating func next() throws(BackupFault) -> BackupRow? {
         let bytes = bytes
         let span = bytes.span
@@ -88,7 +88,7 @@ struct BackupRows {
     }
 }
 
-/// What a whole backup amounts to; its last row.
+/// The last row of a backup, with the totals against which a restore is verified.
 struct BackupEnd: Equatable {
     let wholeMillis: UInt64
     let marksCount: UInt64

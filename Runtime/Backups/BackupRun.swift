@@ -1,16 +1,16 @@
-// One backup in the making, on a thread of its own.
+// Makes one backup on a thread of its own, and verifies it with a test restore.
 //
-//     snapshot ──► rows ──► chunk ──► sealed ──┬──► piece, once the one before was taken
-//                                              └──► opened again, into an empty directory
-//     no rows left ──► the marks there are read: their digest is the snapshot's ──► last piece
+//     snapshot ──► rows ──► chunk ──► encrypted ──┬──► next piece, once the last one was taken
+//                                                 └──► decrypted and restored into a new directory
+//     no rows left ──► the restored records have the snapshot's digest ──► last piece
 //
-// So a backup without its last piece proves nothing and is refused, and one that has it was
-// restored once already, bytes and all, before anybody could take it for a backup. All of it comes
-// from one snapshot, for which the state keeps its pages: its file grows by what is written
-// meanwhile, and uses that room again later. Whoever takes the pieces sets the pace.
+// The last piece is written only after the test restore has succeeded, and a restore refuses a file
+// without it. Every complete backup has therefore been restored once. All rows come from one
+// snapshot. LMDB keeps that snapshot's pages, so state.mdb grows by whatever is written meanwhile,
+// and reuses that space later. The consumer of the pieces sets the pace.
 //
-// An increment has the rows of the writes that its parent does not cover (Addition.swift),
-// and is proved in the same way. Where none can be made, the backup is a full one.
+// An increment contains the rows of the writes that its parent does not cover (Addition.swift), and
+// is verified in the same way. If no increment is possible, the thread makes a full backup.
 
 package import Cluster
 import EventLoop
@@ -21,25 +21,26 @@ import Suppression
 import Synchronization
 package import Token
 
-/// What the thread must know.
+/// The inputs of one backup.
 package struct BackupOrder: Sendable {
     package let store: Store
     /// The node's data directory.
     package let directory: String
-    /// What is durable.
+    /// The writes that are known to be durable.
     package let testimony: Testimony
     package let seal: WitnessSeal
-    /// What to add to; nil for a full one, and where the place says it.
+    /// The backup to build on; nil for a full backup, or if `place` chooses the parent.
     let parent: BackupHead?
     package let secret: ClusterSecret
     package let clusterID: UInt64
     package let sketchKey: SketchKey
     let lock: RecoveryLock
-    /// Everything acknowledged before this moment shows in the state; 0: not known.
+    /// The database has every write that was acknowledged before this time; 0 if unknown.
     package let wholeMillis: UInt64
-    /// Nil: somebody takes the pieces.
+    /// The directory to write to; nil if a client fetches the pieces.
     package let place: BackupPlace?
-    /// The state lacks records that its held set names, so no increment is made or can follow.
+    /// Whether the database has lost records, so that no increment can be made now or on this
+    /// backup.
     package var isDamaged = false
 
     package init(
@@ -71,28 +72,30 @@ package struct BackupOrder: Sendable {
     }
 }
 
-/// What it says to the node loop.
+/// A message from the backup thread to the node loop.
 package enum BackupNews: Sendable {
     /// The next bytes of the file.
     case piece([UInt8])
-    /// There are no more.
+    /// The backup is complete.
     case ended
-    /// There will be none, and why.
+    /// The backup has failed, for this reason.
     case failed(String)
-    /// None was made, since there is one of this moment.
+    /// No backup was due, because a recent one was made at this time.
     case young(millis: UInt64)
-    /// A file in the directory counts as no backup, and why; the run goes on.
+    /// A warning about a file in the directory that is not a usable backup.
     case strange(String)
 }
 
-/// The thread's two ends.
+/// The handle of a backup thread, shared by that thread and the node loop.
 package final class BackupRun: Sendable {
     private struct Abandoned: Error {}
 
     private let order: BackupOrder
     private let post: @Sendable (BackupRun, BackupNews) -> Bool
-    /// Begins at 0 and gets its one place below: Dispatch ends the process when a semaphore is
-    /// freed that counts less than at first, as that of an abandoned run does.
+    /// Permits the next piece.
+    ///
+    /// It starts at 0 and is signaled in `init`, because Dispatch crashes if a semaphore is freed
+    /// below its initial value, as it would be after an abandoned backup.
     private let room = DispatchSemaphore(value: 0)
     private let isAbandoned = Atomic(false)
 
@@ -109,16 +112,16 @@ package final class BackupRun: Sendable {
         thread.start()
     }
 
-    /// The last piece is where it should be: the next one may come.
+    /// Tells the thread that the previous piece was delivered, so that it can send the next.
     package func taken() { room.signal() }
 
-    /// Nobody wants the rest.
+    /// Tells the thread to stop, because the client no longer fetches pieces.
     package func abandon() {
         isAbandoned.store(true, ordering: .releasing)
         room.signal()
     }
 
-    /// Where a backup is restored to prove itself.
+    /// Returns the directory for the test restore.
     package static func proofPath(_ directory: String) -> String { directory + "/backup-proof" }
 
     private func run() {
@@ -147,12 +150,12 @@ package final class BackupRun: Sendable {
         } catch let error as StorageError {
             news = .failed(BackupRun.advice(error))
         } catch { news = .failed("The backup failed verification: \(error).") }
-        // What cannot be removed is in the way of the next backup, which says so.
+        // If the directory cannot be deleted now, the next backup reports that.
         do { try BackupRun.remove(proof) } catch { return tell(news) }
         tell(news)
     }
 
-    /// False only when the node loop has gone.
+    /// Sends a message to the node loop, which fails only if that loop has stopped.
     private func tell(_ news: BackupNews) { _ = post(self, news) }
 
     private static func advice(_ error: StorageError) -> String {
@@ -166,7 +169,7 @@ package final class BackupRun: Sendable {
         }
     }
 
-    /// Refuses to begin where the proof would take the room that opt-outs need.
+    /// Throws if the test restore would use the disk space that new opt-outs need.
     private func leaveRoom(for addition: Addition?) throws {
         let files = FileManager.default
         let state = try files.attributesOfItem(atPath: order.directory + "/state.mdb")
@@ -178,13 +181,14 @@ package final class BackupRun: Sendable {
         guard free > min(needed, part) + Limits.backupReserveBytes else { throw StorageError.full }
     }
 
-    /// Forgets a directory; one that is not there is as good.
+    /// Deletes a directory if it exists.
     package static func remove(_ directory: String) throws {
         guard FileManager.default.fileExists(atPath: directory) else { return }
         try FileManager.default.removeItem(atPath: directory)
     }
 
-    /// The writes that a backup of this era and this recovery key covers; nil for any other.
+    /// Returns the writes that `parent` covers; nil if no increment can build on it, for example
+    /// because it has another restore generation or recovery key.
     private func covered(by parent: BackupHead?, knowing held: HeldSet) -> HeldSet? {
         guard !order.isDamaged, let parent, let kept = order.seal.open(parent.witness),
             kept.testimony.era == order.testimony.era, kept.lock == order.lock.publicKey
@@ -211,7 +215,7 @@ package final class BackupRun: Sendable {
             let most = Limits.incrementKeysCount
             addition = try reader.addition(beyond: known, mostCount: most, order.sketchKey)
             if addition != nil { held.formUnion(known) }
-            // Peers' counts of the day before may still have been arriving.
+            // Includes the day before the parent, whose counts may still have been replicating.
             addition?.firstCountDay = max(CountKey.day(ofMillis: parent?.madeMillis ?? 0), 1) - 1
         }
         try leaveRoom(for: addition)
@@ -272,7 +276,7 @@ package final class BackupRun: Sendable {
         order.place?.memory.repeated.withLock { [repeated] in $0 = repeated }
     }
 
-    /// Gives a piece away once the one before was taken.
+    /// Sends a piece to the node loop, after waiting until the previous one was taken.
     private func handOver(_ bytes: [UInt8]) throws {
         room.wait()
         guard !isAbandoned.load(ordering: .acquiring) else { throw Abandoned() }
@@ -280,7 +284,7 @@ package final class BackupRun: Sendable {
     }
 }
 
-/// Seals chunks, and restores them at once.
+/// Encrypts each chunk, and feeds it to the test restore.
 private struct BackupWriter {
     let headBytes: [UInt8]
     let identity: [UInt8]
@@ -332,7 +336,7 @@ private struct BackupWriter {
         return framed
     }
 
-    /// The last chunk and the digest, once the marks that were restored are those of the snapshot.
+    /// Verifies the test restore against the snapshot, and returns the last chunk and the checksum.
     mutating func finish(_ end: BackupEnd, _ key: SketchKey) throws -> [UInt8] {
         let count = try proof.refill.finish(key, expecting: end.digest)
         guard UInt64(count) == end.marksCount else { throw BackupFault.damaged }

@@ -1,4 +1,4 @@
-// The heads of the files in a node's backup directory, so that each file is opened only once.
+// Caches the headers of the files in a node's backup directory, so that each is read only once.
 //
 // Two weeks of increments, one a minute, are 20,000 files, and every scheduled backup and every
 // upload looks at all of them. A file is read again when its inode, size or time has changed.

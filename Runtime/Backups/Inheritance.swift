@@ -1,26 +1,26 @@
-// What a restore takes over of the registers that it finds: those that counted, and no others.
+// Selects the replicated settings that a restore keeps: only those that were in effect.
 //
-// The restore signs each of them with a new key. What a retired admin had signed, or a stranger,
-// lies in the same table, and must not come to count by that.
+// The restore signs them with a new admin key. The same table also holds settings from retired and
+// unknown signers, and signing those would make them valid.
 
 import Cluster
 import NodeCatalog
 import Suppression
 
-/// The settings of a cluster that begins again.
+/// The settings and keys that a restored cluster takes over.
 struct Inheritance {
-    /// What is signed again, by name.
+    /// The settings to sign again, sorted by name.
     let settings: [Register]
-    /// Admin keys that signed.
+    /// The admin keys that were valid.
     let admins: [[UInt8]]
-    /// Both public halves of the recovery key in use; nil for none.
+    /// The two public keys of the current recovery key; nil if there is none.
     let recoveryKey: [UInt8]?
 
-    /// - Parameter stored: as tables have them.
+    /// - Parameter stored: the settings under the names that they have on disk.
     init(_ stored: [Register]) {
         var signatories = Signatories()
         _ = signatories.keep(stored.map(\.unfiled)) { $0.isWhollySigned }
-        // The cluster key is another one from now on.
+        // Settings about the cluster key are dropped, because a restore creates a new key.
         settings = signatories.believed.values
             .filter { !$0.isOfFounding && !$0.name.starts(with: "cluster-key/".utf8) }
             .sorted { $0.name.lexicographicallyPrecedes($1.name) }

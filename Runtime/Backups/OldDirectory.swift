@@ -1,9 +1,10 @@
-// A data directory as a source of a restore: of a node that survived the others, or a copy of one.
+// Reads a data directory as a source of a restore, such as that of a surviving node.
 //
-// Its log is replayed first, as any start does, so what was acknowledged a moment before the end is
-// there. That writes into the directory; nothing of it is lost, and it can be a source again.
+// The directory's log is replayed first, as at any start, so that the last acknowledged writes are
+// included. The replay changes the directory but loses nothing, so it can be used again.
 //
-// Of a damaged directory the intact rows are taken. No time is known up to which it is complete.
+// From a damaged directory, only the intact rows are copied, and it counts as complete up to no
+// known time.
 
 import Cluster
 import NodeCatalog
@@ -11,16 +12,16 @@ import Storage
 import Suppression
 import Token
 
-/// The directory of a node that does not run.
+/// The data directory of a stopped node.
 struct OldDirectory {
     let path: String
-    /// Opens the cluster's secret in it.
+    /// The key that decrypts the cluster's secret in the directory.
     let clusterKey: ClusterKeyFile
 
-    /// Merges everything in it.
+    /// Merges all of the directory's data into a restore.
     ///
-    /// - Returns: the moment before which all that was acknowledged is in it, 0 for not known; nil
-    ///   if the directory is damaged.
+    /// - Returns: the time before which it has every acknowledged write; 0 if that is unknown, and
+    ///   nil if the directory is damaged.
     func copy(into filling: inout Refilling) throws -> UInt64? {
         let opened = try Store.open(directory: path) { _ in }
         defer { _ = opened.store.close(deadlineMillis: 0) }

@@ -1,35 +1,34 @@
-// Rows on their way into an empty directory: for a restore, and for the proof that every backup
-// gets while it is made.
+// Writes rows into an empty data directory, for a restore or for the test restore of a backup.
 //
-//     proof     all rows as they are; the marks are read back, and the directory goes
-//     restore   the same, but for the registers: they are signed again first (Restore.swift).
-//               Several sources are merged, as nodes merge what they tell each other
+//     test restore   writes all rows unchanged; the records are verified, and the directory deleted
+//     restore        collects the settings instead, to be signed again (Restore.swift), and merges
+//                    several sources by the same rule with which nodes merge records
 
 import Storage
 import Suppression
 import Token
 
-/// Takes the rows of backups and of other directories.
+/// Fills a new data directory from backups and from other data directories.
 struct Refilling {
     var refill: Refill
-    /// Registers are collected and not written.
+    /// Whether settings and function files are collected for the caller, as a real restore needs.
     let collectsRegisters: Bool
     private(set) var registers: [[UInt8]: Register] = [:]
     private(set) var files: [(name: String, bytes: [UInt8])] = []
     private(set) var secret: ClusterSecret?
-    /// Of the source that is read.
+    /// The last row of the current source; nil until it has been read.
     private(set) var end: BackupEnd?
 
-    /// Begins in an empty directory.
+    /// Starts to fill an empty directory.
     init(directory: String, collectsRegisters: Bool) throws(StorageError) {
         refill = try Refill(directory: directory)
         self.collectsRegisters = collectsRegisters
     }
 
-    /// Another source follows.
+    /// Prepares for the next source.
     mutating func goOn() { end = nil }
 
-    /// Takes the rows of an opened chunk.
+    /// Adds the rows of a decrypted chunk.
     mutating func take(_ chunk: [UInt8]) throws {
         var rows = BackupRows(chunk)
         while let row = try rows.next() {
@@ -55,7 +54,7 @@ struct Refilling {
         }
     }
 
-    /// Takes a row of a table.
+    /// Adds a row of a database table.
     mutating func take(
         _ table: CopiedTable,
         _ key: Span<UInt8>,
@@ -71,13 +70,13 @@ struct Refilling {
         }
     }
 
-    /// Takes the secret of a source; all must have the same.
+    /// Records a source's cluster secret, and throws if an earlier source had another.
     mutating func take(_ secret: ClusterSecret) throws(BackupFault) {
         guard self.secret == nil || self.secret == secret else { throw .otherCluster }
         self.secret = secret
     }
 
-    /// Takes a file of functions; the last source that has one counts.
+    /// Adds a function's file, replacing any file of that name from an earlier source.
     mutating func take(_ name: String, _ bytes: [UInt8]) {
         guard collectsRegisters else { return }
         files.removeAll { $0.name == name }

@@ -1,15 +1,15 @@
-// `quell restore`: backups, and disks that are left, become the data directory of the first node of
-// their cluster.
+// `quell restore`: merges backups and surviving data directories into the data directory of a
+// restored cluster's first node.
 //
-//     same           cluster secret, so links, peppers and function secrets go on working; marks,
-//                    evidence, tenants, API keys by their hashes, functions
-//     another one    node id, cluster key, founder; the voters are this node alone
-//     closed         the era that begins here: nobody is allowed until it is accepted (Era.swift)
+//     kept       the cluster secret, so that links, hashing keys and function secrets still work;
+//                records, evidence, tenants, API keys and functions
+//     replaced   the node ID, the cluster key and the first admin; this node is the only voter
+//     closed     a new era, in which no check returns `allow` until it is accepted (Era.swift)
 //
-// Another cluster key keeps whoever is left of the old cluster apart: an evicted machine, a copy
-// that a drill has started, a voter that was believed lost. Every setting is signed again by a new
-// admin key, because the founder's may be lost or stolen, and gets the era's generation, which
-// nothing from before can beat.
+// The new cluster key keeps out the old cluster's nodes, such as an evicted machine, a practice
+// copy or a voter that was believed lost. A new admin key signs every setting again, because the
+// old one may be lost or stolen. The settings get the new era's generation, so that no earlier
+// setting can win over them.
 
 import Cluster
 import EventLoop
@@ -22,30 +22,30 @@ import Suppression
 public import Token
 import Wire
 
-/// What is restored, and as what.
+/// The sources of a restore, and the identity and keys of the restored node.
 public struct RestoreOrder: Sendable {
-    /// Backups, directories of them, and data directories of nodes that do not run; all are merged.
+    /// Backup files, directories of backups, and data directories of stopped nodes; all are merged.
     public let sources: [String]
-    /// An empty directory, or none yet.
+    /// The new data directory, which must be empty or not exist.
     public let directory: String
-    /// Opens backups; nil where there are none among the sources.
+    /// The key that decrypts the backups; nil if no source is a backup.
     public let recoveryKey: RecoveryKey?
-    /// Opens directories; nil likewise.
+    /// The cluster key of the old data directories; nil if no source is one.
     public let oldClusterKey: ClusterKeyFile?
-    /// The cluster's from now on.
+    /// The new cluster key.
     public let clusterKey: ClusterKey
-    /// Signs every setting.
+    /// The new admin key, which signs every setting.
     public let adminKey: AdminKey
     /// The node's name among the voters.
     public let name: String
-    /// Where it stands.
+    /// The node's zone.
     public let zone: String
-    /// Whether the admin keys of the backup end for ever.
+    /// Whether to revoke the backup's admin keys permanently.
     public let endsAdminKeys: Bool
     /// Backups made after this time are left out.
     let untilMillis: UInt64?
 
-    /// Puts an order together.
+    /// Creates the description of a restore.
     public init(
         sources: [String],
         directory: String,
@@ -73,19 +73,19 @@ public struct RestoreOrder: Sendable {
 
 /// Why nothing was restored.
 public struct RestoreFailure: Error, CustomStringConvertible {
-    /// The backup itself is at fault.
+    /// Whether the cause is a bad or missing backup.
     public let isOfBackup: Bool
-    /// The cause, and the way out.
+    /// A message with the cause and what to do.
     public let description: String
 }
 
-/// What a restore has made.
+/// The result of a restore.
 public struct Restored: Sendable {
-    /// Marks in the new directory.
+    /// The number of suppression records in the new directory.
     public let marksCount: Int
-    /// Opt-outs from this moment on may be missing, for people.
+    /// The time from which opt-outs may be missing, as text for messages.
     public let wholeText: String
-    /// What was missing among the backups, and which files were passed over.
+    /// Messages about missing, skipped and damaged sources.
     public internal(set) var remarks: [String] = []
     /// False if a backup was missing or unreadable, so that its opt-outs were not restored.
     public internal(set) var isComplete: Bool = true
@@ -97,9 +97,9 @@ extension RestoreOrder {
         Timestamp.parse(text).map { text.contains(".") ? $0 : $0 + 999 }
     }
 
-    /// Fills the directory.
+    /// Restores the sources into the directory.
     ///
-    /// - Throws: after removing what was written.
+    /// - Throws: a `RestoreFailure`, after deleting the files that it has written.
     public func run() throws(RestoreFailure) -> Restored {
         let found = try RestoreSources(sources, until: untilMillis) { opened($0.sealedKey) != nil }
         var at = ""
@@ -119,7 +119,7 @@ extension RestoreOrder {
                 if millis == nil { damaged.append(path) }
                 wholeMillis = max(wholeMillis, millis ?? 0)
             }
-            // Of one backup the digest is known; what several add up to, nobody has seen before.
+            // Only a single backup has a digest to verify against, so forget it after a merge.
             if found.backups.links.count + found.directories.count > 1 { filling.goOn() }
             var restored = try self.found(&filling, wholeMillis: wholeMillis)
             restored.remarks = found.remarks
@@ -155,7 +155,7 @@ extension RestoreOrder {
         do { return try recoveryKey?.open(sealed) } catch { return nil }
     }
 
-    /// The settings of the cluster that begins again, and the end of the directory's filling.
+    /// Writes the restored cluster's settings and functions, and completes the directory.
     private func found(_ filling: inout Refilling, wholeMillis: UInt64) throws -> Restored {
         guard let secret = filling.secret, let key = SketchKey(bytes: secret.derivedKey("sketch-1"))
         else { throw BackupFault.damaged }
@@ -170,7 +170,7 @@ extension RestoreOrder {
         for (at, register) in registers.enumerated() {
             let dot = Dot(origin: own, sequence: UInt64(at) + 1)
             try filling.refill.put(register, as: dot)
-            // The era stands for the restore in the trail; the others say what they said.
+            // Only the era gets an audit log entry, which represents the whole restore.
             guard at == 0 else { continue }
             try filling.refill.putAct(register, as: dot, atMillis: Clock.wallMilliseconds())
         }
@@ -198,7 +198,7 @@ extension RestoreOrder {
             throw StorageError.unsupported("the clock is wrong: set it, and restore again")
         }
         let slot = VoterSlot(name: name, node: own.node, lowestEpoch: own.epoch, zone: zone)
-        // Not `first`: in a list it must be told from the key that it stands beside.
+        // The name differs from `first`, so that a list distinguishes it from the original key.
         let label = "restore-\(era.number)"
         var first: [(Setting, UInt64)] = [
             (.era(era, wholeMillis: wholeMillis), era.base + 1),
@@ -220,7 +220,7 @@ extension RestoreOrder {
         }
         let names = Set(registers.map(\.name))
         for register in old where !names.contains(register.name) {
-            // Voters write versions of functions as well, below 2^32.
+            // Functions keep their generation, which must stay below 2^32 for automatic rollbacks.
             let isOfVoters = register.name.starts(with: Array("function/".utf8))
             // The generation of an undo's fence is a time.
             let isKept: Bool = isOfVoters || register.name.starts(with: UndoFence.namePrefix)
@@ -233,18 +233,19 @@ extension RestoreOrder {
                 )
             )
         }
-        // Writes that are held lead to these names, and a node that joins asks for each.
+        // Dropped settings stay as empty ones, because the index of write IDs still refers to their
+        // names, and a joining node requests each of them.
         let written = Set(registers.map(\.name))
         return registers + stored.filter { !written.contains($0.name) }.map(\.emptied)
     }
 
-    /// Removes the files that were begun here; others may lie beside them.
+    /// Deletes the files that this restore has created, and no others.
     private func forget() {
         let names = [
             "state.mdb", "state.mdb-lock", "log.mdb", "log.mdb-lock", "owner.lock", "functions",
         ]
         for name in names {
-            // What stays keeps the directory from being opened, and says why.
+            // If a file cannot be deleted, it stays, and opening the directory reports the problem.
             do { try BackupRun.remove(directory + "/" + name) } catch { return }
         }
     }

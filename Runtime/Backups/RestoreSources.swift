@@ -1,9 +1,9 @@
-// What `quell restore` was given, sorted and checked before anything is written.
+// Classifies and verifies the arguments of `quell restore`, before anything is written.
 //
-//     a file                      a backup, or an increment
-//     a directory with state.mdb  the data of a node
-//     any other directory         its newest full backup, the one that is whole the longest, and
-//                                 all since
+//     a file                      a full or incremental backup
+//     a directory with state.mdb  a node's data directory
+//     any other directory         a directory of backups, of which the most complete chain and
+//                                 all later files are used
 //
 // With `--until`, backups made after that time are left out before any of this is chosen.
 
@@ -12,16 +12,16 @@ import Wire
 
 /// The sources of one restore.
 struct RestoreSources {
-    /// Each was read to its end once.
+    /// The backups, whose checksums have been verified.
     let backups: BackupChains
     /// Data directories.
     let directories: [String]
-    /// What the operator must know of them.
+    /// Messages for the operator about missing and skipped backups.
     let remarks: [String]
-    /// No backup is known to be missing, or was skipped because it cannot be read.
+    /// False if a backup is known to be missing, or was skipped because it cannot be read.
     let isComplete: Bool
 
-    /// Reads all backups; `opens` says whether the recovery key is that of a head.
+    /// Verifies all backups; `opens` says whether the recovery key can decrypt a given one.
     init(_ paths: [String], until: UInt64?, opens: (BackupHead) -> Bool) throws(RestoreFailure) {
         var cutoff = Cutoff(millis: until ?? .max)
         var (files, directories) = ([String](), [String]())
@@ -111,7 +111,8 @@ private struct Cutoff {
         return head.madeMillis <= millis
     }
 
-    /// Backups from just before the time, which only the later files still name.
+    /// Returns a message for each missing backup from before the cutoff that a later file names as
+    /// its parent.
     func missing(after chains: BackupChains) -> [String] {
         let newest: UInt64 = chains.links.last?.head.madeMillis ?? 0
         let times: [UInt64] = later.compactMap(\.parent?.madeMillis)

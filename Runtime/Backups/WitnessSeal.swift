@@ -1,26 +1,28 @@
-// Testimony where others can write: in a file, the head of a backup, a cursor.
+// Authenticates testimony that is stored where others could change it: in the witness file, a
+// backup's header or a feed cursor.
 //
-//     testimony | in a backup: the held set that it covers, its recovery key, and for a
-//     shortened set the fingerprint of the rest u64 | tag u64
+//     testimony | only in a backup: the covered writes, the public recovery key and, if the set
+//     was shortened, the fingerprint of the rest u64 | tag u64
 //
-// One that is believed stops all mail, so only nodes may make one. The tag is SipHash-2-4 of the
-// cluster's id and all before it, under a key from the cluster secret and the register that
-// founded the cluster. No change of a key alters those, so disks from before one open what came
-// after it. A restore founds anew: what a drill leaves beside the backups accuses nobody.
+// False testimony would stop all mail, so only nodes must be able to create it. The tag is a
+// SipHash-2-4 of the cluster's ID and the preceding bytes. Its key is derived from the cluster
+// secret and the setting that created the cluster. Key rotation changes neither, so a disk from
+// before a rotation can verify later testimony. A restore replaces that setting, so the backups of
+// a practice restore cannot stop the real cluster.
 
 package import Cluster
 package import NodeCatalog
 import Suppression
 import Token
 
-/// Seals and opens testimony for one cluster.
+/// Authenticates and verifies testimony for one cluster.
 package struct WitnessSeal: Sendable {
-    /// What was sealed.
+    /// The verified content.
     package struct Kept: Equatable {
         package let testimony: Testimony
-        /// Every write in a backup and in those that it adds to.
+        /// The writes in a backup and its ancestors; nil if no increment can build on it.
         package let held: BackupCoverage?
-        /// The public key for which that backup is sealed.
+        /// The public recovery key for which that backup is encrypted.
         var lock: [UInt8] = []
     }
 
@@ -30,7 +32,7 @@ package struct WitnessSeal: Sendable {
     private let hash: SipHash
     private let clusterID: UInt64
 
-    /// Takes the first 16 bytes of the key.
+    /// Creates a seal from the first 16 bytes of `key`.
     package init(key: [UInt8], clusterID: UInt64) {
         let k0: UInt64 = key[0..<8].reduce(0) { $0 << 8 | UInt64($1) }
         let k1: UInt64 = key[8..<16].reduce(0) { $0 << 8 | UInt64($1) }
@@ -38,7 +40,7 @@ package struct WitnessSeal: Sendable {
         self.clusterID = clusterID
     }
 
-    /// Nil until the cluster's secret and its founding are known.
+    /// Derives the seal from the settings; nil until the cluster's secret is known.
     package init?(_ catalog: Catalog) {
         let name = Setting.clusterSecret(sealed: []).registerName
         guard let secret = catalog.secret, let founding = catalog.registers[name] else {
@@ -65,7 +67,7 @@ package struct WitnessSeal: Sendable {
         return out
     }
 
-    /// Nil for anything that this cluster has not sealed.
+    /// Verifies and decodes testimony; nil if this cluster did not create it.
     package func open(_ bytes: [UInt8]) -> Kept? {
         let body = Array(bytes.dropLast(8))
         let said = bytes.suffix(8).reduce(0) { $0 << 8 | UInt64($1) }

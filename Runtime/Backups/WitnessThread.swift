@@ -1,8 +1,8 @@
-// The witness file and the newest backup, on a thread of their own: they lie on other disks, which
-// may hang.
+// Reads and writes the witness file, and reads the newest backups' headers. This has its own
+// thread, because those files are on other disks, which may hang.
 //
-//     start ──► both are read, once ──► the file is written whenever more has become durable
-//                                       one that did not open is moved away first
+//     start ──► read both, once ──► rewrite the file whenever more writes have become durable;
+//                                   a file that failed verification is renamed first
 
 package import Cluster
 import Disk
@@ -11,9 +11,9 @@ import Foundation
 package import NodeConfig
 import Synchronization
 
-/// The thread's two ends.
+/// The handle of the witness thread, shared by that thread and the node loop.
 package final class WitnessThread: Sendable {
-    /// Sealed testimony, and where it lay.
+    /// Testimony that is not yet verified, each with its source.
     package typealias Found = [(bytes: [UInt8], source: Hearing.Source)]
 
     private struct Desk {
@@ -41,10 +41,10 @@ package final class WitnessThread: Sendable {
         thread.start()
     }
 
-    /// What was read, once; nil before.
+    /// Returns the testimony that the thread has read, only once; nil until it has finished.
     package func takeFound() -> Found? { desk.withLock { $0.found.take() } }
 
-    /// Writes this into the file, in the place of what still waits.
+    /// Schedules these bytes to be written to the file, replacing any that are still waiting.
     package func keep(_ bytes: [UInt8]) {
         guard !file.isEmpty else { return }
         let isIdle = desk.withLock { desk in
@@ -54,7 +54,7 @@ package final class WitnessThread: Sendable {
         if isIdle { work.signal() }
     }
 
-    /// The file does not open: it is never written over.
+    /// Marks the file as unverifiable, so that it is renamed instead of overwritten.
     package func setAside() {
         desk.withLock { $0.isStrange = true }
         log.warning(
@@ -67,7 +67,7 @@ package final class WitnessThread: Sendable {
         )
     }
 
-    /// The node ends.
+    /// Stops the thread, because the node is exiting.
     package func close() {
         desk.withLock { $0.isClosed = true }
         work.signal()
@@ -85,7 +85,7 @@ package final class WitnessThread: Sendable {
         }
         guard BackupFolder.isFolder(backups) else { return found }
         do {
-            // The clock of a machine that was put back may be behind as well.
+            // Accepts backups from the future, because a rolled-back machine's clock may be behind.
             let all = try BackupFolder.backups(in: backups, of: clusterID, trustsClock: false)
             for (_, head) in all.found.prefix(Limits.witnessBackupsCount) {
                 found.append((head.witness, .backup))
