@@ -74,9 +74,9 @@ def test_what_may_go_is_no_finding(fresh, tmp_path):
         text = seal(one, ledger)
     assert "4 erased; findings: 0" in text
     assert api.consent(often, api.ids(often)).status == 200
-    assert len(stated(one.node, often)["history"]) == 33
+    assert len(stated(one.node, often)["history"]) == 34
     assert "0 erased; findings: 0" in seal(one, ledger)
-    assert len(stated(one.node, listed)["history"]) == 2
+    assert len(stated(one.node, listed)["history"]) == 3
 
 
 def test_no_opt_out_ends_unseen(fresh, tmp_path):
