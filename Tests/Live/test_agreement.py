@@ -1,6 +1,6 @@
 """Every reader of a recipient's state agrees with the manual, whatever changed that state.
 
-`make live` plays a few fixed sequences, and 200 with new seeds.
+`make test` plays a few fixed sequences, and `make live` 200 with new seeds.
 `QUELL_SEEDS=FIRST:COUNT` chooses the seeds. The package `agreement` has the parts.
 """
 
@@ -101,4 +101,4 @@ def test_many_seeds(seeds, tmp_path, figure):
     assert_agreement(sequences)
 
 
-__test__ = "QUELL_SEEDS" in os.environ or os.environ.get("QUELL_LIVE") == "full"
+test_many_seeds.__test__ = "QUELL_SEEDS" in os.environ or os.environ.get("QUELL_LIVE") == "full"
