@@ -24,6 +24,8 @@ struct Difference {
     var warning: String?
     /// The active suppressions of an item that is deleted; nil if the node cannot count them.
     var optOutsCount: Int64?
+    /// For a deleted topic, the opt-outs from its whole stream, which do not follow it to another.
+    var streamOptOutsCount: Int64 = 0
 
     /// Such as `stream acme/news`, or `tenant acme: pages.color`.
     var subject: String {
@@ -99,6 +101,11 @@ package struct SettingsPlan {
     package var json: [String] { steps.flatMap(\.differences).map(\.json) }
     /// Tenants, streams and topics that will be deleted.
     package var deleted: [String] { deletions.flatMap(\.differences).map(\.subject) }
+    /// Deleted tenants that come back, and with them their API keys.
+    package var restoredTenants: [String] {
+        changes.flatMap(\.differences).filter { $0.action == .restore && $0.names.count == 1 }
+            .map(\.subject)
+    }
     /// Whether those deletions cannot be undone.
     package var deletesPermanently: Bool { deletions.contains { $0.differences[0].warning != nil } }
     /// Retention periods that become shorter, and so delete history permanently.

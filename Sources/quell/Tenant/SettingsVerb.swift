@@ -131,6 +131,7 @@ struct SettingsVerb: ParsableCommand {
                 (plan.deletesPermanently ? "permanently delete" : "delete", plan.deleted),
                 ("permanently delete", plan.shortened.map { "older history (\($0))" }),
                 ("permanently turn on", plan.permanent),
+                ("restore", plan.restoredTenants.map { "\($0) with its API keys" }),
             ]
             let what: String = actions.filter { !$1.isEmpty }
                 .map { "\($0) \($1.joined(separator: ", "))" }.joined(separator: ", and ")

@@ -89,6 +89,14 @@ def test_a_revert_cannot_lose_the_opt_outs_of_the_new_name(one):
     assert "deals (1 opt-out)" in shop.apply(shop.file, "--prune", "--yes", code=64).stderr
 
 
+def test_a_topic_cannot_leave_the_opt_outs_of_its_stream_behind(one):
+    shop = Shop(one)
+    shop.api.suppress(address(), topic="*")
+    moved = {"streams": {"marketing": {"topics": ["news"]}, "shop": {"topics": ["offers"]}}}
+    assert "whole stream marketing (1)" in shop.apply(moved, "--prune", "--yes", code=64).stderr
+    shop.apply({"streams": {"marketing": {"topics": ["news", "deals"]}}}, "--prune", "--yes")
+
+
 def test_a_file_restores_a_tenant(one):
     """With its keys, except the revoked ones, and with the opt-outs that arrived meanwhile."""
     shop, clicked, wrote = Shop(one), address(), address()
@@ -106,7 +114,8 @@ def test_a_file_restores_a_tenant(one):
     shop.run("key", "rm", "after")
     assert one_click(one.node, token).status == 200
     assert hand(one.node, f"From: {wrote}\nSubject: unsubscribe\n\n", mailbox) == [250]
-    assert shop.apply(shop.file, "--prune").stdout.startswith(
+    assert "with its API keys" in shop.apply(shop.file, "--prune", code=64).stderr
+    assert shop.apply(shop.file, "--prune", "--yes").stdout.startswith(
         f"+ tenant {shop.name}  [restored]\n1 change applied")
     assert {shop.api.decision(who) for who in (shop.reader, clicked, wrote)} == {"deny"}
     assert [asked(api, shop.reader).status for api in revoked] == [401, 401]
