@@ -29,13 +29,22 @@ struct StagedBatch {
         if reply.response.status > response?.status ?? 0 { response = reply.response }
     }
 
-    /// Leaves out the erasures, and tells the caller if there were any.
+    /// Stores each erasure as an opt-out of all marketing mail, and tells the caller.
     mutating func refuseErasures() {
         guard effects.contains(where: { $0.reason == .erasure }) else { return }
-        effects.removeAll { $0.reason == .erasure }
+        for (at, effect) in effects.enumerated() where effect.reason == .erasure {
+            effects[at] = AddressEffect(
+                address: effect.address,
+                stream: [],
+                topic: [],
+                reason: .unsubscribe,
+                atMillis: effect.atMillis
+            )
+        }
         let refusal = Refused(
             .forbidden,
-            "An erasure needs an API key of scope `suppress`. The other events were stored."
+            "An erasure needs an API key of scope `suppress`. It was stored as an opt-out of all "
+                + "marketing mail, and the other events as usual."
         )
         failure = failure ?? refusal
     }

@@ -41,14 +41,11 @@ struct PreferenceRoutes {
     ) throws -> Disposition {
         let tenant: KnownTenant = asker.tenant
         let body: JSONValue = try call.json()
-        try body.refuseOthers(than: [
-            "address", "stream", "version", "topics", "evidence", "lift", "ref",
-        ])
         let name: [UInt8] = Array(try body.required("stream").utf8)
         let stream = try stream(named: name, tenant, mayBeDeleted: true)
         let subject: RecordSubject = try worker.subject(in: body, tenant)
         let label: CountLabel = worker.labelOfLastAddress()
-        let ref: [UInt8] = try worker.ref(body)
+        var ref: [UInt8] = []
         var (change, failure) = try topics(in: body, stream)
         func drafts(_ known: RecipientRecords, evidence: [UInt8]) throws -> [[Draft]] {
             let steps: [[Draft]] = known.steps(for: change, from: .api)
@@ -58,6 +55,10 @@ struct PreferenceRoutes {
         let nothing = RecipientRecords([], of: subject.person, nowSeconds: 0)
         var steps: [[Draft]] = []
         do {
+            ref = try worker.ref(body)
+            try body.refuseOthers(than: [
+                "address", "stream", "version", "topics", "evidence", "lift", "ref",
+            ])
             if let failure { throw failure }
             change = try completed(change, from: body, of: subject.person, tenant)
             if change.wanted.isEmpty {
@@ -167,8 +168,8 @@ struct PreferenceRoutes {
                 change.unwanted.append(id)
             }
         }
-        guard change.wanted.isEmpty || !change.unwanted.contains(.any) else {
-            throw Refused(.badRequest, "`\"*\":false` stops every topic, so none can be true.")
+        if !change.wanted.isEmpty, change.unwanted.contains(.any) {
+            failure = Refused(.badRequest, "`\"*\":false` stops every topic, so none can be true.")
         }
         return (change, failure)
     }

@@ -126,6 +126,15 @@ def test_a_refused_change_stores_its_opt_outs(api, status, fault):
     assert [api.decision(reader, topic=topic) for topic in ("news", "offers")] == ["deny"] * 2
 
 
+@pytest.mark.parametrize("more", [
+    {"topics": {"*": False, "news": True}}, {"ref": "x" * 2000}, {"colour": "red"}])
+def test_a_malformed_change_stores_its_opt_outs(api, more):
+    """Even if the request has nothing else to do."""
+    body = {"address": (reader := address()), "stream": "marketing", "topics": {"news": False}}
+    problem(api.send("PUT", "/v1/preferences", {**body, **more}), 400)
+    assert api.decision(reader) == "deny"
+
+
 def test_only_the_recipients_own_choices_are_removed(api):
     """An import goes with the unsubscribe; a complaint needs `lift`; `legal` never goes."""
     reader = address()

@@ -36,7 +36,7 @@ def test_a_function_cannot_erase_for_a_webhook_key(one, tmp_path):
           return new Response("stored");
         } };""", "capabilities: {stage: [suppress]}\nlimits: {staged_effects: 2}\n"
                  "routes: [{path: /f/shop/*, methods: [POST]}]"))
-    for scope, status, reasons in [("webhook", 403, {"complaint"}),
+    for scope, status, reasons in [("webhook", 403, {"complaint", "unsubscribe"}),
                                    ("suppress", 200, {"complaint", "erasure"})]:
         hook, reader = Api(one.node, one.add_key(scope)), address()
         assert hook.send("POST", "/f/shop/", reader, media_type="text/plain").status == status
