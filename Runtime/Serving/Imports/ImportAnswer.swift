@@ -66,8 +66,8 @@ enum RowRefusal: Error, CustomStringConvertible {
             "a domain rule is imported only with --domain-rules (`domain_rules=true`), and its "
                 + "`domain` must match its hash"
         case .mayNotExcept:
-            "an exception allows mail, so it needs a key with the scope consent and a node that "
-                + "is no cache node; its mail stays stopped"
+            "an exception allows mail, so it needs a key with the scope consent and does not work "
+                + "on a cache node; its mail stays stopped"
         case .otherOptOut:
             "the exception is left out: its suppression is not in this file, or another source "
                 + "or import stops the same mail"

@@ -199,11 +199,12 @@ struct PeopleReader: Sendable {
         var reason = exception ?? reason(cells, line, &batch, otherwise: state.reason)
         if person == nil, !cells.isAddressExport { reason = states.lasting(reason) }
         var date = cells[.createdAt]
+        if person == nil, !isAudience, reason == .erasure, !states.options.allowsErasure {
+            // In Quell's own export the row stopped all mail, as a legal block does.
+            reason = cells.isAddressExport ? .legal : nil
+            erasuresLeftOut.add(line: line)
+        }
         if person == nil, !isAudience, !cells.isAddressExport {
-            if reason == .erasure, !states.options.allowsErasure {
-                reason = nil
-                erasuresLeftOut.add(line: line)
-            }
             if state.isContact, !cells.hasOptOutDate, !date.isEmpty {
                 date = 0..<0
                 signUpDates.add(line: line)

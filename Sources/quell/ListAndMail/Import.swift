@@ -25,7 +25,8 @@ struct Import: ParsableCommand {
             rows are stored durably.
 
             The output of `quell export` can be imported into a tenant with the same hashing key. \
-            Each row keeps its stream and topic, so --stream is not needed.
+            Each row keeps its stream and topic, so --stream is not needed. The same holds for \
+            `quell export --addresses`, whose output any tenant can import.
 
             EXAMPLE
               quell import unsubscribed.csv --dry-run

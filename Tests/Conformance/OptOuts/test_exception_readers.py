@@ -111,13 +111,16 @@ def test_the_export_of_addresses_imports_with_the_same_answers(fresh):
     assert "2 exceptions are left out" in plain.stderr and ",exception," not in plain.stdout
     rows = run(one, "export", "--addresses", "-", "--include", "exceptions", stdin=listed).stdout
     for at, flags in enumerate([[], ["--stream", "*"], ["--stream", "transactional"]]):
-        done = run(one, "import", "-", *flags, stdin=rows.replace("@old.", f"@new{at}."))
+        done = run(one, "import", "-", "--allow-erasure", *flags,
+                   stdin=rows.replace("@old.", f"@new{at}."))
         assert "2 exceptions restored" in done.stderr
         moved = [each.replace("@old.", f"@new{at}.") for each in people]
         assert answers(api, moved) == answers(api, people)
         assert api.marks(moved[0])[0]["ref"] == "=1"
         assert api.marks(moved[4])[0]["until"] == api.marks(people[4])[0]["until"]
 
+    assert "--allow-erasure" in run(one, "import", "-", stdin=rows.replace("@old.", "@b.")).stderr
+    assert {row["reason"] for row in api.marks("d@b.example.com")} == {"legal"}
     done = run(one, "import", "-", code=65, stdin=rows.replace(",offers,", ",unknown,"))
     assert "a stream or topic that this tenant does not have" in done.stderr
 

@@ -51,7 +51,8 @@ def start_copies(testbed, first_backup):
 
 def import_at_empty(tenant, text):
     if text.strip():
-        done = tenant.json("empty", "POST", "/v1/import?domain_rules=true", text, "text/plain")
+        path = "/v1/import?domain_rules=true&allow_erasure=true"
+        done = tenant.json("empty", "POST", path, text, "text/plain")
         assert done["invalid"] == 0, done
 
 
