@@ -129,7 +129,12 @@ static JSValue with_context(JSContext *context, JSValue message, const uint8_t *
 /* Reads the code of `deny`, which is FNV-1a of its text. Returns as `number` does. */
 static int reason(JSContext *context, JSValueConst verdict, uint32_t *code) {
     JSValue value = JS_GetProperty(context, verdict, keys[REASON]);
-    if (!JS_IsString(value)) return JS_IsException(value) ? -1 : 0;
+    if (JS_IsException(value)) return -1;
+    if (!JS_IsString(value)) {
+        if (!JS_ToBool(context, value)) return 0;
+        JS_ThrowTypeError(context, "deny must be the name of a reason");
+        return -1;
+    }
     size_t count;
     const char *name = JS_ToCStringLen(context, &count, value);
     if (!name) return -1;
@@ -158,6 +163,9 @@ static int encoded(JSContext *context, JSValueConst verdict, uint32_t *detail) {
         if (JS_StrictEq(context, verdict, allow)) return ALLOW;
         if (JS_StrictEq(context, verdict, deny)) return DENY;
     } else if (JS_IsObject(verdict)) {
+        /* First, so that a denial wins over a cap or a time in the same object. */
+        int has_reason = reason(context, verdict, detail);
+        if (has_reason) return has_reason < 0 ? THREW : DENY_WITH_REASON;
         double millis, cap;
         int has_time = number(context, verdict, LATER, &millis);
         int has_cap = has_time < 0 ? -1 : number(context, verdict, CAP, &cap);
@@ -177,8 +185,6 @@ static int encoded(JSContext *context, JSValueConst verdict, uint32_t *detail) {
             JS_ThrowRangeError(context, "atMost must be an integer from 0 to %d", LARGEST_CAP);
             return THREW;
         }
-        int has_reason = has_time ? 0 : reason(context, verdict, detail);
-        if (has_reason) return has_reason < 0 ? THREW : DENY_WITH_REASON;
     }
     JS_ThrowTypeError(
         context, "check must return \"allow\", \"deny\", {deny}, {notBefore} or {atMost}");

@@ -20,9 +20,9 @@ extension AdminService {
         guard reachesOtherTenants(name, kind, asker) else { return }
         throw Refused(
             .forbidden,
-            "\(name) would serve all tenants, and this key belongs to \(asker.tenantName). Add "
-                + "`tenant: \(asker.tenantName)` to function.yaml, or use an admin key or a key "
-                + "that was created with --all-tenants."
+            "\(name) would serve all tenants, and this key belongs to \(asker.tenantName). Use "
+                + "an admin key. After `quell upgrade finalize`, you can also create a new deploy "
+                + "key: with --all-tenants, or for `tenant: \(asker.tenantName)` in function.yaml."
         )
     }
 

@@ -92,6 +92,7 @@ struct CheckLanes {
     ) {
         let checking: ServedFunction = rule.function
         let isDetailed: Bool = checking.seesAddresses || checking.seesNames || rule.seesContext
+        let skipsTrial: Bool = run.isRecheck && rule.trialDependsOnSender
         begin()
         for index in queries.indices {
             guard let query = queries[index],
@@ -100,7 +101,7 @@ struct CheckLanes {
             else { continue }
             let context: CheckContext? = rule.seesContext ? context(index) : nil
             let item = CheckItem(query)
-            let isTried = checking.trial?.share.contains(item.recipient.low) ?? false
+            let isTried = !skipsTrial && checking.trial?.share.contains(item.recipient.low) == true
             if isTried, isDetailed { side.append(item, index, addresses, names, context) }
             if isTried, !isDetailed { side.append(item, index) }
             if !isTried || checking.trial?.isCanary == false {

@@ -398,8 +398,16 @@ final class LoopFunctions {
     ) {
         let grants: Grants = rule.function.state.version?.grants ?? Grants()
         let cause: UInt32 = rule.reasons.number(.failed)
+        // The node stays ready without a tenant's rule, and cannot know which classes that governs.
+        let state: FunctionState = rule.function.state
+        let isUnsure: Bool = state.version == nil && FunctionName(state.name).tenant != nil
         for index in decisions.indices {
             if let query = queries[index], !grants.governs(query.streamClass) { continue }
+            if isUnsure, queries[index]?.streamClass == .transactional {
+                // The sender then asks another node, instead of delaying a password reset.
+                if decisions[index] == .allow { decisions[index] = .unknown }
+                continue
+            }
             _ = findings.deny(index, until: run.retryMillis, cause: cause, &decisions)
         }
     }

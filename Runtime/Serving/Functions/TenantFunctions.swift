@@ -12,8 +12,10 @@ final class ServedRule {
     let trialReasons: RuleReasons
     /// Whether its active version or the one on trial sees the tenant, the tag or attributes.
     let seesContext: Bool
-    /// Whether one of them sees the tag or attributes, which only the sender knows.
+    /// Whether the active version sees the tag or attributes, which only the sender knows.
     let dependsOnSender: Bool
+    /// The same for the canary or shadow.
+    let trialDependsOnSender: Bool
 
     init(_ function: ServedFunction, _ causes: inout RuleCauses) {
         let state: FunctionState = function.state
@@ -24,7 +26,8 @@ final class ServedRule {
             $0?.grants.terms
         }
         seesContext = terms.contains { $0.contextFlags != 0 }
-        dependsOnSender = terms.contains(where: \.dependsOnSender)
+        dependsOnSender = state.version?.grants.terms.dependsOnSender ?? false
+        trialDependsOnSender = state.trial?.version.grants.terms.dependsOnSender ?? false
     }
 }
 

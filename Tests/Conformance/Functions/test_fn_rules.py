@@ -18,6 +18,7 @@ from api import Api, problem, visit
 from cluster import Cluster, Node, address, call, eventually, quell, split
 from fn import CACHE, admin, edit, fn, has_noted, printed
 from milter import MailServer, port_of
+from postfix_policy import ask as ask_postfix
 from rules import activate_for, new_tenant
 from scripts import FIXTURES, needs_engine, project, run
 from scripts import deploy as deploy_folder
@@ -29,7 +30,7 @@ COUNTRY = """export default {
   check({ tenant, tag, attributes }) {
     if (tag === "own-name") return { deny: tenant === attributes.plan ? "same" : "other" };
     if (attributes.country === "XX") return { deny: "unlisted" };
-    return attributes.country === "DE" ? { deny: "no_consent" } : "allow";
+    return attributes.country === "DE" ? { deny: "no_consent", notBefore: 4e12 } : "allow";
   },
 };"""
 COUNTRY_SWIFT = """
@@ -153,6 +154,24 @@ def test_the_strictest_result_wins(four: Cluster, tmp_path: Path) -> None:
         "--cluster", four.file, code=64)
     run("rm", "blocklist", "--cluster", four.file)
     assert ask(four.node, shop_key, recipients[1:2]) == [ALLOW]
+
+
+def test_a_shadow_leaves_the_check_at_delivery_on(four: Cluster, tmp_path: Path) -> None:
+    """That check has no tag, so it skips a version that sees one, but not the active version."""
+    acme, _ = new_tenant(four)
+
+    def recheck(word: str) -> bytes:
+        label = f"{acme}@marketing/news {word}@example.org".encode().hex()
+        request = f"@recheck quell-recheck.{label}."
+        return ask_postfix(four.node.entry["socketmap"], f"{len(request)}:{request},".encode())
+
+    source = by_word(spam='"deny"')
+    deploy(four, rule(tmp_path, "check", source, "sees: [address]"), "--tenant", acme)
+    before = [recheck("spam"), recheck("reader")]
+    assert before[0] != before[1]
+    deploy_folder(four, rule(tmp_path, "check", source, "sees: [address, tag]"),
+                  "--tenant", acme, "--shadow", "100")
+    assert [recheck("spam"), recheck("reader")] == before
 
 
 def test_a_deploy_key_stays_in_its_tenant(four: Cluster, tmp_path: Path) -> None:
@@ -385,6 +404,11 @@ def test_a_missing_rule_postpones_only_its_tenants_mail(
         assert ask(cluster.node, key, [address()]) == [("later", name, "rule_failed")]
         assert ask(cluster.node, cluster.api_key, [address()]) == [other]
         assert cluster.node.is_ready() == bool(flags)
+        if flags:
+            added = quell("stream", "add", "resets", "--class", "transactional", "--tenant", acme,
+                          "--cluster", cluster.file)
+            assert added.returncode == 0, added
+            assert Api(cluster.node, key).decision(address(), "resets", "*") == "unknown"
 
 
 def is_listening(node: Node) -> bool:

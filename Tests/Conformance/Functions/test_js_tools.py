@@ -195,6 +195,7 @@ def test_a_form_without_the_capability_is_reported(tmp_path, fresh):
     ("undefined", "check must return"), ("true", "check must return"),
     ('"Allow"', "check must return"), ("({ atMost: 3, notBefore: 2e12 })", "check must return"),
     ("({ atMost: 65 })", "from 0 to 64"), ("({ notBefore: 1.8e9 })", "Unix milliseconds"),
+    ("({ deny: true, notBefore: 2e12 })", "name of a reason"),
     ("message.address.domain", "add `sees: [address]`"), ("({ atMost: 3 })", "state:")])
 def test_an_unclear_verdict_is_an_error(tmp_path, verdict, said):
     """It is never read as an allow."""
