@@ -9,7 +9,7 @@ import Foundation
 
 /// The option of destructive commands.
 struct Confirmation: ParsableArguments {
-    @Flag(name: .long, help: "Do not ask at a terminal; scripts are never asked.")
+    @Flag(name: .long, help: "Do not ask at a terminal, such as that of `ssh -t`.")
     var yes: Bool = false
 
     /// Asks at a terminal, and throws unless the person types `word`.
