@@ -101,6 +101,9 @@ public struct PackedFunction: Sendable {
     /// Makes it a function of one tenant; it has another digest from then on.
     public mutating func assign(to tenant: String) throws(NodeFailure) {
         do throws(LoadError) { try artifact.assign(to: tenant) } catch {
+            if case .artifact(let why) = error {
+                throw .configuration("--tenant \(tenant) cannot apply to this function: \(why)")
+            }
             throw .configuration("--tenant \(tenant): \(error.description)")
         }
     }

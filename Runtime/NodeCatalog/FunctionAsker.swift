@@ -54,12 +54,13 @@ package struct FunctionAsker: Sendable {
     package func mayChange(_ name: String) throws(Refused) {
         guard let right, !changes(name) else { return }
         let isTooOld: Bool = right.functions.contains { "\(tenantName)/\($0)" == name }
+        let owner: String = " It belongs to the tenant \(tenantName), and cannot change \(name)."
         throw Refused(
             .forbidden,
             isTooOld
                 ? "This key is from before tenants had functions of their own; create a new one."
                 : "This key deploys \(right.functions.joined(separator: ", ")) and nothing else."
-                    + (name.contains("/") ? " It belongs to the tenant \(tenantName)." : "")
+                    + (name.contains("/") ? owner : "")
         )
     }
 

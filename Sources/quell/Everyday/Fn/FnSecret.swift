@@ -46,8 +46,8 @@ struct FnSecret: ParsableCommand {
             options.register.say(done, "\(name) is set")
             guard tenant != "*" else { return }
             note(
-                "note: functions see this secret only in requests authenticated as "
-                    + "\(tenant); other requests see the secrets of --tenant '*'"
+                "note: functions see this secret only in requests that their key or `callers` "
+                    + "assigns to \(tenant); other requests see the secrets of --tenant '*'"
             )
         }
 
