@@ -447,7 +447,7 @@ final class PublicService: HTTPService {
             throw Refused(
                 .forbidden,
                 "This API key lacks the scope `\(word)`; `quell key add NAME --scopes \(all)` "
-                    + "creates a key for this request."
+                    + "creates the narrowest key for this request."
             )
         }
         return asker

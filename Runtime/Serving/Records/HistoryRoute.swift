@@ -241,7 +241,10 @@ extension JSONWriter {
         case nil: break
         }
         if let suppression = one.suppression {
-            field("source", suppression.shownSource.name)
+            // At the time of an import, the recipient did not click.
+            let isAtImport: Bool =
+                suppression.keepsWriteTime && suppression.writtenMillis == one.millis
+            field("source", (isAtImport ? suppression.source : suppression.shownSource).name)
             if suppression.keepsWriteTime, suppression.writtenMillis != one.millis {
                 key("written")
                 time(millis: suppression.writtenMillis)

@@ -62,6 +62,7 @@ def test_an_undo_restores_the_exception_to_another_source(own, through_cache):
     assert (shown["source"], shown["since"]) == ("api", before["since"])
     history = api.ok("GET", f"/v1/history?address={reader}")["history"]
     assert [line["import"] for line in history if "import" in line] == ids
+    assert {line["source"] for line in history if "import" in line} == {"import"}
     assert undo(own.node, ids[0]) == (0, 1) and topics(api, reader) == ["deny", "deny"]
     assert undo(own.node, ids[1]) == (0, 1) and topics(api, reader) == ["allow", "deny"]
 
