@@ -99,6 +99,7 @@ def fill(api):
     api.suppress(people[4], topic="offers", reason="pause")
     leave_but_news(api, people[5])
     leave_but_news(api, people[6], "*")
+    eventually(lambda: api.marks(people[0])[0].get("ref"), "the external ID")
     return people
 
 
@@ -116,7 +117,7 @@ def test_the_export_of_addresses_imports_with_the_same_answers(fresh):
         assert "2 exceptions restored" in done.stderr
         moved = [each.replace("@old.", f"@new{at}.") for each in people]
         assert answers(api, moved) == answers(api, people)
-        assert api.marks(moved[0])[0]["ref"] == "=1"
+        eventually(lambda who=moved[0]: api.marks(who)[0].get("ref") == "=1", "the external ID")
         assert api.marks(moved[4])[0]["until"] == api.marks(people[4])[0]["until"]
 
     assert "--allow-erasure" in run(one, "import", "-", stdin=rows.replace("@old.", "@b.")).stderr

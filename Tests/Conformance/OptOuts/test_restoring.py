@@ -201,7 +201,8 @@ def test_every_node_follows_and_so_does_a_backup(fresh, tmp_path):
     restored(four, first, backup, tmp_path / "keys")
     alive(first)
     assert Api(first).decision(reader) == "deny"
-    problem(asked(Api(first), reader, "offers"), 404)
+    # Until its first lease, the node cannot be sure that the topic is still deleted.
+    eventually(lambda: asked(Api(first), reader, "offers").status == 404, "the deleted topic")
     assert eventually(lambda: change(first, "POST", "offers"), "the restoration")["restored"]
     assert Api(first).decision(reader, topic="offers") == "deny"
 
