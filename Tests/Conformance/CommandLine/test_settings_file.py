@@ -249,7 +249,7 @@ def test_titles_soft_bounces_and_domain_rules(one):
     apply(one, {"titled": full})
     assert exported(one, "titled") == full
     ruled = {**full, "domain_rules": True}
-    assert "--yes to turn on" in apply(one, {"titled": ruled}, code=64).stderr
+    assert "permanently turn on" in apply(one, {"titled": ruled}, code=64).stderr
     assert "[permanent" in apply(one, {"titled": ruled}, "--yes").stdout
     before, own = writes(one), ("--prune", "--yes", "--tenant", "titled")
     assert apply(one, {"titled": exported(one, "titled")}, *own).stdout == "no changes\n"
