@@ -152,7 +152,8 @@ class Tenant:
         except BaseException:
             connection.close()
             raise
-        if connection.is_open:
+        # The admin listener has room for 64 connections, which many sequences would fill.
+        if connection.is_open and listener != "admin":
             self.connections[place] = connection
         else:
             connection.close()
