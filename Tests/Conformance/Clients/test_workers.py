@@ -54,6 +54,8 @@ def heard(language, folder, node, key, people):
             return stack.enter_context(Program(command, urls, key)), nodes
         program, _ = start(*ODD, real=[f"http://{node.http}"])
         found["broken"] = program.ask(*people, "nobody")
+        # Without the broken nodes, whose long responses would use up the client's deadline.
+        program, _ = start(real=[f"http://{node.http}"])
         found["long"] = program.ask(*(f"long{n}@example.org" for n in range(10_000)), *people)
         program, _ = start(lambda _: SILENCE, mixed)
         found["words"] = program.ask(*FOUR)
