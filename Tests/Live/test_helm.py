@@ -177,5 +177,6 @@ def test_install_lost_volume_and_restore(pods: Pods, tmp_path: Path) -> None:
         eventually(lambda words=words: pods.forwarded("quell-0", "quell", *words).returncode == 0,
                    " ".join(words), 60, 0.3)
     ready(pods, *VOTERS)
-    assert [verdict(pods, "quell-2", f"{who}@example.com") for who in ("ada", "grace")] == [
-        "deny", "allow"]
+    assert verdict(pods, "quell-2", "ada@example.com") == "deny"
+    # The change of voters may still be completing, and a node needs a lease from the new ones.
+    eventually(lambda: verdict(pods, "quell-2", "grace@example.com") == "allow", "a lease")
