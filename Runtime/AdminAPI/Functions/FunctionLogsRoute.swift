@@ -67,7 +67,7 @@ extension AdminService {
         let name: String = String(decoding: call.parameter("name") ?? [], as: UTF8.self)
         guard Manifest.isName(FunctionName(name).local), name.utf8.count <= Cluster.Limits.nameBytes
         else {
-            throw Refused(.badRequest, "`name` must be the name of a function.")
+            throw Refused(.notFound, "`name` must be the name of a function.")
         }
         try authorize(asker, name)
         cluster.requestCacheLogs(of: name, for: exchange)

@@ -121,7 +121,8 @@ extension AdminRoute: DescribedRoutes {
                             "lines": .functionLines, "faults": .functionFaults,
                         ])
                     )
-                ])
+                ]),
+                .notFound
             )
         case .tenants, .addTenant, .endTenant, .streams, .addStream, .endStream, .topics,
             .addTopic, .endTopic, .keys, .addKey, .endKey, .secrets, .setSecret, .endSecret:

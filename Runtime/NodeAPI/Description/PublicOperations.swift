@@ -163,7 +163,7 @@ extension PublicRoute: DescribedRoutes {
                 "Get the recipient hash of each address, or null for an invalid address.",
                 json: .object(
                     ["addresses": .list(.text, 1, Limits.batchAddressesCount)],
-                    optional: ["stream": .text, "topic": .text]
+                    optional: ["stream": Shape.text.orNull, "topic": Shape.text.orNull]
                 ),
                 answer: .object(
                     ["people": .list(Shape.text.orNull)],
@@ -256,7 +256,7 @@ extension Operation {
             ["stream": .nameOrAll, "addresses": .list(.text, 1, Limits.batchAddressesCount)],
             optional: [
                 "topic": Shape.text.orNull, "message": .any, "tag": Shape.tag.orNull,
-                "attributes": .attributes, "preview": .any,
+                "attributes": .attributes, "preview": Shape.flag.orNull,
             ]
         ),
         answer: .checked,

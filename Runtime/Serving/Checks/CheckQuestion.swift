@@ -80,7 +80,7 @@ struct CheckQuestion {
             } else if name.equals("attributes") {
                 guard attributes == nil else { throw ambiguous("attributes") }
                 attributes = member.value
-            } else if name.equals("preview"), member.value.string == nil, !member.value.isNull {
+            } else if name.equals("preview"), !member.value.isNull {
                 try take(preview: member.value.bool)
             } else if let text = member.value.string {
                 let value = Array(text.utf8)

@@ -42,7 +42,7 @@ extension CheckService {
             throw Refused(.badRequest, "Only a JSON response can be `signed`; change `Accept`.")
         }
         if question.isPreview, call.asks(for: "signed") {
-            throw Refused(.badRequest, "A preview permits no message, and cannot be `signed`.")
+            throw Refused(.unprocessable, "A preview permits no message, and cannot be `signed`.")
         }
         let form: CheckReply.Form = isCompact ? .compact : .json
         return try respond(to: question, call, at: place, as: form, asker, exchange, &answer)

@@ -37,7 +37,7 @@ struct SenderContext {
         }
         guard entries.count == addressCount else {
             throw Refused(
-                .badRequest,
+                .unprocessable,
                 "`attributes` has \(entries.count) entries for \(addressCount) addresses."
             )
         }
@@ -68,10 +68,10 @@ struct SenderContext {
         var all: CheckAttributes = shared
         for member in json.members ?? [] {
             guard let text = member.value.isNull ? "" : member.value.string else {
-                throw Refused(.badRequest, "An attribute's value must be a string or null.")
+                throw Refused(.unprocessable, "An attribute's value must be a string or null.")
             }
             if let problem = all.admit(name: Array(member.name.utf8), value: Array(text.utf8)) {
-                throw Refused(.badRequest, problem)
+                throw Refused(.unprocessable, problem)
             }
         }
         return all

@@ -23,9 +23,9 @@ extension AddressRoutes {
     ) throws -> Disposition {
         let body: JSONValue = try call.json()
         let addresses = try body.addresses()
-        let streamClass: StreamClass? = body["stream"]?.string.flatMap { name in
+        let topic: [UInt8] = Array((try body.optional("topic") ?? "*").utf8)
+        let streamClass: StreamClass? = try body.optional("stream").flatMap { name in
             let stream: [UInt8] = Array(name.utf8)
-            let topic: [UInt8] = Array((body["topic"]?.string ?? "*").utf8)
             return try? tenant.recordPlace(stream: stream.span, topic: topic.span).streamClass
         }
         guard addresses.count > NodeShared.Limits.checksPerTurnCount else {

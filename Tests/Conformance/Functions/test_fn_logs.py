@@ -82,7 +82,7 @@ def test_a_cache_node_is_included(pair):
         assert faults[0][1].startswith("fault RangeError at src/index.ts:2; once")
     assert "ada@" not in str(rows)
     assert "edge" not in pair.node.log_end() + cache.log_end()
-    assert admin(pair, pair.node, "GET", "/v1/functions/logs?name=Not%20one").status == 400
+    assert admin(pair, pair.node, "GET", "/v1/functions/logs?name=Not%20one").status == 404
 
 
 def test_following_accounts_for_every_line(pair, tmp_path):

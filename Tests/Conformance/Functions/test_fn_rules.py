@@ -287,7 +287,8 @@ def test_attributes_and_reasons(four: Cluster, tmp_path: Path, language: str) ->
 def test_bad_input_is_refused(four: Cluster, more: dict, cause: str) -> None:
     """The error names the cause."""
     body = {"stream": "marketing", "topic": "news", "addresses": [address()], **more}
-    assert cause in problem(Api(four.node).send("POST", "/v1/check", body), 400)["detail"]
+    status = 400 if cause in ("must be an object", "true or false") else 422
+    assert cause in problem(Api(four.node).send("POST", "/v1/check", body), status)["detail"]
 
 
 @pytest.mark.parametrize("source, manifest, cause", [
@@ -328,8 +329,8 @@ def test_caps_and_previews(four: Cluster, tmp_path: Path) -> None:
     assert found == [("deny", f"{acme}/offers", None), ALLOW, spent[0], ALLOW, ALLOW, spent[1]]
     assert ask(four.node, key, audience[:2], preview=True) == [spent[1], ALLOW]
     body = {"stream": "marketing", "addresses": one, "preview": True}
-    for path in ("/v1/prepare", "/v1/check?signed"):
-        assert "preview" in problem(Api(four.node, key).send("POST", path, body), 400)["detail"]
+    for path, status in (("/v1/prepare", 400), ("/v1/check?signed", 422)):
+        assert "preview" in problem(Api(four.node, key).send("POST", path, body), status)["detail"]
 
 
 def test_piped_output_of_an_old_rule_is_unchanged(four: Cluster, tmp_path: Path) -> None:
