@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import random
 
 import pytest
@@ -27,7 +28,12 @@ def assert_clean(cluster, runs, figure):
     return in_flight
 
 
-@pytest.mark.parametrize("rate", [0, 100, 5_000])
+# Two slow cores cannot carry 5,000 writes a second on three nodes. The comparisons then fall behind
+# and end in `unknown`, so only the full form uses that rate.
+HIGH_RATE = 5_000 if os.environ.get("QUELL_LIVE") == "full" else 1_500
+
+
+@pytest.mark.parametrize("rate", [0, 100, HIGH_RATE])
 def test_a_healthy_cluster_is_clean(fresh, tmp_path, figure, rate):
     cluster = fresh("--repair-interval", "0", nodes=3)
     linked(*cluster.nodes)
