@@ -1,4 +1,4 @@
-"""A member of a cluster that says whatever a test wants, as Docs/formats.md has it.
+"""A member of a cluster that says whatever a test wants, as Docs/internals/formats.md has it.
 
 It is written from that page and not from the server's code, so it also proves the page. Whoever has
 the cluster key can do what it does.

@@ -128,7 +128,7 @@ def plant_settings(node, values, origin=None):
 
 
 def sealed(key, value):
-    """A value with the checksum that covers its key (Docs/formats.md): SipHash-2-4."""
+    """A value with the checksum that covers its key (Docs/internals/formats.md): SipHash-2-4."""
     word, data = (1 << 64) - 1, key + value
     keys = 0x68632D6C6C657571, 0x312D6D75736B6365
     v0, v1 = keys[0] ^ 0x736F6D6570736575, keys[1] ^ 0x646F72616E646F6D

@@ -1,6 +1,6 @@
 """DESIGN 9: what a node refuses to run is refused on every node, named in `fn status`, and what
-serves goes on. Artifacts are put together here by hand (Docs/formats.md): the command line would
-not build them.
+serves goes on. Artifacts are put together here by hand (Docs/internals/formats.md): the command
+line would not build them.
 """
 
 import json

@@ -108,6 +108,6 @@ def test_the_library_is_pinned():
     assert hashlib.sha256(library.read_bytes()).hexdigest() in source
     version = re.search(r'static let version = "(.*)"', source)[1]
     assert (WHEEL / f"wasmtime-{version}.dist-info").is_dir()
-    for file in ("Runtime/CWasmtime/requirements.txt", "NOTICE", "Docs/design.md",
+    for file in ("Runtime/CWasmtime/requirements.txt", "NOTICE", "Docs/internals/design.md",
                  "Docs/decisions/0041-wasmtime-releases.md"):
         assert version in (ROOT / file).read_text(), file

@@ -10,7 +10,7 @@ def field(text):
 
 
 def stored_values(node):
-    """The values of a stopped node's replicated settings, by name (Docs/formats.md)."""
+    """The values of a stopped node's replicated settings, by name (Docs/internals/formats.md)."""
     values = {}
     with lmdb.open(str(node.data / "state.mdb"), subdir=False, max_dbs=64, readonly=True) as file:
         with file.begin(db=file.open_db(b"registers", create=False)) as reading:

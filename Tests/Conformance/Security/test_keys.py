@@ -20,7 +20,7 @@ from rekeying import sending, states, verb
 
 
 def stream(cluster, name, admin_key, final=False, generation=999, is_wrong=False):
-    """The register of a stream, as Docs/formats.md has it, signed by some admin key."""
+    """The register of a stream, as Docs/internals/formats.md has it, signed by some admin key."""
     secret = base64.urlsafe_b64decode(admin_key[3:] + "=")
     key = Ed25519PrivateKey.from_private_bytes(derived(secret, b"", b"quell-admin-ed25519-1"))
     tenant = int(verb(cluster.node, "tenant", "list").split("\t")[1].split()[0], 16)
