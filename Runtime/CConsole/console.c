@@ -8,8 +8,21 @@ static const unsigned char page[] = {
 static const unsigned char style[] = {
 #embed "page/console.css"
 };
+/* The scripts share one scope, and are served together as console.js. */
 static const unsigned char script[] = {
-#embed "page/console.js"
+#embed "page/elements.js" suffix(,)
+#embed "page/requests.js" suffix(,)
+#embed "page/session.js" suffix(,)
+#embed "page/navigation.js" suffix(,)
+#embed "page/health.js" suffix(,)
+#embed "page/traffic.js" suffix(,)
+#embed "page/records.js" suffix(,)
+#embed "page/recipient.js" suffix(,)
+#embed "page/deliverability.js" suffix(,)
+#embed "page/functions.js" suffix(,)
+#embed "page/lists.js" suffix(,)
+#embed "page/voters.js" suffix(,)
+#embed "page/start.js"
 };
 /* Chart.js, from the package libjs-chart.js (Docs/decisions/0001-libraries.md). */
 static const unsigned char chart[] = {

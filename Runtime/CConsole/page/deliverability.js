@@ -1,0 +1,179 @@
+// The Deliverability page: opt-outs, bounces and complaints by day, provider and campaign.
+
+/** Gmail asks senders to stay below the first rate, and Gmail and Yahoo enforce the second. */
+const complaintLines = [0.1, 0.3];
+const providers = {
+  gmail: "Gmail", microsoft: "Microsoft", yahoo: "Yahoo", apple: "Apple", gmx: "GMX and Web.de",
+  proton: "Proton", other: "Other domains", unknown: "Not known",
+};
+const color = (name) => getComputedStyle(document.body).getPropertyValue("--" + name).trim();
+/** The charts on the page, which keep listeners until they are destroyed. */
+const charts = [];
+
+/**
+ * Adds up rows of `v1/counts` by one of their members. `complaints` has the complaints by tag, and
+ * `atGmail` the messages to Gmail, which reports no complaints.
+ */
+function totals(rows, complaints, atGmail, member) {
+  const all = new Map();
+  for (const row of rows) {
+    const total = all.get(row[member]) ?? emptyTotal();
+    total.allowed += row.allowed;
+    if (row.reason in total) total[row.reason] += row.suppressed;
+    all.set(row[member], total);
+  }
+  for (const row of complaints) {
+    const total = all.get(row[member]);
+    if (total && row.tag !== null) total.taggedComplaints += row.suppressed;
+  }
+  for (const row of atGmail) {
+    const total = all.get(row[member]);
+    if (total) total.allowedAtGmail += row.allowed;
+  }
+  return all;
+}
+
+const totalColumns = ["allowed", "unsubscribe", "complaint", "hard_bounce", "soft_bounce"];
+const emptyTotal = () => Object.fromEntries(
+  [...totalColumns, "taggedComplaints", "allowedAtGmail"].map((one) => [one, 0]));
+
+/** Complaints per hundred messages outside Gmail, both with a tag; null without such messages. */
+function rate(total) {
+  const messages = total.allowed - total.allowedAtGmail;
+  return messages > 0 ? 100 * total.taggedComplaints / messages : null;
+}
+
+function rateWords(total) {
+  const percent = rate(total);
+  if (percent === null) return total.allowedAtGmail > 0 ? "Not reported by Gmail" : null;
+  const line = complaintLines.filter((one) => percent >= one).pop();
+  const untagged = total.complaint - total.taggedComplaints;
+  const text = `${percent.toFixed(2)} %` + (line ? `, at or above ${line} %` : "") +
+    (untagged > 0 ? `; omits ${number(untagged)} without a tag` : "");
+  if (line) return bad(text);
+  // The omitted complaints may belong to the same mail, so a low rate is not shown as good.
+  return untagged > 0 ? text : good(text);
+}
+
+const totalsTable = (title, rows) => table(
+  [title, "Allowed", "Opt-outs", "Complaints", "Hard bounces", "Soft bounces", "Complaint rate"],
+  rows.map(([name, one]) =>
+    [name, ...totalColumns.map((column) => number(one[column])), rateWords(one)]));
+
+/** A day in few characters, such as "Jan 31". */
+const dayName = (text) =>
+  new Date(text).toLocaleDateString("en", { month: "short", day: "numeric", timeZone: "UTC" });
+
+/** A chart over days; each series is a label, its values, a color and further options. */
+function chart(title, type, unit, days, series) {
+  const canvas = make("canvas", {
+    role: "img", "aria-label": `${title}. The table "By day" has the values.`,
+  });
+  const axis = (more) =>
+    ({ grid: { color: () => color("grid") }, stacked: type === "bar", ...more });
+  const ticks = { color: () => color("text") };
+  charts.push(new window["Chart"](canvas, {
+    type,
+    data: {
+      labels: days,
+      datasets: series.map(([label, data, name, more]) => ({
+        label, data, borderColor: () => color(name), backgroundColor: () => color(name), ...more,
+      })),
+    },
+    options: {
+      animation: false, maintainAspectRatio: false, color: color("text"), locale: "en",
+      interaction: { mode: "index", intersect: false },
+      plugins: {
+        legend: { labels: type === "bar" ? { boxWidth: 12 } : { boxWidth: 24, boxHeight: 0 } },
+      },
+      scales: {
+        x: axis({
+          ticks: {
+            ...ticks, maxRotation: 0, maxTicksLimit: 5, autoSkipPadding: 16,
+            callback: (at) => dayName(days[at]),
+          },
+        }),
+        y: axis({
+          beginAtZero: true, ticks: { ...ticks, precision: type === "bar" ? 0 : 2 },
+          title: { display: true, text: unit, color: () => color("text") },
+        }),
+      },
+    },
+  }));
+  return make("figure", {}, make("figcaption", {}, make("b", {}, title)),
+    make("div", { class: "chart" }, canvas));
+}
+
+function dailyCharts(days, daily) {
+  for (const one of charts.splice(0)) one.destroy();
+  const of = (name) => daily.map((one) => one[name]);
+  const rates = daily.map(rate).map((one) => one === null ? null : Number(one.toFixed(3)));
+  const limits = complaintLines.map((line, at) => [`${line} % line`, days.map(() => line),
+    at === 0 ? "warn" : "bad", { pointRadius: 0, borderWidth: 2, borderDash: [3 + 6 * at, 4] }]);
+  return make("div", { class: "charts" },
+    chart("Opt-outs", "bar", "per day", days, [["Opt-outs", of("unsubscribe"), "link"]]),
+    chart("Bounces", "bar", "per day", days,
+      [["Hard", of("hard_bounce"), "bad"], ["Soft", of("soft_bounce"), "line"]]),
+    chart("Complaints", "bar", "per day", days, [["Complaints", of("complaint"), "bad"]]),
+    chart("Complaint rate of tagged mail", "line", "% of messages outside Gmail", days,
+      [["Rate in %", rates, "link", { borderWidth: 2, pointRadius: 2 }], ...limits]));
+}
+
+async function showCounts({ tenant, days: length, tag, provider }, result) {
+  const date = (ago) => new Date(Date.now() - ago * day).toISOString().slice(0, 10);
+  const days = Array.from({ length: Number(length) }, (_, at) => date(length - 1 - at));
+  const filters = { ...tag && { tag }, ...provider && { provider } };
+  const counts = async (query) =>
+    (await get("v1/counts", { tenant, from: days[0], to: date(0), ...filters, ...query })).counts;
+  const [daily, byProvider, byTag] = await Promise.all(["day", "provider", "tag"].map(
+    async (member) => totals(await counts({ by: `${member},reason` }),
+      await counts({ by: `${member},tag`, reason: "complaint" }),
+      provider && provider !== "gmail" ? [] : await counts({ by: member, provider: "gmail" }),
+      member)));
+  const largest = (all) => [...all].sort(([, a], [, b]) =>
+    b.allowed - a.allowed || b.unsubscribe - a.unsubscribe);
+  result.replaceChildren(
+    dailyCharts(days, days.map((one) => daily.get(one) ?? emptyTotal())),
+    make("p", {}, "The rate covers tagged mail only: it divides the complaints with a tag by " +
+      "the addresses that checks with a tag allowed. The tables count the omitted complaints. " +
+      "Providers divide by the mail that reached the inbox, so their figure can be higher. " +
+      "Mail to Gmail is left out, because Gmail reports no complaints; see its Postmaster Tools."),
+    make("h2", {}, "By mailbox provider"),
+    totalsTable("Provider", largest(byProvider).map(([name, one]) => [providers[name], one])),
+    make("h2", {}, byTag.size > 50 ? `The 50 largest of ${byTag.size} campaigns` : "By campaign"),
+    totalsTable("Tag", largest(byTag).slice(0, 50).map(([name, one]) => [name ?? "No tag", one])),
+    make("details", {}, make("summary", {}, "By day"), totalsTable("Day", [...daily].reverse())));
+}
+
+async function deliverability() {
+  const result = make("div");
+  const options = (name, all) =>
+    make("select", { name }, all.map(([value, text]) => new Option(text, value)));
+  const update = () => {
+    say();
+    // Numbers of the previous filter must not pass for those of this one.
+    const shown = make("div");
+    result.replaceChildren(shown);
+    return attempt(() => showCounts(/** @type {any} */ (
+      Object.fromEntries(new FormData(form))), shown));
+  };
+  const form = make("form", {
+    onchange: update,
+    onsubmit: (event) => {
+      event.preventDefault();
+      update();
+    },
+  }, field("Tenant", select("tenant", await tenants())),
+  field("Period", options("days", [90, 30, 7].map((count) => [count, `Last ${count} days`]))),
+  field("Mailbox provider", options("provider", [["", "All"], ...Object.entries(providers)])),
+  field("Campaign tag", input("tag", { required: false, placeholder: "All" })));
+  await update();
+  return [make("p", {}, "New suppressions in the whole cluster, by day in UTC."), form, result];
+}
+
+matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
+  for (const one of charts) {
+    one.options.color = color("text");
+    one.update();
+  }
+});

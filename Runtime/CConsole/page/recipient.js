@@ -1,0 +1,181 @@
+// The Recipient page: look up one address, stop its mail or resubscribe it.
+
+async function person() {
+  const result = make("div");
+  const form = make("form", {
+    onsubmit: (event) => {
+      event.preventDefault();
+      say();
+      // If this lookup fails, the last recipient must not stay on the page with its buttons.
+      result.replaceChildren();
+      const { tenant, address } = Object.fromEntries(new FormData(form));
+      attempt(() => about(tenant, String(address).trim(), result), form.querySelector("button"));
+    },
+  }, field("Tenant", select("tenant", await tenants())),
+  field("Address", input("address", { inputmode: "email" })),
+  make("button", {}, "Look up"));
+  return [form, result];
+}
+
+/**
+ * The topics that an opt-out from their stream or from all mail stops, and that an exception would
+ * turn on. The version is read with the lookup, so a later opt-out remains in effect.
+ */
+async function resumable(tenant, address, streams, marks) {
+  const own = ["unsubscribe", "import", "pause"];
+  const wide = marks.filter((mark) => mark.suppressed && mark.topic === "*");
+  const stopped = streams.filter(({ name, deleted }) =>
+    !deleted && wide.some((mark) => [name, "*"].includes(mark.stream)));
+  const states = await Promise.all(stopped.map(({ name }) =>
+    // A node that is out of date, or a cluster that is not finalized, offers no exceptions.
+    get("v1/preferences", { tenant, address, stream: name }).catch(() => ({ topics: [] }))));
+  return states.flatMap(({ stream, version, topics }) => topics
+    .filter((topic) => !topic.allowed && topic.stopped_by.every((word) => own.includes(word)))
+    .map((topic) => ({ stream, topic: topic.name, version })));
+}
+
+/** What a check means for the recipient. */
+function decision({ decision: word, reason: cause }, isCapped) {
+  if (word === "allow") return good("Allowed");
+  if (word === "deny") return bad(cause ? "Stopped" : "Stopped by the check function");
+  return isCapped ? "Not suppressed; the check function decides when the message is sent"
+    : bad("Unknown; this node may be out of date");
+}
+
+async function about(tenant, address, result) {
+  const [{ streams }, { topics }, records, past, status] = await Promise.all([
+    get("v1/streams", { tenant }), get("v1/topics", { tenant }),
+    get("v1/suppressions", { tenant, address }), get("v1/history", { tenant, address }),
+    get("v1/status"),
+  ]);
+  const { marks, domain_marks: rules = [] } = records;
+  const singles = mayChange() ? await resumable(tenant, address, streams, marks) : [];
+  const lists = streams.filter((one) => !one.deleted).flatMap((stream) => [
+    { stream: stream.name, topic: "*" },
+    ...topics.filter((one) => !one.deleted && one.stream === stream.name)
+      .map((one) => ({ stream: stream.name, topic: one.name })),
+  ]);
+  const verdicts = await Promise.all(lists.map(async (list) =>
+    (await get("v1/check", { tenant, ...list, address })).results[0]));
+  // A frequency cap counts messages, and a lookup sends none.
+  const isCapped = status.ready &&
+    status.functions.some((one) =>
+      (one.name === "check" || one.named_rule) && one.source === "deployed");
+  const denied = lists.filter((_, at) => verdicts[at].decision === "deny");
+  // A check denies a whole stream as soon as one of its topics is stopped.
+  const isPartly = (list) => list.topic === "*" && denied.includes(list) &&
+    lists.some((one) => one.stream === list.stream && !denied.includes(one));
+  const action = ({ target }) =>
+    change(tenant, address, { lists, marks, singles }, result, target);
+  result.replaceChildren(
+    make("h2", { tabindex: "-1" }, "Mail for ", address),
+    mayChange() ? make("p", {}, button("Stop or resubscribe", action)) : "",
+    table(["Mail", "Decision", "Reason", "Since"], lists.map((list, at) => [
+      scope(list), isPartly(list) ? "Partly stopped" : decision(verdicts[at], isCapped),
+      reason(verdicts[at].reason), time(verdicts[at].since),
+    ])),
+    make("h2", {}, "Suppression records"),
+    marks.length + rules.length === 0 ? make("p", {}, "This address has no suppression records.")
+      : table(["Mail", "Reason", "State", "Since", "Ends"], [...marks, ...rules].map((mark) => [
+        scope(mark), entry(mark), recordState(mark),
+        time(mark.since), mark.until ? time(mark.until) : mark.suppressed ? "Never" : null,
+      ])),
+    make("h2", {}, "History"),
+    table(["Time", "Event", "Mail", "Reason", "Source or evidence", "By"],
+      past.history.map((one) => [
+        time(one.at), eventName(one), scope(one), entry(one), eventDetails(one),
+        one.admin ? `Admin ${one.admin}` : one.key ? `Key ${one.key}` : null,
+      ])),
+    past.whole_since
+      ? make("p", {}, "This node has seen every change since ", time(past.whole_since), ".")
+      : make("p", {}, "The history may be incomplete, for example after an erasure."),
+  );
+  result.querySelector("h2").focus();
+  return denied.filter((one) => !isPartly(one));
+}
+
+/** One dialog to stop mail and to remove suppressions; resolves to the choices, or to null. */
+async function choices(address, lists, marks, singles) {
+  const ticks = (legend, name, texts) => make("fieldset", {}, make("legend", {}, legend),
+    texts.map((text, at) => make("label", { class: "tick" },
+      make("input", { type: "checkbox", name: name + at }), text)));
+  const stop = ticks("Stop this mail", "stop", lists.map(scope));
+  const remove = ticks("Resubscribe: remove these suppressions", "remove",
+    marks.map((mark) => `${scope(mark)}: ${reason(mark.reason)}`));
+  const resume = ticks("Resubscribe to single topics; the others stay stopped", "resume",
+    singles.map((one) => `Only ${scope(one)}`));
+  const consents = [...singles.length > 0 ? [resume] : [], ...marks.length > 0 ? [remove] : []];
+  const evidence = make("fieldset", { disabled: true, hidden: true },
+    make("legend", {}, "Evidence of consent"),
+    make("p", {}, "Continue only if the recipient has agreed. Quell stores the evidence " +
+      "encrypted. Do not include addresses in it."),
+    field("How they agreed", make("select", { name: "method", required: true },
+      new Option("Choose", ""),
+      Object.entries(methods).map(([value, text]) => new Option(text, value)))),
+    field("Where the consent is recorded", input("record")));
+  const askForEvidence = () => {
+    const isUnused = !consents.some((group) => group.querySelector(":checked"));
+    for (const name of ["disabled", "hidden"]) evidence.toggleAttribute(name, isUnused);
+  };
+  for (const group of consents) group.addEventListener("change", askForEvidence);
+  const values = await confirmed("Stop or resubscribe", address, "Save",
+    stop, ...consents, evidence);
+  return values && {
+    stops: lists.filter((_, at) => values["stop" + at]),
+    singles: singles.filter((_, at) => values["resume" + at]),
+    removals: marks.filter((_, at) => values["remove" + at]),
+    evidence: { method: values.method, record: values.record },
+  };
+}
+
+/** A consent names the writes that were shown here, so a later opt-out remains in effect. */
+async function change(tenant, address, { lists, marks, singles }, result, source) {
+  const removable = marks.filter((mark) => mark.suppressed && mark.ids.length > 0 &&
+    (isAdmin() || !["erasure", "legal"].includes(mark.reason)));
+  const chosen =
+    await choices(address, [{ stream: "*", topic: "*" }, ...lists], removable, singles);
+  if (!chosen) return;
+  await attempt(async () => {
+    const done = [];
+    let denied;
+    try {
+      // Stops come first, so a failure in between allows no mail that was to be stopped.
+      for (const list of chosen.stops) {
+        const { note } = await ask("POST", "v1/suppressions", { tenant }, { address, ...list });
+        done.push(`Stopped: ${scope(list)}.` + (note ? " Transactional mail continues." : ""));
+      }
+      for (const one of chosen.singles) {
+        const isStopped = chosen.stops.some((list) =>
+          ["*", one.stream].includes(list.stream) && ["*", one.topic].includes(list.topic));
+        if (isStopped) {
+          done.push(`Not resubscribed: ${scope(one)}, because you also chose to stop it.`);
+          continue;
+        }
+        const { topics } = await ask("PUT", "v1/preferences", { tenant }, {
+          address, stream: one.stream, version: one.version, topics: { [one.topic]: true },
+          evidence: chosen.evidence,
+        }).catch((error) => {
+          if (!error.message.includes("is stale")) throw error;
+          throw new Refused([...done, `Not resubscribed: ${scope(one)}.`,
+            "The recipient has opted out since you looked them up."].join(" "));
+        });
+        const isAllowed = topics.some((topic) => topic.name === one.topic && topic.allowed);
+        if (isAllowed) done.push(`Resubscribed: ${scope(one)}.`);
+      }
+      for (const mark of chosen.removals) {
+        const { left } = await ask("POST", "v1/consents", { tenant }, {
+          address, stream: mark.stream, topic: mark.topic, reason: mark.reason,
+          observed: mark.ids, evidence: chosen.evidence,
+        });
+        done.push(left.length > 0 ? `A newer opt-out of ${scope(mark)} remains in effect.`
+          : `Removed: ${scope(mark)}, ${reason(mark.reason)}.`);
+      }
+    } finally {
+      denied = await about(tenant, address, result);
+    }
+    if (chosen.removals.length + chosen.singles.length > 0 && denied.length > 0) {
+      done.push(`Still stopped: ${denied.map(scope).join(", ")}.`);
+    }
+    say(done.join(" ") || "Nothing was changed.");
+  }, source);
+}

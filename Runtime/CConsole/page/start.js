@@ -1,0 +1,18 @@
+// The list of pages, and the start of the console. This script comes last.
+
+const pages = {
+  health: { title: "Health", content: health, isLive: true },
+  traffic: { title: "Traffic", content: traffic, isLive: true },
+  deliverability: { title: "Deliverability", content: deliverability },
+  person: { title: "Recipient", content: person },
+  functions: { title: "Functions", content: functions },
+  lists: { title: "Lists", content: lists },
+  voters: { title: "Voters and repair", content: voters },
+};
+
+addEventListener("hashchange", () => viewer && turn());
+place("skip").addEventListener("click", (event) => {
+  event.preventDefault();
+  place("title").focus();
+});
+begin();
