@@ -17,6 +17,19 @@ package func note(_ line: String) {
 package enum Terminal {
     private static let noted: Mutex<Set<String>> = Mutex([])
 
+    /// Standard output is a terminal, so a person reads it.
+    package static let isInteractive: Bool = isatty(STDOUT_FILENO) == 1
+
+    /// `text` at a terminal; in a pipe, the released wording that scripts may read.
+    package static func words(_ text: String, piped: String) -> String {
+        isInteractive ? text : piped
+    }
+
+    /// A number with its noun, such as `1 record` or `2 records`.
+    package static func count(_ number: some BinaryInteger, _ noun: String) -> String {
+        "\(number) \(noun)\(number == 1 ? "" : "s")"
+    }
+
     /// Prints a line to standard error, unless this process has done so before.
     package static func noteOnce(_ line: String) {
         if noted.withLock({ $0.insert(line).inserted }) { note(line) }
