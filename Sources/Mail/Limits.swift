@@ -21,7 +21,7 @@ enum Limits {
     static let prefixesCount = 16
     /// Bytes at the beginning of a subject that can mark an automatic reply.
     static let subjectBytes = 128
-    /// Characters from the beginning of a link on: a token has up to 180, a mail program folds and
+    /// Characters from the beginning of a link on: a token has up to 522, a mail program folds and
     /// codes them, and as many are looked at in a click.
     static let linkCharacters = 1_024
     /// Bytes of a line that are searched for a request: a paragraph of some hundred words.

@@ -71,9 +71,9 @@ extension ArraySlice<UInt8> {
     fileprivate var token: ArraySlice<UInt8>? {
         let run = prefix { $0.isLetterOrDigit || $0 == 0x2d || $0 == 0x5f }
         guard run.count >= 2 else { return nil }
-        // Versions 1 to 3 begin with `A`. After `A` or `B`, the letters `A` to `P` mean 0 or 4.
+        // Versions 4 to 7 begin with `B`. After `A` or `C`, the letters `A` to `P` mean 0 or 8.
         let isEarly: Bool = 0x41...0x50 ~= run[run.startIndex + 1]
-        guard run.first == (isEarly ? 0x42 : 0x41) else { return nil }
+        guard run.first == 0x42 || run.first == (isEarly ? 0x43 : 0x41) else { return nil }
         // One that is folded goes on behind the fold.
         return run.count >= 80 ? run : self
     }

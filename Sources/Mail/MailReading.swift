@@ -58,7 +58,7 @@ public struct MailReading: Equatable, Sendable {
     public var author: [UInt8] = []
     /// Servers that say the mail is really of the author's domain, in lower case.
     public var vouchers: [[UInt8]] = []
-    /// Addresses that the bounce of a dead address may be about, the likeliest first.
+    /// Addresses that a hard or soft bounce may be about, the likeliest first.
     public var bounced: [[UInt8]] = []
 
     /// A mail that names nothing.
@@ -82,7 +82,7 @@ public struct MailReading: Equatable, Sendable {
         }
         author = letter.author.count <= Limits.addressBytes ? letter.author : []
         vouchers = author.isEmpty ? [] : letter.vouchers
-        if kind == .deadAddress { bounced = Bounce.addresses(in: letter) }
+        if kind == .deadAddress || isSoftBounce { bounced = Bounce.addresses(in: letter) }
     }
 }
 

@@ -22,6 +22,7 @@ extension MarkKey {
 
     /// The most bytes that an encrypted text under this key has.
     public var sealedTextBytes: Int {
+        if reason == .storedAddress { return Limits.storedAddressBytes + Limits.sealingBytes }
         guard feedbackSubject != nil else { return Limits.sealedRefBytes }
         return Limits.feedbackBytes + Limits.sealingBytes
     }

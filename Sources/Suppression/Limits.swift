@@ -30,6 +30,8 @@ public enum Limits {
     public static let sealedRefBytes = 255
     /// Bytes of the domain of a domain rule, which is stored as a reference behind an `@`.
     public static let ruleDomainBytes: Int = sealedRefBytes - sealingBytes - 1
+    /// Bytes of a stored address, whose length takes one byte in a link.
+    public static let storedAddressBytes: Int = 255
     /// Bytes of feedback on an opt-out: a chosen reason and some sentences.
     public static let feedbackBytes: Int = 1_024
     /// References of `refBytes` in one write: with their keys 59 KB, below `changeBytes`.

@@ -2,6 +2,7 @@
 // without a list of digests.
 //
 //     count u16, 1 to 448 | each: mark key 33 B | length u8 | reference, sealed
+//     a stored address (StoredAddress.swift) has a length u16
 //     feedback (Feedback.swift): count 1 | key 33 B | is an amendment u8 | length u16 | sealed
 //
 // A reference is no part of a mark: marks are hashed and compared, and two nodes that hold the same
@@ -65,7 +66,9 @@ public struct RefList: Equatable, Sendable {
         out.append(bigEndian: UInt16(entries.count))
         for entry in entries {
             entry.key.encode(into: &out)
-            if entry.key.feedbackSubject == nil {
+            if entry.key.reason == .storedAddress {
+                out.append(bigEndian: UInt16(entry.sealed.count))
+            } else if entry.key.feedbackSubject == nil {
                 out.append(UInt8(entry.sealed.count))
             } else {
                 out.append(isAmendment ? 1 : 0)
@@ -85,7 +88,8 @@ public struct RefList: Equatable, Sendable {
             let key = try MarkKey(bytes, at: &cursor)
             let isFeedback: Bool = key.feedbackSubject != nil
             if isFeedback { flag = try cursor.u8(bytes) }
-            let length = isFeedback ? Int(try cursor.u16(bytes)) : Int(try cursor.u8(bytes))
+            let isLong: Bool = isFeedback || key.reason == .storedAddress
+            let length = isLong ? Int(try cursor.u16(bytes)) : Int(try cursor.u8(bytes))
             guard (1...key.sealedTextBytes).contains(length), flag <= 1, !isFeedback || count == 1
             else { throw .malformed }
             entries.append(Entry(key: key, sealed: try cursor.take(length, of: bytes)))

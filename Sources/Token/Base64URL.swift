@@ -57,6 +57,9 @@ enum Base64URL {
     /// Whether a text of this alphabet may hold it.
     static func isCharacter(_ byte: UInt8) -> Bool { values[Int(byte)] < 64 }
 
+    /// The six bits of a character; 255 for any other byte.
+    static func value(of byte: UInt8) -> Int { Int(values[Int(byte)]) }
+
     /// What each character stands for; 255 for what is none. Comparing with the ranges instead, a
     /// token's random characters are guessed wrong every other time: 0.6 us a token.
     private static let values: [UInt8] = {

@@ -12,6 +12,7 @@
 // what is in them.
 //
 // Versions 3 and 4 are versions 1 and 2 with the 3-byte hash of a campaign tag sealed at the end.
+// Versions 5 to 8 are versions 1 to 4 with the address (PaddedAddress.swift) before that hash.
 // In all versions, the low three bits of the flags are the recipient's mailbox provider.
 //
 // 66 bytes are 88 characters and 132 are 176, with no bit to spare, so there is no character that
@@ -21,7 +22,7 @@
 //
 // There is no issue time: an unsubscribe link never expires, the same inputs give the same token (a
 // sender may compute it again), and a time would be one more thing to tell about a person. The
-// recipient inside is the keyed digest: even with the token key, no address comes out.
+// recipient inside is the keyed digest: even with the token key, versions 1 to 4 give no address.
 
 public import Suppression
 
@@ -38,6 +39,8 @@ public struct LinkClaims: Equatable, Sendable {
     public let ref: [UInt8]
     /// The campaign tag and the mailbox provider.
     public let label: CountLabel
+    /// The recipient's address; empty unless the tenant stores addresses.
+    public var address: [UInt8] = []
 
     /// Puts claims together.
     public init(
@@ -74,11 +77,17 @@ public enum LinkToken {
     public static let tagCharacterCount: Int = 4
     /// What a tag adds to the version.
     static let tagVersions: UInt8 = 2
-    private static let versions: ClosedRange<UInt8> = version...(longVersion + tagVersions)
+    /// What an address adds to the version.
+    static let addressVersions: UInt8 = 4
+    private static let versions: ClosedRange<UInt8> =
+        version...(longVersion + tagVersions + addressVersions)
 
     /// How long the token is that begins so: the first two characters have the version.
+    ///
+    /// A token with an address has one of several lengths; this is the first that holds the text.
     static func length(of text: Span<UInt8>) -> Int {
         guard text.count > 1 else { return characterCount }
+        if text[0] != UInt8(ascii: "A"), let count = lengthWithAddress(of: text) { return count }
         if text[0] == UInt8(ascii: "B") { return longCharacterCount + tagCharacterCount }
         guard text[0] == UInt8(ascii: "A") else { return characterCount }
         return switch text[1] {
@@ -87,6 +96,19 @@ public enum LinkToken {
         case UInt8(ascii: "g")...UInt8(ascii: "v"): longCharacterCount
         default: characterCount + tagCharacterCount
         }
+    }
+
+    private static func lengthWithAddress(of text: Span<UInt8>) -> Int? {
+        let found: Int = Base64URL.value(of: text[0]) << 2 | Base64URL.value(of: text[1]) >> 4
+        let base: Int = found - Int(addressVersions)
+        guard (1...Int(addressVersions)).contains(base) else { return nil }
+        var bytes: Int = byteCount + (base.isMultiple(of: 2) ? refPartBytes : 0)
+        if base > longVersion { bytes += 3 }
+        var count: Int = 0
+        for blocks in 1...PaddedAddress.blocksCount where count < text.count {
+            count = ((bytes + blocks * PaddedAddress.blockBytes) * 4 + 2) / 3
+        }
+        return count
     }
 
     /// Whose keys may open this text; nil when it cannot be a token at all.

@@ -12,20 +12,20 @@
 //     characters so far   88: the token      87, 86: it without its last one or two - and _
 //                         of one with a reference, as its second character says, 176, 175, 174
 //
-// Each length is passed once, so there are never more than 1 + 2 + 4 texts to try. A token with a
-// letter too many, or with another in its place, gives none.
+// Each length is passed once, and gives at most 1 + 2 + 4 texts to try. A token with a letter too
+// many, or with another in its place, gives none. One with an address has eight possible lengths.
 
 import Suppression
 
 /// Reads links that are not spelled as they were made.
 public enum MangledLink {
-    /// Texts that there may be to try.
+    /// Texts that there may be to try, for each length that the token can have.
     public static let candidatesCount = 7
 
     /// What the token may have been; empty where the text cannot come from one.
     ///
     /// - Parameter text: what stands behind `/u/`, as it was requested.
-    /// - Returns: at most `candidatesCount` texts of a token's length, none of them `text`.
+    /// - Returns: at most `candidatesCount` texts of each possible length, none of them `text`.
     public static func candidates(_ text: Span<UInt8>) -> [[UInt8]] {
         var raw: [UInt8] = []
         for i in 0..<min(text.count, Limits.mangledCharacters) { raw.append(text[i]) }

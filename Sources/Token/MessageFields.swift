@@ -67,6 +67,11 @@ extension ListUnsubscribe {
         return fields
     }
 
+    /// Whether List-Unsubscribe is short enough for every relay.
+    public func fits(_ message: SealedMessage) -> Bool {
+        value(of: message.token, mailbox: message.mailbox).utf8.count <= Limits.headerCharacters
+    }
+
     /// The sender of the envelope; nil without a domain.
     public func returnPath(of message: SealedMessage) -> String? { address(message.returnPath) }
 }

@@ -11,6 +11,8 @@
 //
 //     item          stream u32 | topic u32 | reason u8 | hash of the record's write IDs u64
 //
+// Also since format 5, 2 is added to that first byte if an address follows the external ID.
+//
 // Both allow suppressions to be removed, so a retired key opens neither.
 
 public import Suppression
@@ -28,9 +30,11 @@ public struct ManageClaims: Equatable, Sendable {
     /// The recipient's external ID; empty for none.
     public let ref: [UInt8]
     /// The suppressions that were active when the link was issued.
-    public let seen: [UndoItem]
+    public fileprivate(set) var seen: [UndoItem]
     /// Takes the place of `seen` if that is too long: a hash of the write IDs of each record.
     public var seenRecords: [MarkKey: UInt64] = [:]
+    /// The recipient's address; empty unless the tenant stores addresses.
+    public var address: [UInt8] = []
 
     /// Puts the claims together.
     public init(
@@ -90,12 +94,13 @@ extension TokenKeyRing {
         plain.append(bigEndian: claims.expiresMillis)
         plain.append(bigEndian: claims.issuer)
         plain.append(field: claims.ref)
+        if !claims.address.isEmpty { PaddedAddress.append(claims.address, to: &plain) }
         if claims.seenRecords.isEmpty { plain += claims.seen.encoded }
         for (key, hash) in claims.seenRecords.sorted(by: { $0.key < $1.key }) {
             plain.append(placeOf: key)
             plain.append(bigEndian: hash)
         }
-        let form: UInt8 = claims.seenRecords.isEmpty ? 0 : 1
+        let form: UInt8 = (claims.seenRecords.isEmpty ? 0 : 1) | (claims.address.isEmpty ? 0 : 2)
         return Base64URL.encode(owner + (try seal(plain, form: form, beside: owner)))
     }
 
@@ -116,7 +121,7 @@ extension TokenKeyRing {
         owner.append(bigEndian: tenant.raw)
         guard bytes.starts(with: owner) else { throw .forged }
         let plain: [UInt8] = try unseal(Array(bytes.dropFirst(owner.count)), beside: owner)
-        let hasRecords: Bool = plain.first == 1
+        let form: UInt8 = plain.first ?? 0
         var cursor = ByteCursor(at: 1)
         do throws(DecodeError) {
             let high: UInt64 = try cursor.u64(plain.span)
@@ -128,8 +133,10 @@ extension TokenKeyRing {
                 expiresMillis: try cursor.u64(plain.span),
                 issuer: try cursor.u64(plain.span),
                 ref: try cursor.field(plain.span, limit: Suppression.Limits.refBytes),
-                seen: hasRecords ? [] : try [UndoItem](plain.span, at: &cursor, of: person)
+                seen: []
             )
+            if form & 2 != 0 { claims.address = try PaddedAddress.read(plain.span, at: &cursor) }
+            if form & 1 == 0 { claims.seen = try [UndoItem](plain.span, at: &cursor, of: person) }
             while cursor.remaining(plain.span) > 0 {
                 let key: MarkKey = try cursor.place(plain.span, of: person)
                 claims.seenRecords[key] = try cursor.u64(plain.span)

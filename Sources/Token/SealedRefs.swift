@@ -7,6 +7,12 @@
 
 public import Suppression
 
+extension TokenKey {
+    fileprivate func text(_ key: MarkKey) -> SealingKey {
+        key.reason == .storedAddress ? address : ref
+    }
+}
+
 extension TokenKeyRing {
     /// Seals a reference for its mark; the same every time.
     ///
@@ -19,12 +25,12 @@ extension TokenKeyRing {
         precondition(key.person.tenant == tenant)
         let sealing = try newest()
         let head = TokenKeyRing.head(sealing.id)
-        return head + sealing.ref.seal(text, header: TokenKeyRing.bound(head, to: key))
+        return head + sealing.text(key).seal(text, header: TokenKeyRing.bound(head, to: key))
     }
 
     /// Reads a reference back.
     public func openRef(_ stored: [UInt8], of key: MarkKey) throws(TokenError) -> [UInt8] {
         let (head, id, sealed) = try TokenKeyRing.split(stored)
-        return try self.key(id).ref.open(sealed, header: TokenKeyRing.bound(head, to: key))
+        return try self.key(id).text(key).open(sealed, header: TokenKeyRing.bound(head, to: key))
     }
 }

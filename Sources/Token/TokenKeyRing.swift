@@ -45,6 +45,7 @@ public struct TokenKey: Sendable {
     let preferences: SealingKey
     let evidence: SealingKey
     let ref: SealingKey
+    let address: SealingKey
     let mailbox: MailboxKey
 
     /// Derives the keys of all purposes.
@@ -69,6 +70,7 @@ public struct TokenKey: Sendable {
         preferences = SealingKey(master: bytes, context: context, purpose: "quell-preferences-1")
         evidence = SealingKey(master: bytes, context: context, purpose: "quell-evidence-1")
         ref = SealingKey(master: bytes, context: context, purpose: "quell-ref-1")
+        address = SealingKey(master: bytes, context: context, purpose: "quell-address-1")
         mailbox = MailboxKey(master: bytes, context: context)
     }
 
@@ -157,7 +159,8 @@ public struct TokenKeyRing: Sendable {
 
     /// Makes a link token, the same for the same claims and key.
     ///
-    /// It has 88 characters, or 176 with a reference, and 4 more with a tag.
+    /// It has 88 characters, or 176 with a reference, and 4 more with a tag. An address adds
+    /// 43 to 342.
     ///
     /// It ends in a letter or digit: a `-` or `_` at the end of a link is often taken for the
     /// text's, and one in 32 would end so. Sealing is deterministic, so the attempts are, too.
@@ -169,6 +172,7 @@ public struct TokenKeyRing: Sendable {
         let version = claims.ref.isEmpty ? LinkToken.version : LinkToken.longVersion
         let tag: TagHash = claims.label.tag
         var header: [UInt8] = [version + (tag == .untagged ? 0 : LinkToken.tagVersions)]
+        if !claims.address.isEmpty { header[0] += LinkToken.addressVersions }
         header.append(bigEndian: tenant.raw)
         header.append(bigEndian: key.id)
         var plain: [UInt8] = []
@@ -183,6 +187,7 @@ public struct TokenKeyRing: Sendable {
             let rest = LinkToken.refPartBytes - 1 - claims.ref.count
             plain.append(contentsOf: repeatElement(0, count: rest))
         }
+        if !claims.address.isEmpty { PaddedAddress.append(claims.address, to: &plain) }
         if tag != .untagged {
             plain.append(UInt8(tag.raw >> 16))
             plain.append(bigEndian: UInt16(truncatingIfNeeded: tag.raw))
@@ -216,16 +221,21 @@ public struct TokenKeyRing: Sendable {
                 let count = Int(try cursor.u8(plain.span))
                 guard count <= Suppression.Limits.refBytes else { throw TokenError.malformed }
                 ref = try cursor.take(count, of: plain.span)
+                cursor = ByteCursor(at: cursor.offset + LinkToken.refPartBytes - 1 - count)
             }
-            let hasTag: Bool = bytes[0] > LinkToken.longVersion
+            let hasAddress: Bool = bytes[0] > LinkToken.addressVersions
+            let base: UInt8 = bytes[0] - (hasAddress ? LinkToken.addressVersions : 0)
+            let hasTag: Bool = base > LinkToken.longVersion
             let tag: UInt32 = hasTag ? plain.suffix(3).reduce(0) { $0 << 8 | UInt32($1) } : 0
-            return LinkClaims(
+            var claims = LinkClaims(
                 person: Person(tenant: tenant, recipient: recipient),
                 scope: Scope(stream: stream, topic: topic),
                 flags: flags & ~7,
                 ref: ref,
                 label: CountLabel(raw: tag << 8 | UInt32(flags & 7))
             )
+            if hasAddress { claims.address = try PaddedAddress.read(plain.span, at: &cursor) }
+            return claims
         } catch {
             throw .malformed
         }

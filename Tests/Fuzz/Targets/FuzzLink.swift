@@ -18,10 +18,12 @@ enum FuzzLink {
 
     static func finding(_ bytes: [UInt8]) -> String? {
         let found = MangledLink.candidates(bytes.span)
-        if found.count > MangledLink.candidatesCount { return "\(found.count) texts to try" }
+        let most: Int = MangledLink.candidatesCount * Set(found.map(\.count)).count
+        if found.count > most { return "\(found.count) texts to try" }
         for text in found {
             let lengths = [LinkToken.characterCount, LinkToken.longCharacterCount]
                 .flatMap { [$0, $0 + LinkToken.tagCharacterCount] }
+                .flatMap { base in (0...8).map { base + ($0 * 32 * 4 + 2) / 3 } }
             let isToken = lengths.contains(text.count) && text.allSatisfy(letters.contains)
             if !isToken { return "a text to try that is no token" }
             if text == bytes { return "the text itself is tried again" }
