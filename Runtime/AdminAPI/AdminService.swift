@@ -198,7 +198,8 @@ package final class AdminService: HTTPService {
         switch route {
         case .live, .ready, .metrics, .openAPI, .page, .style, .script, .session, .logIn, .logOut,
             .check, .suppressions, .history, .status, .members, .voters, .repairProgress, .streams,
-            .topics, .traffic, .chart, .counts, .suppress, .consent, .preferences, .setPreferences:
+            .topics, .traffic, .chart, .counts, .suppress, .consent, .preferences, .setPreferences,
+            .recipients:
             throw Refused.noAdminPath
         case .facts: try facts(call, into: &answer)
         case .forwarders, .endForwarders, .optOutTotals:
@@ -293,7 +294,7 @@ package final class AdminService: HTTPService {
         case .streams: try streams(call, into: &answer)
         case .topics: try topics(call, into: &answer)
         case .check, .suppressions, .history, .counts, .suppress, .consent, .preferences,
-            .setPreferences:
+            .setPreferences, .recipients:
             return try relay(route, call, for: viewer, exchange)
         default: throw Refused.noAdminPath
         }
@@ -358,6 +359,7 @@ package final class AdminService: HTTPService {
             )
         }
         if let key = AdminKey(text: text.span), catalog.isAdmin(key) {
+            if access == .listingAddresses { throw Refused.needsAddressesScope }
             return access == .viewing || access == .supporting ? .viewer(.admin(key)) : .admin(key)
         }
         let known: KnownKey? = apiKey(text)
@@ -365,6 +367,10 @@ package final class AdminService: HTTPService {
         if let known, !known.scopes.isDisjoint(with: [.view, .support]),
             let tenant = catalog.tenant(known.tenant), !tenant.isDeleted
         {
+            if access == .listingAddresses {
+                guard known.scopes.contains(.addresses) else { throw Refused.needsAddressesScope }
+                return .viewer(.team(known, tenant))
+            }
             let supports: Bool = known.scopes.contains(.support)
             guard access == .viewing || access == .supporting && supports else {
                 let why = supports ? "This needs an admin key." : "This key has read-only access."

@@ -169,6 +169,7 @@ extension JSONWriter {
         case .team(let key, _):
             field("role", key.scopes.contains(.support) ? "support" : "view")
             field("name", key.name)
+            if key.scopes.contains(.addresses) { field("addresses", true) }
         }
         field("tenant", viewer.tenant.map { String(decoding: $0.name, as: UTF8.self) })
     }

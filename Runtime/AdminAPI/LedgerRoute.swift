@@ -49,7 +49,7 @@ extension AdminService {
             json.key("expired")
             json.beginArray()
             for (tenant, reasons) in catalog.horizons(nowMillis: now().wallMillis) {
-                for (reason, millis) in reasons {
+                for (reason, millis) in reasons where reason != .storedAddress {
                     json.beginObject()
                     json.field("tenant", hexText(tenant.raw))
                     json.field("reason", Int(reason.raw))

@@ -22,7 +22,7 @@ extension AdminService {
     ) throws -> Disposition {
         let key: KnownKey
         switch viewer {
-        case .team(let own, _) where own.scopes.contains(.support):
+        case .team(let own, _) where own.scopes.contains(.support) && route != .recipients:
             if route == .suppress || route == .consent { try refuseBeyondSupport(call.json()) }
             key = KnownKey(
                 tenant: own.tenant,

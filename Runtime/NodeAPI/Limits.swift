@@ -17,4 +17,6 @@ package enum Limits {
     package static let jsonAnswerBytes = 256
     /// Bytes of an Idempotency-Key.
     package static let idempotencyKeyBytes = 256
+    /// Recipients in one page of `GET /v1/recipients`: about 250 KB.
+    package static let recipientsPageCount: Int = 1_000
 }

@@ -40,6 +40,8 @@ package enum Access: Equatable, Sendable {
     case viewing
     /// An admin key, or an API key of scope `support`, about its own tenant.
     case supporting
+    /// An API key of scope `addresses` that may also view its tenant; never an admin key.
+    case listingAddresses
     /// An admin key, or an API key of scope `deploy` for the function that it is about.
     case deploying
     /// The same, and what is sent is signed by a deployer that the cluster trusts.
@@ -87,6 +89,7 @@ package enum PublicRoute: RouteTable {
     case history, undo, importOrder, report, proof
     case forwardFunction, announceForwarder
     case preferences, setPreferences, manageLink
+    case recipients, fillAddresses
     case counts, events, observe, observations
     case functionMethods, function, live, ready, openAPI
 
@@ -116,6 +119,8 @@ package enum PublicRoute: RouteTable {
         case .changes: Route("/v1/changes", .get, .key(.changes))
         case .forwardFunction: Route("/v1/changes/function", .get, .key(.changes))
         case .announceForwarder: Route("/v1/changes/forwarder", .post, .key(.changes))
+        case .recipients: Route("/v1/recipients", .get, .key(.addresses))
+        case .fillAddresses: Route("/v1/addresses", .post, .key(.addresses))
         case .people: Route("/v1/people", .post, .key(.link))
         case .counts: Route("/v1/counts", .get, .key(.export))
         case .events: Route("/v1/events", .get, .key(.export))
@@ -154,6 +159,7 @@ package enum AdminRoute: RouteTable {
     case session, logIn, logOut
     case check, suppressions, suppress, consent, history
     case preferences, setPreferences
+    case recipients
     case facts, tellHead, trail, traffic
     case status, members, leave, leaveMember, evict
     case voters, changeVoters
@@ -203,6 +209,7 @@ package enum AdminRoute: RouteTable {
         case .consent: Route("/v1/consents", .post, .supporting)
         case .preferences: Route("/v1/preferences", .get, .supporting)
         case .setPreferences: Route("/v1/preferences", .put, .supporting)
+        case .recipients: Route("/v1/recipients", .get, .listingAddresses)
         case .facts: Route("/v1/ledger", .get, .admin)
         case .tellHead: Route("/v1/ledger", .post, .admin)
         case .trail: Route("/v1/trail", .get, .admin)
@@ -358,6 +365,13 @@ package struct Refused: Error {
             "To use \(feature.title), upgrade all nodes and run `quell upgrade finalize`."
         )
     }
+
+    /// 403 for a caller that may not read stored addresses.
+    package static let needsAddressesScope: Refused = Refused(
+        .forbidden,
+        "Reading addresses needs an API key with the scope `addresses`, which no other scope and "
+            + "no admin key implies."
+    )
 
     /// 405 with the methods that would work.
     package static func method(_ allowed: String) -> Refused {

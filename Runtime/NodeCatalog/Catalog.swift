@@ -459,6 +459,9 @@ package final class Catalog: Sendable {
                 horizons[reason.exception(toAllMail: true)] = horizon
             }
             horizons[.consent] = horizons[Reason.consent.answered]
+            if tenant.settings.addresses.cutoffMillis > 0 {
+                horizons[.storedAddress] = tenant.settings.addresses.horizon(nowMillis: millis)
+            }
             all[tenant.id] = horizons
         }
         return all

@@ -1,5 +1,6 @@
 // The tenants of a catalog, with an index so that no request has to look at all of them.
 
+import Cluster
 import Suppression
 import Token
 
@@ -29,6 +30,7 @@ extension KnownTenant {
         for key in ring.keys { traits.insert(.hasLinkKey(key.id)) }
         if isErased { traits.insert(.erased) }
         if !settings.retention.isEmpty { traits.insert(.hasRetention) }
+        if settings.addresses.cutoffMillis > 0 { traits.insert(.hasRetention) }
         guard !isDeleted else { return traits }
         traits.insert(.active)
         if !ring.isEmpty { traits.insert(.usable) }

@@ -296,7 +296,7 @@ final class ExportJob: StateJob {
     var completeUntilMillis: UInt64?
     /// The reader has said that it matches the hashes of domains too.
     var matchesAll: Bool = false
-    var includesExceptions: Bool = false
+    var includes: Inclusions = Inclusions()
     private var last: MarkKey?
 
     override func read(_ tenant: KnownTenant, on worker: WorkerContext) throws -> Bool {
@@ -306,6 +306,7 @@ final class ExportJob: StateJob {
             worker.completeHTTP(exchange) { $0.refuse(.needsMatchAll) }
             return true
         }
+        if includes.addresses { try tenant.requireStoredAddresses() }
         if !hasBegun {
             hasBegun = true
             worker.beginHTTP(exchange) {
@@ -334,16 +335,13 @@ final class ExportJob: StateJob {
         }
         for (key, mark) in marks {
             if key.reason.holdsOnlyConsents, mark?.suppressions.isEmpty == true,
-                !(includesExceptions && key.reason.isException)
+                !(includes.exceptions && key.reason.isException)
             {
                 continue
             }
-            let ref = tenant.text(of: try worker.view.ref(of: key), key)
-            var row = ExportRow(key, mark, tenant, pepper: pepper, ref: ref, atSeconds: seconds)
-            row.stoppedSinceMillis = try worker.view.stoppedAgain(key, mark, atSeconds: seconds)
-            if let wide = key.overridden {
-                let isActive = try worker.view.isActiveException(key, mark, atSeconds: seconds)
-                row.overrides = (tenant.words(of: wide.scope)?.stream, wide.reason, isActive)
+            var row = try worker.row(key, mark, tenant, pepper: pepper, atSeconds: seconds)
+            if includes.addresses {
+                row.address = try worker.storedAddress(of: key.person, tenant) ?? []
             }
             lines.appendExportRow(row)
         }
@@ -352,6 +350,26 @@ final class ExportJob: StateJob {
         guard count < Limits.exportPerTurnCount else { return false }
         worker.finishHTTP(exchange)
         return true
+    }
+}
+
+extension WorkerContext {
+    /// A record as the export and the list of recipients show it.
+    func row(
+        _ key: MarkKey,
+        _ mark: Mark?,
+        _ tenant: KnownTenant,
+        pepper: UInt64?,
+        atSeconds seconds: UInt64
+    ) throws -> ExportRow {
+        let ref = tenant.text(of: try view.ref(of: key), key)
+        var row = ExportRow(key, mark, tenant, pepper: pepper, ref: ref, atSeconds: seconds)
+        row.stoppedSinceMillis = try view.stoppedAgain(key, mark, atSeconds: seconds)
+        if let wide = key.overridden {
+            let isActive = try view.isActiveException(key, mark, atSeconds: seconds)
+            row.overrides = (tenant.words(of: wide.scope)?.stream, wide.reason, isActive)
+        }
+        return row
     }
 }
 
@@ -365,7 +383,7 @@ extension ExportRow {
         _ key: MarkKey,
         _ mark: Mark?,
         _ tenant: KnownTenant,
-        pepper: UInt64,
+        pepper: UInt64?,
         ref: [UInt8]?,
         atSeconds seconds: UInt64
     ) {

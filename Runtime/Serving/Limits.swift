@@ -88,6 +88,10 @@ enum Limits {
     static let linksPerTurnCount = 128
     /// Marks of an export read in one turn: about 0.5 ms, and 64 KiB of answer.
     static let exportPerTurnCount = 256
+    /// Records that one page of recipients scans, in about 400 turns.
+    static let recipientsScanCount: Int = 100_000
+    /// Records after which such a page ends: about 600 KB of JSON.
+    static let recipientsRowsCount: Int = 4_000
     /// Records that one request for opt-out totals reads: 1,024 turns, well within a client's 10 s.
     static let totalsPageCount: Int = 262_144
     /// Milliseconds between looks of a cache node's loop for late answers: less than half of what

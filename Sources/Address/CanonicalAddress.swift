@@ -73,6 +73,11 @@ public struct CanonicalAddress: ~Copyable {
         return out
     }
 
+    /// An address as the caller spelled it, without the blanks and `<>` that `read` strips.
+    public static func spelling(of raw: Span<UInt8>) throws(AddressError) -> [UInt8] {
+        try trim(raw).map { raw[$0] }
+    }
+
     /// Appends the canonical address, for a function that may see it.
     public func append(to bytes: inout [UInt8]) {
         let own: Span<UInt8> = block.span.extracting(droppingFirst: CanonicalAddress.tagBytes)

@@ -43,6 +43,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case forwarders
     case restoring
     case narrowScopes = "narrow_scopes"
+    case storedAddresses = "stored_addresses"
     case observations
     case importWrites = "import_writes"
     case rules
@@ -96,6 +97,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .forwarders: (5, "forwarder announcements")
         case .restoring: (5, "restoring deleted tenants, streams and topics")
         case .narrowScopes: (5, "the scopes `webhook` and `resubscribe`")
+        case .storedAddresses: (5, "stored addresses")
         case .observations: (5, "observe mode")
         case .importWrites: (5, "undo of imports that repeat another source")
         case .rules: (5, "named rules, tenants' functions, and rules' attributes and reasons")

@@ -72,13 +72,15 @@ public struct KeyScopes: OptionSet, Equatable, Sendable {
     public static let webhook: KeyScopes = KeyScopes(rawValue: 1_024)
     /// Read one address's suppressions, and remove all but legal blocks and erasures.
     public static let resubscribe: KeyScopes = KeyScopes(rawValue: 2_048)
+    /// Read and backfill stored addresses; no other scope implies it.
+    public static let addresses: KeyScopes = KeyScopes(rawValue: 4_096)
 
     /// Every scope with its word.
     public static let words: [(scope: KeyScopes, word: String)] = [
         (.check, "check"), (.suppress, "suppress"), (.consent, "consent"),
         (.bulkImport, "import"), (.export, "export"), (.link, "link"), (.deploy, "deploy"),
         (.changes, "changes"), (.view, "view"), (.support, "support"), (.webhook, "webhook"),
-        (.resubscribe, "resubscribe"),
+        (.resubscribe, "resubscribe"), (.addresses, "addresses"),
     ]
 
     /// All that senders need.

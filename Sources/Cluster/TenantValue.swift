@@ -6,6 +6,7 @@
 //     retention/T/R      as in Retention.swift
 //     soft-bounces/T     count u8, 0 for off | window in days u16
 //     labels/T/S/P       stream u32 | topic u32 | JSON
+//     addresses/T        on u8 | cutoff in milliseconds u64
 
 public import Suppression
 
@@ -21,12 +22,14 @@ public enum TenantValue: Equatable, Sendable {
     case softBounces(SoftBounceRule?)
     /// What recipients read about one of its streams or topics.
     case labels(Scope, json: [UInt8])
+    /// Whether it stores its recipients' addresses.
+    case addresses(AddressStorage)
 
     /// The settings, by the word that starts a register's name and ends the admin route's path.
     public enum Kind: String, CaseIterable, Sendable {
         case domains, pages, retention
         case softBounces = "soft-bounces"
-        case labels
+        case labels, addresses
     }
 
     /// The setting that this value belongs to.
@@ -37,13 +40,14 @@ public enum TenantValue: Equatable, Sendable {
         case .retention: .retention
         case .softBounces: .softBounces
         case .labels: .labels
+        case .addresses: .addresses
         }
     }
 
     func registerName(of tenant: TenantID) -> String {
         let stem: String = "\(kind.rawValue)/\(hexText(tenant.raw))"
         return switch self {
-        case .domains, .pages, .softBounces: stem
+        case .domains, .pages, .softBounces, .addresses: stem
         case .retention(let rule): "\(stem)/\(hexText(rule.reason.raw))"
         case .labels(let scope, _):
             "\(stem)/\(hexText(scope.stream.raw))/\(hexText(scope.topic.raw))"
@@ -60,6 +64,9 @@ public enum TenantValue: Equatable, Sendable {
         case .softBounces(let rule):
             out.append(UInt8(rule?.count ?? 0))
             out.append(bigEndian: UInt16(rule?.windowDays ?? 0))
+        case .addresses(let storage):
+            out.append(storage.isOn ? 1 : 0)
+            out.append(bigEndian: storage.cutoffMillis)
         case .labels(let scope, let json):
             out.append(bigEndian: scope.stream.raw)
             out.append(bigEndian: scope.topic.raw)
@@ -80,6 +87,13 @@ public enum TenantValue: Equatable, Sendable {
             let rule = SoftBounceRule(count: count, windowDays: days)
             guard rule != nil || count == 0 && days == 0 else { throw .malformed }
             self = .softBounces(rule)
+        case .addresses:
+            let flag: UInt8 = try cursor.u8(bytes)
+            guard flag <= 1 else { throw .malformed }
+            var storage: AddressStorage = AddressStorage()
+            storage.isOn = flag == 1
+            storage.cutoffMillis = try cursor.u64(bytes)
+            self = .addresses(storage)
         case .labels:
             let stream = StreamID(raw: try cursor.u32(bytes))
             let scope = Scope(stream: stream, topic: TopicID(raw: try cursor.u32(bytes)))

@@ -31,7 +31,7 @@ public struct ListRow: Equatable, Sendable {
     public let createdAtMillis: UInt64?
     /// When the suppression ends by itself, in milliseconds since 1970; nil for never.
     public var untilMillis: UInt64?
-    /// Who it is about in a row of Quell's own export, which names no address.
+    /// Who it is about in a row of Quell's own export; an address beside it takes precedence.
     public var person: ExportedPerson?
     /// What the sender calls the person; nil where no column of it was asked for.
     public var ref: Range<Int>?

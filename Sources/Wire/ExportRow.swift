@@ -8,7 +8,7 @@
 // the end where the sender has said what it calls the person, and `domain` in a domain rule. An
 // exception has `overrides_stream`, `overrides_reason` and `active`.
 //
-// Addresses are not stored, so a person is the digest under the tenant's pepper, in hex: whoever
+// Without an `address`, a person is the digest under the tenant's pepper, in hex: whoever
 // has the list of addresses and the pepper can join the two, nobody else can. Under another pepper
 // the same digest means nobody at all. So each row names its pepper by a fingerprint, and an import
 // refuses the rows of another one; in each row, because exports are cut, sorted and put together.
@@ -45,6 +45,8 @@ public struct ExportRow: Sendable {
     public var overrides: (stream: [UInt8]?, reason: Reason, isActive: Bool)?
     /// When an import stopped the mail again, if a consent is later than the imported date.
     public var stoppedSinceMillis: UInt64?
+    /// The stored address; empty is written as null, and nil leaves the field out.
+    public var address: [UInt8]?
 
     /// Puts a row together.
     public init(
@@ -80,33 +82,7 @@ extension [UInt8] {
         appendJSON { json in
             json.beginObject()
             json.field("recipient", hexText(row.recipient.high) + hexText(row.recipient.low))
-            json.name("stream", row.stream)
-            json.name("topic", row.topic)
-            json.field("reason", row.reason.word)
-            json.field("suppressed", row.isSuppressed)
-            json.key("since")
-            if let since = row.sinceMillis { json.time(millis: since) } else { json.null() }
-            if let until = row.untilMillis {
-                json.key("until")
-                json.time(millis: until)
-            }
-            if let millis = row.stoppedSinceMillis {
-                json.key("stopped_since")
-                json.time(millis: millis)
-            }
-            if let ids = row.ids {
-                json.key("ids")
-                json.beginArray()
-                for id in ids { json.string(id.span) }
-                json.endArray()
-            }
-            json.field("source", row.source?.name)
-            if let pepper = row.pepper { json.field("pepper", hexText(pepper)) }
-            if let ref = row.ref { json.reference(ref) }
-            if let (stream, reason, isActive) = row.overrides {
-                json.overrides(stream: stream, reason)
-                json.field("active", isActive)
-            }
+            json.members(ofRecord: row)
             json.endObject()
         }
         append(0x0A)
@@ -114,6 +90,38 @@ extension [UInt8] {
 }
 
 extension JSONWriter {
+    /// The members of a row after `recipient`.
+    public mutating func members(ofRecord row: ExportRow) {
+        name("stream", row.stream)
+        name("topic", row.topic)
+        field("reason", row.reason.word)
+        field("suppressed", row.isSuppressed)
+        key("since")
+        if let since = row.sinceMillis { time(millis: since) } else { null() }
+        if let until = row.untilMillis {
+            key("until")
+            time(millis: until)
+        }
+        if let millis = row.stoppedSinceMillis {
+            key("stopped_since")
+            time(millis: millis)
+        }
+        if let ids = row.ids {
+            key("ids")
+            beginArray()
+            for id in ids { string(id.span) }
+            endArray()
+        }
+        field("source", row.source?.name)
+        if let pepper = row.pepper { field("pepper", hexText(pepper)) }
+        if let ref = row.ref { reference(ref) }
+        if let address = row.address { name("address", address.isEmpty ? nil : address) }
+        if let (stream, reason, isActive) = row.overrides {
+            overrides(stream: stream, reason)
+            field("active", isActive)
+        }
+    }
+
     /// A record's stored reference: `domain` for a domain rule, `ref` for any other.
     public mutating func reference(_ text: [UInt8]) {
         let isDomain: Bool = text.first == UInt8(ascii: "@")

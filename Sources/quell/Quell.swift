@@ -30,7 +30,7 @@ import NodeConfig
                 name: "List and mail",
                 subcommands: [
                     Import.self, Export.self, Forward.self, UndoVerb.self, PagesVerb.self,
-                    Lint.self, StatsVerb.self,
+                    Lint.self, StatsVerb.self, AddressesVerb.self,
                 ]
             ),
             CommandGroup(

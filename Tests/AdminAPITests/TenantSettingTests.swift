@@ -17,6 +17,7 @@ import Testing
         case .retention: .retention(Retention(.unsubscribe, days: 90, after: nil, nowMillis: 1))
         case .softBounces: .softBounces(SoftBounceRule(count: 3, windowDays: 60))
         case .labels: .labels(.tenant, json: Array("{}".utf8))
+        case .addresses: .addresses(AddressStorage().switched(on: false, nowMillis: 7))
         }
     }
 

@@ -27,7 +27,8 @@ import Wire
         )
         let forSupport = AdminRoute.all.filter { $0.row.access == .supporting }
         #expect(forSupport == [.suppress, .consent, .preferences, .setPreferences])
-        let known = open + forPipelines + forViewers + forSupport
+        #expect(AdminRoute.recipients.row.access == .listingAddresses)
+        let known: [AdminRoute] = open + forPipelines + forViewers + forSupport + [.recipients]
         let others = AdminRoute.all.filter { !known.contains($0) }
         #expect(others.allSatisfy { $0.row.access == .admin })
     }

@@ -209,6 +209,7 @@ extension AdminService {
             let known = KeyScopes.words.map(\.word).joined(separator: ", ")
             throw Refused(.badRequest, "`scopes` must be a list of: \(known).")
         }
+        if scopes.contains(.addresses) { try catalog.require(.storedAddresses) }
         if scopes.contains(.support) { try catalog.require(.supportScope) }
         if !scopes.isDisjoint(with: [.webhook, .resubscribe]) { try catalog.require(.narrowScopes) }
         let key = ApiKey.random()

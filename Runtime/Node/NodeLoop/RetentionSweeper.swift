@@ -16,6 +16,8 @@ final class RetentionSweeper {
     private unowned let node: NodeLoop
     /// When what has expired is next looked for.
     private var expiresNanos: UInt64 = 0
+    /// The state must have this local sequence before the next pass, or it would miss addresses.
+    private var addressesSequence: UInt64 = 0
     /// When rows of erased tenants are next looked for.
     private var tenantErasureNanos: UInt64 = 0
     /// The local sequence of the last order to erase a tenant.
@@ -33,6 +35,10 @@ final class RetentionSweeper {
     /// Notes a setting that this node has applied under this local sequence number.
     func shown(_ register: Register, sequence: UInt64) {
         if case .tenantValue(_, .retention)? = register.setting { expireSoon() }
+        if case .tenantValue(_, .addresses)? = register.setting {
+            addressesSequence = sequence
+            expireSoon()
+        }
         if case .erased(let tenant)? = register.setting {
             tenantErasureSequence = sequence
             orderedErasures.insert(tenant)
@@ -55,6 +61,7 @@ final class RetentionSweeper {
     /// Only with a lease: a node that is behind may have a rule that holds no more.
     private func retentionTick(now: UInt64) {
         guard now >= expiresNanos,
+            addressesSequence == 0 || (try? node.view.shows(addressesSequence)) == true,
             node.lease.permitsAllow(now: now, boundNanos: node.config.stalenessBoundNanos)
         else { return }
         expiresNanos = now + Limits.expiryEveryNanos

@@ -17,7 +17,7 @@ extension AdminRoute: DescribedRoutes {
         case .style: Operation("Get the console's style sheet.", as: "text/css")
         case .script: Operation("Get the console's script.", as: "text/javascript")
         case .chart: Operation("Get the console's chart library.", as: "text/javascript")
-        case .counts, .preferences, .setPreferences: person(method)
+        case .counts, .preferences, .setPreferences, .recipients: person(method)
         case .session, .logIn, .logOut: session
         case .forwarders: .forwarders
         case .endForwarders: .endForwarders
@@ -148,7 +148,11 @@ extension AdminRoute: DescribedRoutes {
             "name": .text,
         ]
         return switch self {
-        case .session: Operation("Get the caller's role and tenant.", answer: .object(viewer))
+        case .session:
+            Operation(
+                "Get the caller's role and tenant.",
+                answer: .object(viewer, optional: ["addresses": .flag])
+            )
         case .logIn:
             Operation(
                 "Log in. Sets a cookie; send it with the returned `proof` in `Quell-Session`.",
@@ -170,6 +174,7 @@ extension AdminRoute: DescribedRoutes {
             case .suppress: .suppress
             case .history: .history
             case .counts: .counts
+            case .recipients: .recipients
             case .preferences: .preferences
             case .setPreferences: .setPreferences
             default: .consent

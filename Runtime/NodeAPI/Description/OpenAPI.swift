@@ -188,7 +188,8 @@ extension Access {
             .array([scopes, narrower].compactMap { $0.map { Access.key(of: $0.words) } })
         case .staging(let scopes, let narrower):
             .array([.object([]), Access.key(of: scopes.words), Access.key(of: narrower.words)])
-        case .admin, .viewing, .supporting, .deploying, .deployer: .array([Access.key(of: [])])
+        case .admin, .viewing, .supporting, .listingAddresses, .deploying, .deployer:
+            .array([Access.key(of: [])])
         }
     }
 
@@ -206,6 +207,7 @@ extension Access {
         case .admin: "an admin key"
         case .viewing: "an admin key, or an API key of scope `view` or `support` for its own tenant"
         case .supporting: "an admin key, or an API key of scope `support` for its own tenant"
+        case .listingAddresses: "an API key of scope `addresses` with `view` or `support`"
         case .deploying: "an admin key, or an API key of scope `deploy` for that function"
         case .deployer: "an admin key or that one, with what a trusted deployer has signed"
         }
@@ -242,7 +244,7 @@ extension Operation {
         var all: [HTTPStatus] = [.badRequest, .requestTimeout, .uriTooLong, .headTooLarge]
         switch access {
         case .anybody, .link: break
-        case .key, .staging, .viewing, .supporting, .deploying, .deployer:
+        case .key, .staging, .viewing, .supporting, .listingAddresses, .deploying, .deployer:
             all += [.unauthorized, .forbidden, .tooManyRequests, .unavailable]
         case .admin: all += [.unauthorized, .unavailable]
         }

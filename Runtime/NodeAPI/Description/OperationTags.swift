@@ -39,7 +39,7 @@ struct OperationTag: Equatable, Sendable {
         OperationTag(
             "Lists",
             "Import, export and the change feed.",
-            "import export changes forwarders"
+            "import export changes forwarders recipients addresses"
         ),
         OperationTag(
             "Counts",

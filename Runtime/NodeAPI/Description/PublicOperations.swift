@@ -146,6 +146,8 @@ extension PublicRoute: DescribedRoutes {
                 as: "application/x-ndjson",
                 .conflict
             )
+        case .recipients: .recipients
+        case .fillAddresses: .fillAddresses
         case .changes: .changes
         case .announceForwarder: .announceForwarder
         case .forwardFunction:
@@ -296,7 +298,8 @@ extension Operation {
             .include,
         ],
         as: "application/x-ndjson",
-        .notFound
+        .notFound,
+        .conflict
     ).with { $0.answer.append(("text/event-stream", .text)) }
 
     fileprivate static let importList = Operation(

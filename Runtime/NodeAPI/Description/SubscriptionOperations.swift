@@ -83,7 +83,11 @@ extension Parameter {
         .words(["deleted"]),
         "Also answer for a deleted tenant, stream or topic."
     )
-    static let include = Parameter("include", .words(["exceptions"]), "Add rows for exceptions.")
+    static let include = Parameter(
+        "include",
+        .words(["exceptions", "addresses", "exceptions,addresses", "addresses,exceptions"]),
+        "Add rows for exceptions, or stored addresses, which need the scope `addresses`."
+    )
     static let subject: [Parameter] = [
         Parameter("address", .address, "The recipient. Pass either this or `domain`."),
         Parameter("domain", .text, "The domain of domain rules; ignored beside `address`."),

@@ -13,6 +13,7 @@ extension TenantValue.Kind {
         case .retention: RetentionSetting()
         case .softBounces: SoftBouncesSetting()
         case .labels: LabelsSetting()
+        case .addresses: AddressesSetting()
         }
     }
 }
@@ -30,6 +31,7 @@ package struct TenantSettings: Sendable {
     package private(set) var softBounces: SoftBounceRule?
     /// What recipients read about its streams and topics.
     package private(set) var labels: [Scope: Labels] = [:]
+    package private(set) var addresses: AddressStorage = AddressStorage()
 
     mutating func adopt(_ value: TenantValue) throws(Refused) {
         switch value {
@@ -38,6 +40,7 @@ package struct TenantSettings: Sendable {
         case .pages(let json): (look, pagesJSON) = (PageLook.kept(json), json)
         case .retention(let rule): retention[rule.reason] = rule
         case .softBounces(let rule): softBounces = rule
+        case .addresses(let storage): addresses = storage
         case .labels(let scope, let json): labels[scope] = Labels.stored(json)
         }
     }

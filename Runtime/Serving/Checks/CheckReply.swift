@@ -76,7 +76,8 @@ struct CheckReply {
             let query: Query? = worker.query(address, tenant, at: place)
             var link: UnsubscribeLink?
             if verdict.decision == .allow, let query {
-                link = try maker.link(forLastAddress: query.person, ref: refs?[at] ?? [])
+                let ref: [UInt8] = refs?[at] ?? []
+                link = try maker.link(forLastAddress: address, of: query.person, ref: ref)
             }
             body += at == 0 ? #"{"results":["#.utf8 : ",".utf8
             body.appendJSON { json in

@@ -20,7 +20,9 @@ struct ChangeRow {
 
     /// Where to go on behind it.
     let cursor: String
-    let fields: [(name: StaticString, value: Value)]
+    private(set) var fields: [(name: StaticString, value: Value)]
+    /// The position after `ref` and `feedback`.
+    private var addressPlace: Int = 2
 
     init(_ told: ToldMark, _ tenant: KnownTenant, atSeconds now: UInt64, isActive: Bool = false) {
         let words = tenant.words(of: told.key.scope)
@@ -52,6 +54,7 @@ struct ChangeRow {
         {
             // Directly after `ref`, where the forwarder removes both after an erasure.
             fields.insert(("feedback", .text(text)), at: 2)
+            addressPlace += 1
         }
         if let domain { fields.append(("domain", .text(domain))) }
         if let wide = told.key.overridden {
@@ -60,5 +63,9 @@ struct ChangeRow {
             fields.append(("active", .flag(isActive)))
         }
         self.fields = fields
+    }
+
+    mutating func add(address: [UInt8]?) {
+        fields.insert(("address", Value(address)), at: addressPlace)
     }
 }

@@ -41,6 +41,7 @@ struct Follower {
     /// When an answer as lines ends, once everything was told.
     let endNanos: UInt64
     var linesLeft = Limits.feedLinesCount
+    var includesAddresses: Bool = false
     var hasBegun = false
     /// For its client to read.
     var isWaiting = false
@@ -177,7 +178,9 @@ final class FeedService {
             askedNanos: now,
             endNanos: now + wait * 1_000_000_000
         )
-        follower.reader.includesExceptions = try call.includesExceptions()
+        let includes: Inclusions = try call.inclusions(for: asker)
+        follower.reader.includesExceptions = includes.exceptions
+        follower.includesAddresses = includes.addresses
         begin(follower, for: Caller(door: .http, exchange: exchange))
         return .later
     }
@@ -273,6 +276,7 @@ final class FeedService {
         defer { swap(&told, &followers.told) }
         told.removeAll(keepingCapacity: true)
         var progress = FeedReader.Progress.waits
+        var addresses: [[UInt8]?] = []
         if isFresh {
             do {
                 progress = try one.reader.read(
@@ -282,6 +286,11 @@ final class FeedService {
                     limit: share,
                     into: &told
                 )
+                if one.includesAddresses {
+                    addresses = try told.map {
+                        try worker.storedAddress(of: $0.key.person, tenant, feed: followers.feed)
+                    }
+                }
             } catch {
                 worker.abortHTTP(exchange, hasBegun: one.hasBegun)
                 return true
@@ -310,7 +319,7 @@ final class FeedService {
             }
         }
         let seconds = now.wallMillis / 1_000
-        for mark in told {
+        for (at, mark) in told.enumerated() {
             if one.isEvents { bytes.append(event: nil, id: mark.cursor.text) }
             // An exception that cannot be judged is told as inactive, which suppresses.
             let isActive = try? worker.view.isActiveException(
@@ -318,7 +327,9 @@ final class FeedService {
                 mark.mark,
                 atSeconds: seconds
             )
-            bytes.append(ChangeRow(mark, tenant, atSeconds: seconds, isActive: isActive == true))
+            var row = ChangeRow(mark, tenant, atSeconds: seconds, isActive: isActive == true)
+            if one.includesAddresses { row.add(address: addresses[at]) }
+            bytes.append(row)
             if one.isEvents { bytes.append(0x0A) }
         }
         one.linesLeft -= told.count

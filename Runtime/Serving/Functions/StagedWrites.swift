@@ -34,7 +34,7 @@ struct StagedWrites {
     let batch: StagedBatch
     let rule: RetryRule
     fileprivate let drafts:
-        [(draft: Draft, stamp: RequestStamp?, domain: NamedDomain?, label: CountLabel)]
+        [(write: [Draft], stamp: RequestStamp?, domain: NamedDomain?, label: CountLabel)]
     fileprivate var next = 0
     fileprivate var waiting = 0
     /// The weakest of all acknowledgments.
@@ -57,12 +57,9 @@ extension FunctionService {
         if let failure = batch.failure { noteRefusal(name, failure.detail) }
         let drafts = keys.compactMap { key, atMillis, effect in
             stamped(key, atMillis, tenant).map { draft, stamp in
-                let domain = worker.domain(
-                    of: key,
-                    among: [effect.address] + ListAddress.readings(effect.address.span),
-                    tenant
-                )
-                return (draft, stamp, domain, label(of: key, effect, tenant))
+                let domain = worker.domain(of: key, among: effect.readings, tenant)
+                let stored: [Draft] = worker.drafts(storing: effect.readings, with: key, tenant)
+                return (stored + [draft], stamp, domain, label(of: key, effect, tenant))
             }
         }
         functions.count(name, drafts.count, as: .staged)
@@ -94,9 +91,9 @@ extension FunctionService {
     private func goOnStaging(_ exchange: Exchange) {
         guard var writes = staged[exchange] else { return }
         while writes.waiting < Limits.stagedWritesCount, writes.next < writes.drafts.count {
-            let (draft, stamp, domain, label) = writes.drafts[writes.next]
+            let (write, stamp, domain, label) = writes.drafts[writes.next]
             self.writes.send(
-                [draft],
+                write,
                 policy: worker.config.policy,
                 stamp: stamp,
                 caller: Caller(door: .staged, exchange: exchange, part: UInt32(writes.next)),
@@ -267,6 +264,11 @@ extension FunctionService {
             RequestStamp(id: id, body: SipHash.checksum.hash(event.span))
         )
     }
+}
+
+extension AddressEffect {
+    /// The address as it came, and those that it may contain.
+    fileprivate var readings: [[UInt8]] { [address] + ListAddress.readings(address.span) }
 }
 
 extension StagedWrites {

@@ -97,7 +97,7 @@ final class PublicService: HTTPService {
         }
         return switch route {
         case .optOut: .whole(limit: Limits.optOutBodyBytes, payer: payer)
-        case .check, .prepare, .observe, .links, .people, .importOrder:
+        case .check, .prepare, .observe, .links, .people, .importOrder, .fillAddresses:
             .whole(limit: NodeAPI.Limits.batchBodyBytes, payer: payer)
         case .imports: .streamed
         // Anybody may ask most functions, so no more is kept than one takes.
@@ -349,7 +349,12 @@ final class PublicService: HTTPService {
             return .later
         case .export:
             try worker.needMarks()
-            return try records.export(call, of: asker.tenant.id, exchange, into: &answer)
+            return try records.export(call, by: asker, exchange, into: &answer)
+        case .recipients:
+            try worker.needMarks()
+            return try jobs.listRecipients(call, by: asker, exchange, into: &answer)
+        case .fillAddresses:
+            return try records.fillAddresses(call, by: asker, exchange, into: &answer)
         case .undo:
             try worker.needMarks()
             return try records.undo(call, by: asker, exchange, into: &answer)
@@ -390,7 +395,7 @@ final class PublicService: HTTPService {
             asker = try authorize(head.bearer(in: bytes), scope, or: narrower)
         case .staging(let scope, let narrower):
             asker = try staging(head, bytes, scope, or: narrower)
-        case .admin, .viewing, .supporting, .deploying, .deployer: throw .noPath
+        case .admin, .viewing, .supporting, .listingAddresses, .deploying, .deployer: throw .noPath
         }
         try route.refuseOthers(head.method, path)
         return (route, asker)

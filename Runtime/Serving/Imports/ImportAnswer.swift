@@ -98,14 +98,16 @@ extension KnownTenant {
     /// Where a row of an export wants its mark; nil where the row does not say.
     ///
     /// Throws also when the digest is none of this tenant's: no check would ever ask for it.
-    /// `pepper` is the fingerprint of the tenant's, in hex.
+    /// `pepper` is the fingerprint of the tenant's, in hex; nil if the row's digest is not used.
     func scope(
         of person: ExportedPerson,
         _ text: Span<UInt8>,
-        pepper: String
+        pepper: String?
     ) throws(RowRefusal) -> Scope? {
-        guard let name = person.key else { throw .noPepper(pepper) }
-        guard text.extracting(name).holds(pepper) else { throw .otherPepper }
+        if let pepper {
+            guard let name = person.key else { throw .noPepper(pepper) }
+            guard text.extracting(name).holds(pepper) else { throw .otherPepper }
+        }
         guard let stream = person.stream else { return nil }
         let topic = text.extracting(person.topic ?? 0..<0)
         do throws(UnknownPlace) {

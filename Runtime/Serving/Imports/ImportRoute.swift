@@ -241,7 +241,9 @@ final class ImportService {
         let text = session.batch.text
         for row in session.batch.rows {
             let recipient =
-                row.person?.recipient ?? worker.recipient(text.span.extracting(row.address), tenant)
+                row.address.isEmpty
+                ? row.person?.recipient
+                : worker.recipient(text.span.extracting(row.address), tenant)
             if let recipient { filter.prefetch(recipient) }
             session.people.append(recipient)
         }
@@ -266,7 +268,9 @@ final class ImportService {
             guard person.isSuppressed || reason.isException else { return .skipped }
             do throws(RowRefusal) {
                 let text = session.batch.text
-                let pepper = session.plan.pepper
+                // An address or a domain is hashed again, so its row may come from any tenant.
+                let isRule: Bool = row.ref.map { text[$0].first == UInt8(ascii: "@") } ?? false
+                let pepper: String? = row.address.isEmpty && !isRule ? session.plan.pepper : nil
                 scope = try tenant.scope(of: person, text.span, pepper: pepper) ?? scope
             } catch { return .refused(error) }
             // A reason of a newer version stops all mail, and `import` does not.
@@ -342,7 +346,11 @@ final class ImportService {
                 session.transactional.add(line: row.line)
             }
         }
-        let record = ImportRow(key: key, millis: millis, end: end, ref: ref)
+        var record = ImportRow(key: key, millis: millis, end: end, ref: ref)
+        if tenant.storesAddresses {
+            let text: [UInt8] = Array(session.batch.text[row.address])
+            record.address = worker.address(text.span, storedWith: key, tenant)
+        }
         let standing = worker.view.standing(key, atSeconds: seconds)
         let isNew: Bool = standing == nil || endsException(key)
         if !isNew, postpone(record, standing, session) { return .already }
@@ -365,9 +373,12 @@ final class ImportService {
             guard let place = row.ref,
                 let name = RuleDomain.name(inReference: Array(session.batch.text[place]))
             else { return nil }
+            let isForeign: Bool =
+                person.key.map { !session.batch.text[$0].elementsEqual(session.plan.pepper.utf8) }
+                ?? false
             guard session.plan.takesDomainRules, DomainRules.reasons.contains(reason),
                 let rule = worker.ruleDomain(name, tenant),
-                rule.person.recipient == person.recipient
+                isForeign || rule.person.recipient == person.recipient
             else { throw .domainRule }
             return rule
         }

@@ -207,6 +207,7 @@ final class ImportSession {
         let (recipient, scope, reason) = (row.key.person.recipient, row.key.scope, row.key.reason)
         let end: UInt64 = row.end
         if !row.ref.isEmpty { named[row.key] = row.ref }
+        if !row.address.isEmpty { named[row.key.person.addressKey] = row.address }
         let (source, shown): (Source, Source) =
             standing?.sources(keepingWriteTime: plan.origin?.keepsWriteTime == true)
             ?? (.imported, .imported)

@@ -23,6 +23,8 @@ struct ImportRow {
     var end: UInt64 = 0
     /// The external ID; empty for none.
     var ref: [UInt8] = []
+    /// The address to store; empty for none.
+    var address: [UInt8] = []
 }
 
 /// Repeated rows that are settled together.
@@ -152,7 +154,8 @@ extension ImportService {
                 return outcome == .stale && giveUp(batch, session)
             }
             batch.phase = .settling
-            guard batch.rows.contains(where: { !$0.row.ref.isEmpty }) else { return true }
+            guard batch.rows.contains(where: { !$0.row.ref.isEmpty || !$0.row.address.isEmpty })
+            else { return true }
             _ = worker.node.post(.checkpoint(loop: worker.index, caller(of: session)))
             batch.phase = .checkpointing(through: nil)
             batch.deadlineNanos = now + Limits.importSilenceNanos / 2
@@ -219,7 +222,8 @@ extension ImportService {
             batch.settledCount += 1
             if let basis, let mark = try? worker.view.markWithExceptions(row.key),
                 RepeatRules().maySkip(basis, in: mark, durable: durable, fence: session.fence),
-                row.ref.isEmpty || (try? isStored(row)) == true
+                row.ref.isEmpty || (try? isStored(row)) == true,
+                row.address.isEmpty || storedAddress(of: row.key.person) == row.address
             {
                 continue
             }
@@ -241,6 +245,10 @@ extension ImportService {
             return tenant.text(of: stored, row.key) == row.ref
         }
         return try worker.view.mark(row.key.person.erasure)?.suppressions.isEmpty == false
+    }
+
+    private func storedAddress(of person: Person) -> [UInt8]? {
+        worker.catalog.tenant(person.tenant).flatMap { try? worker.storedAddress(of: person, $0) }
     }
 
     /// The list that a write is, and when it was written; nil if the state does not show one.

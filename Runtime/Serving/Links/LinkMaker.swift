@@ -46,19 +46,27 @@ struct LinkMaker {
     /// The link for an address; nil if the address is malformed.
     func link(for address: Span<UInt8>, ref: [UInt8]) throws(Refused) -> UnsubscribeLink? {
         guard let recipient = worker.recipient(address, tenant) else { return nil }
-        return try link(forLastAddress: Person(tenant: tenant.id, recipient: recipient), ref: ref)
+        let person = Person(tenant: tenant.id, recipient: recipient)
+        return try link(forLastAddress: address, of: person, ref: ref)
     }
 
     /// The link for the address that the worker has read last, which `person` must be.
-    func link(forLastAddress person: Person, ref: [UInt8]) throws(Refused) -> UnsubscribeLink {
+    func link(
+        forLastAddress address: Span<UInt8>,
+        of person: Person,
+        ref: [UInt8]
+    ) throws(Refused) -> UnsubscribeLink {
         let label: CountLabel = worker.labelOfLastAddress(tag)
-        let message: SealedMessage
+        var claims = LinkClaims(person: person, scope: scope, ref: ref, label: label)
+        claims.address = worker.spelling(address, of: person, tenant)
+        let hasMail: Bool = headers.mailDomain != nil
+        var message: SealedMessage
         do throws(TokenError) {
-            message = try tenant.ring.seal(
-                LinkClaims(person: person, scope: scope, ref: ref, label: label),
-                hasMail: headers.mailDomain != nil,
-                nowMillis: nowMillis
-            )
+            message = try tenant.ring.seal(claims, hasMail: hasMail, nowMillis: nowMillis)
+            if !claims.address.isEmpty, !headers.fits(message) {
+                claims.address = []
+                message = try tenant.ring.seal(claims, hasMail: hasMail, nowMillis: nowMillis)
+            }
         } catch {
             var refused = Refused(.unavailable, "This node could not create the links.")
             refused.retrySeconds = 2

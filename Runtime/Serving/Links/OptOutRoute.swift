@@ -119,6 +119,9 @@ struct OptOutRoute {
         var keys = staged(own, context, claims.person, tenant)
         var drafts =
             claims.ref.isEmpty ? [] : worker.drafts(naming: keys.map { ($0, claims.ref) }, tenant)
+        if !claims.address.isEmpty {
+            drafts += worker.drafts(storing: [claims.address], with: keys[0], tenant)
+        }
         if !context.feedback.isEmpty {
             drafts += worker.drafts(feedback: context.feedback, on: keys[0], tenant)
         }

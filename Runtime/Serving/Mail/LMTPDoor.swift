@@ -136,7 +136,14 @@ final class InboundMailService: LMTPService {
             case .suppress(let key, let ref, let also, let label):
                 letters[exchange]?.keys[part] = key
                 let tenant = worker.catalog.tenant(key.person.tenant)
-                let named = tenant.map { worker.drafts(naming: [(key, ref)], $0) } ?? []
+                var named = tenant.map { worker.drafts(naming: [(key, ref)], $0) } ?? []
+                if let tenant, tenant.storesAddresses {
+                    let addresses: [[UInt8]] =
+                        quoted(in: reading).map(\.address) + [reading.author] + reading.bounced
+                    for record in [key] + also {
+                        named += worker.drafts(storing: addresses, with: record, tenant)
+                    }
+                }
                 writes.send(
                     named + ([key] + also).map { worker.draft($0, .mail) },
                     policy: .strict,

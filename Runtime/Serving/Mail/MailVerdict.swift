@@ -177,7 +177,7 @@ extension InboundMailService {
     }
 
     /// Of the links and sealed mailboxes that a mail names, those that are ours.
-    private func quoted(in reading: MailReading) -> [LinkClaims] {
+    func quoted(in reading: MailReading) -> [LinkClaims] {
         reading.links.compactMap { worker.opened($0)?.1 }
             + reading.mailboxes.compactMap { sealed($0)?.claims }
     }

@@ -178,6 +178,7 @@ struct ManageRoute {
             optOuts.isEmpty ? known.steps(for: change, from: .page) : [optOuts],
             evidence: Array("{\"issued\":\"\(issued)\",\"method\":\"manage-link\"}".utf8),
             ref: link.claims.ref,
+            address: link.claims.address,
             by: link.issuer,
             link.tenant
         )

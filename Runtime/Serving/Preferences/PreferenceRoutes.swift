@@ -49,7 +49,14 @@ struct PreferenceRoutes {
         var (change, failure) = try topics(in: body, stream)
         func drafts(_ known: RecipientRecords, evidence: [UInt8]) throws -> [[Draft]] {
             let steps: [[Draft]] = known.steps(for: change, from: .api)
-            return try worker.prepared(steps, evidence: evidence, ref: ref, by: asker.key, tenant)
+            return try worker.prepared(
+                steps,
+                evidence: evidence,
+                ref: ref,
+                address: Array((body["address"]?.string ?? "").utf8),
+                by: asker.key,
+                tenant
+            )
         }
         // Opt-outs need no knowledge of the present state.
         let nothing = RecipientRecords([], of: subject.person, nowSeconds: 0)
@@ -106,6 +113,8 @@ struct PreferenceRoutes {
             ref: try worker.ref(body),
             seen: seen.prefix(Limits.manageLinkSuppressionsCount).map(\.item)
         )
+        let address: [UInt8] = Array(try body.required("address").utf8)
+        claims.address = worker.spelling(address.span, of: person, asker.tenant)
         if seen.count > Limits.manageLinkSuppressionsCount, worker.catalog.has(.largeManageLinks) {
             // The page lists a bounded number of topics, which bounds the link as well.
             let whole = Scope(stream: stream.id, topic: .any)

@@ -39,6 +39,7 @@ extension WorkerContext {
         _ steps: [[Draft]],
         evidence: [UInt8],
         ref: [UInt8],
+        address: [UInt8],
         by key: KnownKey,
         _ tenant: KnownTenant
     ) throws -> [[Draft]] {
@@ -52,7 +53,11 @@ extension WorkerContext {
                     part[at] = .consent(record, covers: covers, evidence: stored)
                 }
                 let named = part.compactMap(\.recordKey).map { (key: $0, ref: ref) }
-                prepared.append(drafts(naming: named, tenant) + part)
+                var stored: [Draft] = []
+                for case .suppress(let record, _, _) in part where stored.isEmpty {
+                    stored = drafts(storing: [address], with: record, tenant)
+                }
+                prepared.append(stored + drafts(naming: named, tenant) + part)
             }
         }
         return prepared

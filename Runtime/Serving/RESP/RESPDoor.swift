@@ -166,6 +166,7 @@ extension RESPCommands {
     ) -> Disposition {
         var drafts: [Draft] = []
         var staged = 0
+        var addresses: [MarkKey: [UInt8]] = [:]
         var fresh: Set<MarkKey> = []
         var owed: [RESPOwed] = []
         for command in batch.commands {
@@ -176,7 +177,7 @@ extension RESPCommands {
             }
             do throws(RESPDenied) {
                 guard key.scopes.contains(.suppress) else { throw .mayNotSuppress }
-                let keys = try marks(words, bytes, tenant)
+                let (keys, spellings) = try marks(words, bytes, tenant)
                 guard staged + keys.count <= Cluster.Limits.changesPerWriteCount else {
                     throw .members
                 }
@@ -184,6 +185,7 @@ extension RESPCommands {
                 owed.append(keys.count == words.count - 1 ? .added(count) : .addedInPart)
                 staged += keys.count
                 drafts.append(draft(keys))
+                addresses.merge(spellings) { _, later in later }
             } catch { owed.append(.denied(error)) }
         }
         let waiting = PendingWrite.Answer.resp(owed)
@@ -192,6 +194,8 @@ extension RESPCommands {
             return .answered
         }
         let caller = Caller(door: .resp, exchange: exchange)
+        let named = worker.drafts(naming: addresses.map { (key: $0.key, ref: $0.value) }, tenant)
+        drafts.insert(contentsOf: named, at: 0)
         writes.send(drafts, policy: .strict, caller: caller, pending: waiting)
         return .later
     }
@@ -215,7 +219,7 @@ extension RESPCommands {
         _ words: [RESPWord],
         _ bytes: Span<UInt8>,
         _ tenant: KnownTenant
-    ) throws(RESPDenied) -> [MarkKey] {
+    ) throws(RESPDenied) -> (keys: [MarkKey], addresses: [MarkKey: [UInt8]]) {
         guard let set = words.first, let name = RESPSetName(set, in: bytes) else { throw .setName }
         let place: KnownTenant.Place
         do {
@@ -225,15 +229,19 @@ extension RESPCommands {
             )
         } catch { throw RESPDenied(error) }
         var keys: [MarkKey] = []
+        var addresses: [MarkKey: [UInt8]] = [:]
         for word in words.dropFirst() {
             guard let recipient = worker.recipient(bytes.extracting(word.range), tenant) else {
                 continue
             }
             let person = Person(tenant: tenant.id, recipient: recipient)
-            keys.append(MarkKey(person: person, scope: place.scope, reason: .manual))
+            let key = MarkKey(person: person, scope: place.scope, reason: .manual)
+            keys.append(key)
+            let own: [UInt8] = worker.address(bytes.extracting(word.range), storedWith: key, tenant)
+            if !own.isEmpty { addresses[person.addressKey] = own }
         }
         guard !keys.isEmpty else { throw .member }
-        return keys
+        return (keys, addresses)
     }
 
     /// How many of these were not suppressed before, each key once in a run.

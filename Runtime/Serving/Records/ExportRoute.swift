@@ -23,16 +23,25 @@ enum ExportFreshness: String {
     case restored
 }
 
-/// An export that waits for the voters' confirmation, and then replaces itself by an `ExportJob`.
+/// Creates a job, given its freshness and the time up to which it has every durable write.
+typealias FreshJobFactory = (ExportFreshness, _ completeUntilMillis: UInt64?) -> StateJob
+
+/// A request that waits for the voters' confirmation, and then replaces itself by its job.
 private final class ExportWait: StateJob {
     private var wait = LeaseWait(askedNanos: Clock.bootNanoseconds())
     private let jobs: JobQueue
-    var allowsStale: Bool = false
-    var matchesAll: Bool = false
-    var includesExceptions: Bool = false
+    private let next: FreshJobFactory
+    /// Nil if the route has no `allow_stale`.
+    var allowsStale: Bool?
 
-    init(_ exchange: Exchange, _ tenant: TenantID, in jobs: JobQueue) {
+    init(
+        _ exchange: Exchange,
+        _ tenant: TenantID,
+        in jobs: JobQueue,
+        next: @escaping FreshJobFactory
+    ) {
         self.jobs = jobs
+        self.next = next
         super.init(exchange, tenant)
     }
 
@@ -44,77 +53,118 @@ private final class ExportWait: StateJob {
         let now: Instant = worker.now()
         let lease: Lease = worker.view.lease
         let cause: Unready? = worker.readiness.unready(now: now.bootNanos)
-        let job = ExportJob(exchange, tenant)
-        (job.matchesAll, job.includesExceptions) = (matchesAll, includesExceptions)
-        job.completeUntilMillis = lease.stalenessNanos(now: now.bootNanos).map {
+        let freshness: ExportFreshness
+        let completeUntilMillis: UInt64? = lease.stalenessNanos(now: now.bootNanos).map {
             now.wallMillis - min(now.wallMillis, $0 / 1_000_000 + 1)
         }
         switch wait.step(lease, nowNanos: now.bootNanos) {
-        case .current: job.freshness = .current
-        case _ where cause == .closed || cause == .held: job.freshness = .restored
+        case .current: freshness = .current
+        case _ where cause == .closed || cause == .held: freshness = .restored
         case .waiting:
             isWaiting = true
             return false
         // Only now, because other voters may still confirm a node whose disk was rolled back.
-        case .stale where cause == .doubted || cause == .accused: job.freshness = .restored
-        case .stale where allowsStale: job.freshness = .stale
+        case .stale where cause == .doubted || cause == .accused: freshness = .restored
+        case .stale where allowsStale == true: freshness = .stale
         case .stale:
             let why: String = cause?.words ?? "no majority of the voters responds"
+            let doubt: String = "This node cannot confirm that it is up to date (\(why))"
+            if allowsStale == nil { return refuse("\(doubt). Use another node.", on: worker) }
             return refuse(
-                "This node cannot confirm that it is up to date (\(why)), so \(staleExportWords). "
+                "\(doubt), so \(staleExportWords). "
                     + "Use another node, or pass --allow-stale (`allow_stale=true`).",
                 on: worker
             )
         }
-        guard
-            worker.node.post(
-                .checkpoint(loop: worker.index, Caller(door: .http, exchange: exchange))
-            )
+        let job: StateJob = next(freshness, completeUntilMillis)
+        job.door = door
+        guard worker.node.post(.checkpoint(loop: worker.index, caller))
         else { return refuse("This node is too busy; try again later.", on: worker) }
         jobs[exchange] = job
         return false
     }
 
     private func refuse(_ detail: String, on worker: WorkerContext) -> Bool {
-        worker.completeHTTP(exchange) { $0.unavailable(detail) }
+        worker.respond(to: caller) { $0.unavailable(detail) }
         return true
+    }
+}
+
+extension JobQueue {
+    /// Starts a job once the state has every write that was durable when its request arrived.
+    func beginWhenCurrent(
+        _ call: Call,
+        of tenant: TenantID,
+        _ exchange: Exchange,
+        allowsStale: Bool? = nil,
+        into answer: inout HTTPAnswer,
+        job: @escaping FreshJobFactory
+    ) -> Disposition {
+        guard hasRoom(for: tenant, into: &answer) else { return .answered }
+        let wait = ExportWait(exchange, tenant, in: self, next: job)
+        (wait.door, wait.allowsStale) = (call.door, allowsStale)
+        self[exchange] = wait
+        return .later
     }
 }
 
 extension RecordRoutes {
     func export(
         _ call: Call,
-        of tenant: TenantID,
+        by asker: RecognisedKey,
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
-        let wait = ExportWait(exchange, tenant, in: jobs)
-        switch call.parameter("allow_stale").map({ String(decoding: $0, as: UTF8.self) }) {
-        case nil, "false": break
-        case "true": wait.allowsStale = true
-        default: throw Refused(.badRequest, "`allow_stale` must be true or false.")
+        let stale: [UInt8] = call.parameter("allow_stale") ?? Array("false".utf8)
+        guard let allowsStale = Bool(String(decoding: stale, as: UTF8.self)) else {
+            throw Refused(.badRequest, "`allow_stale` must be true or false.")
         }
-        wait.includesExceptions = try call.includesExceptions()
-        if let match = call.parameter("match") {
-            guard match == Array("all".utf8) else {
-                throw Refused(.badRequest, "`match` must be `all`.")
-            }
-            wait.matchesAll = true
+        let includes: Inclusions = try call.inclusions(for: asker)
+        let match: [UInt8]? = call.parameter("match")
+        guard match == nil || match == Array("all".utf8) else {
+            throw Refused(.badRequest, "`match` must be `all`.")
         }
-        guard jobs.hasRoom(for: tenant, into: &answer) else { return .answered }
-        jobs[exchange] = wait
-        return .later
+        let tenant: TenantID = asker.tenant.id
+        return jobs.beginWhenCurrent(
+            call,
+            of: tenant,
+            exchange,
+            allowsStale: allowsStale,
+            into: &answer
+        ) { freshness, completeUntilMillis in
+            let job = ExportJob(exchange, tenant)
+            (job.freshness, job.completeUntilMillis) = (freshness, completeUntilMillis)
+            (job.matchesAll, job.includes) = (match != nil, includes)
+            return job
+        }
     }
 }
 
+/// What `include` adds to an export or to the feed.
+struct Inclusions {
+    var exceptions: Bool = false
+    var addresses: Bool = false
+}
+
 extension Call {
-    /// Whether an export or the feed is asked for exceptions too.
-    func includesExceptions() throws(Refused) -> Bool {
-        guard let value = parameter("include") else { return false }
-        guard value == Array("exceptions".utf8) else {
-            throw Refused(.badRequest, "`include` must be `exceptions`.")
+    /// Reads `include`, which may be repeated or have commas.
+    func inclusions(for asker: RecognisedKey) throws(Refused) -> Inclusions {
+        var found: Inclusions = Inclusions()
+        guard let fields else { return found }
+        for place in fields.places where fields.isNamed(place, "include") {
+            let text: String = String(decoding: fields.value(place), as: UTF8.self)
+            for word in text.split(separator: ",", omittingEmptySubsequences: false) {
+                switch word {
+                case "exceptions": found.exceptions = true
+                case "addresses": found.addresses = true
+                default:
+                    let valid: String = "`exceptions`, `addresses`, or both with a comma"
+                    throw Refused(.badRequest, "`include` must be \(valid).")
+                }
+            }
         }
-        return true
+        if found.addresses { try asker.requireAddresses() }
+        return found
     }
 }
 

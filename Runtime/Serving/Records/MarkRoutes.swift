@@ -66,8 +66,10 @@ struct RecordRoutes {
         let isWeak = tenant.isWeak(mark.reason, in: try scope(of: body, tenant))
         let tag: TagHash = try worker.accept(tagOf: body, of: tenant, beyondLimit: .other)
         let label = subject.rule == nil ? worker.labelOfLastAddress(tag) : CountLabel(tag: tag)
+        let address: String = body["address"]?.string ?? ""
+        let stored: [Draft] = worker.drafts(storing: [Array(address.utf8)], with: mark, tenant)
         writes.send(
-            named + [worker.draft(mark, .api, until: until)],
+            stored + named + [worker.draft(mark, .api, until: until)],
             policy: .strict,
             stamp: stamp,
             caller: writes.caller(of: call, exchange, about: about),

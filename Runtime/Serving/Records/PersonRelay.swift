@@ -62,6 +62,10 @@ struct RelayedRoutes {
             case .optOutTotals:
                 let job = try OptOutTotalsJob(call, of: tenant.id, relayed.exchange)
                 if jobs.begin(job, into: &answer) == .later { return }
+            case .recipients:
+                let disposition: Disposition =
+                    try jobs.listRecipients(call, by: asker, relayed.exchange, into: &answer)
+                if disposition == .later { return }
             case .preferences: try preferences.read(call, by: asker, into: &answer)
             case .setPreferences:
                 let disposition: Disposition =

@@ -8,7 +8,7 @@ import Servers
 import Suppression
 import Wire
 
-/// The writing half of `POST /v1/undo` and of `POST /v1/import?undo=ID`.
+/// The writing half of `POST /v1/undo`, `POST /v1/import?undo=ID` and `POST /v1/addresses`.
 class RemovalJob: StateJob {
     private let writes: WriteQueue
     /// The drafts that are written next; emptied when they are durable.
@@ -21,6 +21,9 @@ class RemovalJob: StateJob {
         self.writes = writes
         super.init(exchange, tenant)
     }
+
+    /// What an error message calls the request.
+    var title: String { "undo" }
 
     /// Whether the part has been refused before.
     var hasBeenOffered: Bool { offeredNanos != nil }
@@ -49,7 +52,7 @@ class RemovalJob: StateJob {
             jobs[exchange] = nil
             worker.completeHTTP(exchange) {
                 $0.unavailable(
-                    "The undo was interrupted and is incomplete. Send the request again."
+                    "The \(title) was interrupted and is incomplete. Send the request again."
                 )
             }
         }

@@ -97,6 +97,7 @@ final class ReportJob: StateJob {
         let subject = try worker.subject(address: address, tenant)
         let history = try HistoryRoute(worker: worker).history(of: subject, tenant, proves: proves)
         let isErased = try worker.view.isErased(person)
+        let hasAddress: Bool = try worker.view.ref(of: person.addressKey) != nil
         let isFresh = worker.view.mayAllow(now)
         let witness = try Witness(worker.catalog, node: worker.config.name)
         let statement = witness.states("report") { json in
@@ -106,6 +107,7 @@ final class ReportJob: StateJob {
             json.field("fresh", isFresh)
             json.field("erased", isErased)
             json.field("evidence_shown", proves)
+            if hasAddress { json.field("address_stored", true) }
             if cappedCount > 0 { json.field("capped_messages", cappedCount) }
             json.key("marks")
             json.beginArray()

@@ -49,7 +49,7 @@ extension WorkerContext {
                 switch error {
                 case .length: "must have 1 to \(Suppression.Limits.refBytes) bytes"
                 case .control: "must have no control characters"
-                case .address: "must have no `@`: addresses are not stored"
+                case .address: "must have no `@`: it is not for addresses"
                 }
             throw Refused(.badRequest, "\(name) \(why).")
         }
@@ -70,7 +70,7 @@ extension WorkerContext {
         }
         var drafts: [Draft] = []
         while !entries.isEmpty {
-            // The name of a domain can be three times as long as an external ID.
+            // A domain or an address can be three times as long as an external ID.
             let isLong = entries.contains { $0.sealed.count > Suppression.Limits.refBytes + 33 }
             let part = entries.prefix(Suppression.Limits.refsCount / (isLong ? 3 : 1))
             drafts.append(.refs(RefList(Array(part))))

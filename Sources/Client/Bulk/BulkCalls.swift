@@ -158,16 +158,20 @@ extension QuellClient {
     ///   - allowsStale: export even if the node cannot confirm that it is up to date.
     ///   - matchesAll: the caller matches domain hashes too; required with domain rules.
     ///   - includesExceptions: also list the topics that recipients have taken back.
+    ///   - includesAddresses: add the stored address to each row; needs the scope `addresses`.
     ///   - take: gets the bytes as they come, cut anywhere.
     /// - Throws: also when the export ends early; then what came is not all.
     public func export(
         allowsStale: Bool = false,
         matchesAll: Bool = false,
         includesExceptions: Bool = false,
+        includesAddresses: Bool = false,
         _ take: @escaping ([UInt8]) -> Void
     ) throws(ClientError) {
         var query: [(StaticString, String)] = allowsStale ? [("allow_stale", "true")] : []
         if matchesAll { query.append(("match", "all")) }
+        // First, because earlier releases read only the first value, and must refuse this one.
+        if includesAddresses { query.append(("include", "addresses")) }
         if includesExceptions { query.append(("include", "exceptions")) }
         let answer = try exchange(Request(.get, "/v1/export", query: query), streaming: take)
         guard answer.status == 200 else { throw refusal(answer) }

@@ -6,6 +6,8 @@ internal import Wire
 public struct ExportedRecord: Sendable {
     /// The hash of the recipient, or of the domain of a domain rule.
     public let hash: String
+    /// The stored address, if the export includes addresses.
+    public let address: String?
     /// False once the suppression was removed or has expired.
     public let isSuppressed: Bool
     /// Nil if the node does not know the stream's name.
@@ -29,10 +31,15 @@ public struct ExportedRecord: Sendable {
     public init?(line: [UInt8]) {
         let json: JSONValue
         do { json = try JSONValue(parsing: line) } catch { return nil }
-        guard let hash = json["recipient"]?.string, let reason = json["reason"]?.string,
+        self.init(json, hash: json["recipient"]?.string)
+    }
+
+    init?(_ json: JSONValue, hash: String?) {
+        guard let hash, let reason = json["reason"]?.string,
             let isSuppressed = json["suppressed"]?.bool
         else { return nil }
         self.hash = hash
+        address = json["address"]?.string
         self.isSuppressed = isSuppressed
         self.reason = reason
         stream = json["stream"]?.string

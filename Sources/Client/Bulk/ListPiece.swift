@@ -286,6 +286,7 @@ extension PieceBody {
             let stream: [UInt8] = reason.overriddenStream(written.stream ?? [])
             written.overrides = (stream, reason.answered, true)
         }
+        if !row.address.isEmpty { written.address = copy(row.address) }
         bytes.appendExportRow(written)
     }
 }

@@ -84,6 +84,7 @@ extension PersonReport {
             let mail: String = ReportWords.mail(line.stream, line.topic)
             rows.insert([mail, ReportWords.rule(domain), "In effect."])
         }
+        if isAddressStored { rows.insert(["All mail", "Your email address", "Stored encrypted."]) }
         if cappedMessagesCount > 0 {
             let state: String = "\(cappedMessagesCount) counted, each for at most 35 days."
             rows.insert(["Recent mail", "Messages that count towards our sending limit", state])

@@ -165,6 +165,11 @@ public struct PersonReport: Sendable {
     /// Whether every node that has answered has erased.
     public var isErasedWhereAsked: Bool { statements.allSatisfy { erased.contains($0.node) } }
 
+    /// Whether a node stores the address itself, and not only its hash.
+    public var isAddressStored: Bool {
+        statements.contains { $0.json["address_stored"]?.bool == true }
+    }
+
     /// The most messages that a node counts towards the recipient's frequency cap.
     public var cappedMessagesCount: Int {
         Int(statements.compactMap { $0.json["capped_messages"]?.integer }.max() ?? 0)

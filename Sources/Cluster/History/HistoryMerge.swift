@@ -42,7 +42,7 @@ public struct HistoryMerge: Sendable {
         let expiry = RowExpiry(Array(union.values), own.mark, horizonMillis: horizonMillis)
         let keepsImport: Bool = own.rows.contains { $0.past?.isRepeatedImport == true }
         for row in added where !expiry.mayHaveDeleted(row) {
-            if own.key.feedbackSubject != nil, row.writtenMillis < horizonMillis { continue }
+            if own.key.hasExpiringText, row.writtenMillis < horizonMillis { continue }
             let isRepeat: Bool = row.past.map { own.isFull || keepsImport && $0.isImport } ?? false
             write(row, isMissing: !isRepeat)
         }

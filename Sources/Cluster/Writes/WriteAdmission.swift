@@ -123,6 +123,8 @@ extension [Draft] {
     /// Of a request that only the disk remembers there is one: that of its mark.
     fileprivate func dot(_ n: Int, of dots: DotRange) -> Dot {
         let refsCount = prefix { if case .refs = $0 { true } else { false } }.count
-        return dots.dot(dots.count < count ? n - refsCount : n)
+        // Only one of the two requests may have stored an address.
+        let firstMark: Int = Swift.max(dots.count - (count - refsCount), 0)
+        return dots.dot(firstMark + n - refsCount)
     }
 }

@@ -169,17 +169,22 @@ struct PeopleReader: Sendable {
         into batch: inout ListBatch
     ) throws(RowFault) {
         let text = cells.text.span
+        // A row of `quell export --include addresses`, whose address needs no repair.
+        let isNamedExport: Bool =
+            !isAudience && !cells[.key].isEmpty
+            && text.extracting(cells[.address]).contains(UInt8(ascii: "@"))
+            && Recipient(hex: text.extracting(cells[.digest])) != nil
         if isObserving {
             createdAt.observe(text.extracting(cells[.createdAt]))
             until.observe(text.extracting(cells[.until]))
-            if text.extracting(cells[.address]).contains(UInt8(ascii: "@")) {
+            if !isNamedExport, text.extracting(cells[.address]).contains(UInt8(ascii: "@")) {
                 _ = states.judge(cells)
             }
             return
         }
         let address = text.extracting(cells[.address])
-        let isPlain = cells.otherAddresses.isEmpty && AddressCell.isPlain(address)
-        var person: ExportedPerson?
+        let isPlain = isNamedExport || cells.otherAddresses.isEmpty && AddressCell.isPlain(address)
+        var person: ExportedPerson? = isNamedExport ? try exported(cells, into: &batch) : nil
         if !isPlain {
             found.removeAll(keepingCapacity: true)
             AddressCell.read(address, into: &found)

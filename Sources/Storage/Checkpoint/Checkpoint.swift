@@ -103,7 +103,8 @@ struct Checkpoint {
             }
         }
         order.sortByKey { $0.key }
-        let refs = references(changes)
+        var refs = references(changes)
+        let returned: [ToldRef] = takeAddressesAfterErasure(from: &refs, changes)
         let most = max(changes.count, order.count, refs.count)
         let isRun = most > Limits.checkpointChangesCount
         if isRun {
@@ -111,7 +112,7 @@ struct Checkpoint {
                 return false
             }
         }
-        try finish(changes, isRun ? nil : (order, refs), through: through, lost: lost)
+        try finish(changes, isRun ? nil : (order, refs), returned, through: through, lost: lost)
         return true
     }
 
@@ -151,6 +152,7 @@ struct Checkpoint {
     private mutating func finish(
         _ changes: ArraySlice<LoggedChange>,
         _ batch: (order: [Place], refs: [ToldRef])?,
+        _ lastRefs: [ToldRef],
         through: UInt64,
         lost: Int
     ) throws(StorageError) {
@@ -166,6 +168,7 @@ struct Checkpoint {
             try mergeIndex(changes, transaction)
             try write(toggles, transaction)
         }
+        for ref in lastRefs { try keep(ref, transaction) }
         let now = wallMillis()
         for entry in changes {
             switch entry.change.body {

@@ -5,6 +5,7 @@
 //     a consent             counts from the next consent or opt-out for good: until then it is why
 //                           mail was allowed. A list's date does not say when it came
 //     feedback              counts from when it was given
+//     a stored address      goes when its tenant stops storing addresses
 //
 // Marks never go. What cannot be read stays, and so does a row of which nobody knows the end.
 
@@ -46,7 +47,9 @@ public struct Expiry: Sendable {
             do { key = try MarkKey(decoding: bytes.span) } catch { continue }
             let subject: MarkKey? = key.feedbackSubject
             guard let horizon = horizons[tenant]?[(subject ?? key).reason] else { continue }
-            if subject != nil, try transaction.expireText(bytes, before: horizon, state.tables) {
+            if key.hasExpiringText,
+                try transaction.expireText(bytes, before: horizon, state.tables)
+            {
                 isAnyGone = true
             }
             if try transaction.expire(bytes, before: horizon, state.tables) { isAnyGone = true }
@@ -72,7 +75,7 @@ extension WriteTransaction {
         return first.map { Array($0.prefix(MarkKey.encodedBytes)) }
     }
 
-    /// Deletes feedback that has expired; false if it has not.
+    /// Deletes a text that has expired; false if it has not.
     fileprivate func expireText(
         _ key: [UInt8],
         before horizon: UInt64,

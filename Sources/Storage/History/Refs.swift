@@ -28,6 +28,26 @@ extension Checkpoint {
         return found
     }
 
+    /// Takes out the addresses of recipients whose erasure ends in these changes.
+    ///
+    /// - Returns: those written after that end, which can be kept once the records are merged.
+    func takeAddressesAfterErasure(
+        from refs: inout [ToldRef],
+        _ changes: ArraySlice<LoggedChange>
+    ) -> [ToldRef] {
+        guard !refs.isEmpty else { return [] }
+        var ends: [MarkKey: HybridTime] = [:]
+        for entry in changes {
+            guard case .consent(let key, _, _) = entry.change.body, key.reason == .erasure
+            else { continue }
+            let (address, time) = (key.person.addressKey, entry.change.time)
+            ends[address] = max(ends[address] ?? time, time)
+        }
+        guard !ends.isEmpty else { return [] }
+        defer { refs.removeAll { ends[$0.key] != nil } }
+        return refs.filter { told in ends[told.key].map { told.ref.time > $0 } ?? false }
+    }
+
     /// Keeps the references of a run, as its marks are merged: slice by slice; false when stopped.
     mutating func keepRun(
         _ refs: [ToldRef],

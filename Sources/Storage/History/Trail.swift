@@ -22,7 +22,7 @@ public struct Act: Equatable, Sendable {
     fileprivate static let plain: [[UInt8]] = [
         "key/", "admin/", "deployer/", "voters", "function/", "ban/", "stream/", "topic/",
         "format", "ledger", "undo", "signers/", "recovery/", "era/", "retention/", "erased/",
-        "action/", "key-limits/", "domains/", "recovery-claim/", "soft-bounces/",
+        "action/", "key-limits/", "domains/", "recovery-claim/", "soft-bounces/", "addresses/",
     ].map { Array($0.utf8) }
 
     /// The value of an act's row, the same on every node.

@@ -196,6 +196,7 @@ extension PersonReport {
         for line in dates { print("\t" + line) }
         print(marks.isEmpty ? "marks: none" : "marks:")
         for mark in marks { print("\t" + mark) }
+        if isAddressStored { print("the address itself is stored, encrypted") }
         if cappedMessagesCount > 0 {
             print("messages that count towards a frequency cap: \(cappedMessagesCount)")
         }

@@ -11,7 +11,7 @@ struct Export: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Export all suppression records of a tenant as NDJSON, or as CSV.",
         discussion: """
-            Quell does not store addresses, so each row identifies its recipient by a hash. If a \
+            Each row has the hash of its recipient, and with --include addresses the address. If a \
             node fails during the export, the command resumes on the next node. Exit code 0 means \
             that the export has every opt-out that was durable when the command started.
 
@@ -39,8 +39,14 @@ struct Export: ParsableCommand {
         help: "Pass `all` to confirm that you match domain hashes too; required with domain rules."
     )
     var match: String?
-    @Option(name: .long, help: "Pass `exceptions` to list topics that recipients resubscribed to.")
-    var include: String?
+    @Option(
+        name: .long,
+        help: """
+            `exceptions` adds the topics that recipients resubscribed to, and `addresses` the \
+            stored addresses. Join both with a comma.
+            """
+    )
+    var include: [String] = []
     @Option(
         name: .long,
         help: ArgumentHelp("Write CSV with the addresses from this list.", valueName: "file")
@@ -50,10 +56,15 @@ struct Export: ParsableCommand {
     var column: String?
     @OptionGroup var choice: ListChoice
 
+    private var included: [String] { include.flatMap { $0.components(separatedBy: ",") } }
+
     func validate() throws {
         guard match ?? "all" == "all" else { throw ValidationError("--match must be `all`.") }
-        guard include ?? "exceptions" == "exceptions" else {
-            throw ValidationError("--include must be `exceptions`.")
+        guard Set(included).isSubset(of: ["exceptions", "addresses"]) else {
+            throw ValidationError("--include must be `exceptions`, `addresses` or both.")
+        }
+        guard addresses == nil || !included.contains("addresses") else {
+            throw ValidationError("Pass either --addresses FILE or --include addresses.")
         }
         guard addresses == nil || !json else {
             throw ValidationError("--addresses writes CSV; leave out --json.")
@@ -65,14 +76,24 @@ struct Export: ParsableCommand {
 
     func run() throws {
         guard let addresses else {
-            return try read { FileHandle.standardOutput.write(Data(Terminal.escaped(lines: $0))) }
+            var unnamed: UnnamedRecipients? = included.contains("addresses") ? .init() : nil
+            try read { lines in
+                FileHandle.standardOutput.write(Data(Terminal.escaped(lines: lines)))
+                guard unnamed != nil else { return }
+                for line in lines.split(separator: 0x0A) {
+                    guard let record = ExportedRecord(line: Array(line)) else { continue }
+                    unnamed?.add(record, address: record.address)
+                }
+            }
+            unnamed?.report()
+            return
         }
         let list: ListFile = try ListFile(addresses, choice)
         defer { withExtendedLifetime(list) {} }
         var export: AddressExport = try AddressExport(
             file: list.path,
             column: column,
-            includesExceptions: include != nil
+            includesExceptions: included.contains("exceptions")
         )
         try read { export.take($0) }
         try export.finish(try target.publicDoors())
@@ -97,7 +118,8 @@ struct Export: ParsableCommand {
                 try client.export(
                     allowsStale: allowStale,
                     matchesAll: match != nil || addresses != nil,
-                    includesExceptions: include != nil || addresses != nil
+                    includesExceptions: included.contains("exceptions") || addresses != nil,
+                    includesAddresses: included.contains("addresses")
                 ) { bytes in
                     let rows = join.take(bytes)
                     if rows.isEmpty { return }

@@ -92,8 +92,13 @@ struct SettingsVerb: ParsableCommand {
             if !options.json { for line in lines { print(line) } }
             fflush(nil)
             if !prune, !plan.shortened.isEmpty {
+                let causes: [String] = plan.shortened.map {
+                    $0.hasSuffix("store_addresses")
+                        ? "turning off stored addresses deletes them"
+                        : "a new or shorter retention period deletes history"
+                }
                 try refuse(
-                    "a new or shorter retention period deletes history and needs --prune ("
+                    Set(causes).sorted().joined(separator: "; ") + " and needs --prune ("
                         + plan.shortened.joined(separator: ", ") + ")"
                 )
             }
@@ -127,9 +132,12 @@ struct SettingsVerb: ParsableCommand {
         }
 
         private func confirm(_ plan: SettingsPlan) throws(Failure) {
+            let lost: [String] = plan.shortened.map {
+                ($0.hasSuffix("store_addresses") ? "addresses" : "older history") + " (\($0))"
+            }
             let actions: [(String, [String])] = [
                 (plan.deletesPermanently ? "permanently delete" : "delete", plan.deleted),
-                ("permanently delete", plan.shortened.map { "older history (\($0))" }),
+                ("permanently delete", lost),
                 ("permanently turn on", plan.permanent),
                 ("restore", plan.restoredTenants.map { "\($0) with its API keys" }),
             ]

@@ -22,7 +22,7 @@ MARKS = (
     "<!-- table: QUELL_REWRITE=1 pytest Tests/Conformance/Security/test_security.py -->\n",
     "<!-- end -->")
 SCOPES = ["check", "suppress", "consent", "import", "export", "link", "changes", "view", "support",
-          "webhook", "resubscribe"]
+          "webhook", "resubscribe", "addresses"]
 SET = "marketing:news"
 COMMANDS = {
     "AUTH": "{key}", "HELLO": "2 AUTH default {key}", "QUIT": "", "RESET": "",
@@ -53,6 +53,8 @@ class Tenants:
         self.cluster, self.node = cluster, cluster.node
         self.by_scope = {scope: cluster.add_key(scope) for scope in SCOPES}
         self.run("tenant", "add", "other")
+        for tenant in "demo", "other":
+            self.run("addresses", "on", "--tenant", tenant)
         made = self.run(
             "key", "add", "all", "--tenant", "other", "--scopes", ",".join(SCOPES), "--json")
         self.other = json.loads(made)["key"]
@@ -231,6 +233,7 @@ def test_another_tenants_key(tenants):
         "counts-get": ("", None, 200), "events-get": ("", None, 200),
         "observe-post": ("", {**place, "addresses": [reader]}, 200),
         "observations-get": ("", None, 200),
+        "recipients-get": ("", None, 200), "fillAddresses-post": ("", {"addresses": [reader]}, 200),
         "importOrder-post": ("", [reader], 415), "forwardFunction-get": ("?name=crm", None, 404),
         "announceForwarder-post": ("", {**place, "service": "ses", "class": "marketing"}, 404),
         "changes-get": ("", None, 200), "people-post": ("", {"addresses": [reader]}, 200)}
@@ -243,8 +246,10 @@ def test_another_tenants_key(tenants):
             assert answer.status == status, (operation["operationId"], answer)
             if operation["operationId"] == "changes-get":
                 assert set(answer.json()) == {"cursor", "staleness_ms"}, "no line, only the end"
-            elif operation["operationId"] in ("counts-get", "events-get"):
+            elif operation["operationId"] in ("counts-get", "events-get", "recipients-get"):
                 assert answer.json()[operation["operationId"].removesuffix("-get")] == []
+            elif operation["operationId"] == "fillAddresses-post":
+                assert answer.json() == {"stored": 0, "skipped": 1, "invalid": 0}
             elif operation["operationId"] == "observe-post":
                 assert answer.json() == {"outcomes": ["error"]}
             elif operation["operationId"] == "observations-get":

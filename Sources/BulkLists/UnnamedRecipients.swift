@@ -1,0 +1,31 @@
+// Counts the suppressed recipients that an export or a list cannot name by their address.
+
+package import Client
+import CommandSupport
+
+/// Takes records in the order of their hashes.
+package struct UnnamedRecipients {
+    private var lastHash: String?
+    private var totalCount: Int = 0
+    private var unnamedCount: Int = 0
+    private var erasedCount: Int = 0
+
+    package init() {}
+
+    package mutating func add(_ record: ExportedRecord, address: String?) {
+        guard record.isSuppressed, record.domain == nil else { return }
+        if record.reason == "erasure" { erasedCount += 1 }
+        guard record.hash != lastHash else { return }
+        lastHash = record.hash
+        totalCount += 1
+        if address == nil { unnamedCount += 1 }
+    }
+
+    /// Prints the counts to standard error.
+    package func report() {
+        var text: String = "\(unnamedCount) of \(totalCount) suppressed recipients have no address"
+        if erasedCount > 0 { text += " (\(erasedCount) erased)" }
+        if unnamedCount > erasedCount { text += "; `quell addresses fill FILE` adds missing ones" }
+        note(text)
+    }
+}
