@@ -18,6 +18,7 @@ static const unsigned char script[] = {
 #embed "page/traffic.js" suffix(,)
 #embed "page/records.js" suffix(,)
 #embed "page/recipient.js" suffix(,)
+#embed "page/addresses.js" suffix(,)
 #embed "page/deliverability.js" suffix(,)
 #embed "page/functions.js" suffix(,)
 #embed "page/lists.js" suffix(,)

@@ -19,6 +19,7 @@ import { type FeedEvent, type FeedOptions, follow } from "./feed";
 import {
   type ManageLink, type PreferenceChange, type Preferences, readManageLink, readPreferences,
 } from "./preferences";
+import { readRecipients, type RecipientsOptions, type RecipientsPage } from "./recipients";
 
 export interface QuellOptions {
   /** The URLs of the nodes' public listeners. The default is `QUELL_NODES`. */
@@ -212,12 +213,26 @@ export class Quell {
     return hashes.flat();
   }
 
+  /** A page of the suppressed recipients, for a tenant that stores addresses. */
+  async recipients(options: RecipientsOptions = {}): Promise<RecipientsPage> {
+    requireKnown(options, ["after", "limit", "stream", "reason"]);
+    const query: Record<string, string> = {};
+    for (const [name, value] of Object.entries(options)) {
+      if (value !== undefined && value !== null) query[name] = String(value);
+    }
+    const path = `/v1/recipients?${new URLSearchParams(query)}`;
+    return this.#call({ method: "GET", path }, WRITE_PATIENCE_MILLIS, readRecipients);
+  }
+
   /** The change feed, without an end. Store each event's `cursor` after you have processed it. */
   changes(options: FeedOptions = {}): AsyncGenerator<FeedEvent, void> {
-    requireKnown(options, ["after", "stream", "signal"]);
+    requireKnown(options, ["after", "stream", "addresses", "signal"]);
     const cursor = requireHeaderValue(options.after ?? "0", "after");
     const signals = [this.#closed.signal, ...(options.signal ? [options.signal] : [])];
-    return follow(this.#order(), cursor, optionalText(options.stream, "stream"), signals);
+    const stream = optionalText(options.stream, "stream");
+    const query: Record<string, string> = stream ? { stream } : {};
+    if (options.addresses) query.include = "addresses";
+    return follow(this.#order(), cursor, `${new URLSearchParams(query)}`, signals);
   }
 
   /** Closes all connections and ends all feeds. Idle connections do not keep a process alive. */

@@ -12,6 +12,8 @@ export interface FeedOptions {
   after?: string | null;
   /** Only the records that apply to this stream. */
   stream?: string;
+  /** Adds the stored `address` to each change; needs the scope `addresses`. */
+  addresses?: boolean;
   /** Ends the iteration. */
   signal?: AbortSignal;
 }
@@ -33,6 +35,7 @@ export interface Change {
   source: string | null;
   domain?: string;
   feedback?: string;
+  address?: string | null;
 }
 
 /** You have received every change that was durable `stalenessMs` ago. */
@@ -62,7 +65,7 @@ const WAITED_MILLIS = 100;
 
 /** @internal Ends when one of `signals` is aborted. Throws if the nodes refuse the request. */
 export async function* follow(
-  nodes: readonly Endpoint[], cursor: string, stream: string | undefined, signals: AbortSignal[],
+  nodes: readonly Endpoint[], cursor: string, query: string, signals: AbortSignal[],
 ): AsyncGenerator<FeedEvent, void> {
   const ended = new AbortController();
   const end = (): void => ended.abort();
@@ -70,7 +73,7 @@ export async function* follow(
     if (signal.aborted) end();
     signal.addEventListener("abort", end);
   }
-  const path = `/v1/changes${stream ? `?${new URLSearchParams({ stream })}` : ""}`;
+  const path = `/v1/changes${query ? `?${query}` : ""}`;
   try {
     while (!ended.signal.aborted) {
       const failures: [string, Failure][] = [];

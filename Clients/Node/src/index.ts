@@ -18,5 +18,6 @@ export { SendError } from "./nodemailer/results";
 export type { RecipientResult, SendResult } from "./nodemailer/results";
 export type { Classify } from "./nodemailer/rules";
 export type { ManageLink, PreferenceChange, Preferences, TopicPreference } from "./preferences";
+export type { ListedRecord, RecipientsOptions, RecipientsPage } from "./recipients";
 export { FakeQuell } from "./testing/fake";
 export type { FakeOptions } from "./testing/fake";

@@ -6,9 +6,10 @@ from .client import AsyncClient
 from .errors import QuellError
 from .feed import Change, Fresh
 from .prepared import Prepared, PreparedAnswers
-from .results import Consent, Imported, Link, Preferences, Suppression, Topic
+from .results import Consent, Imported, Link, Preferences, Recipients, Suppression, Topic
 from .threads import Client
 
 __all__ = [
     "Answer", "Answers", "AsyncClient", "Cache", "Change", "Client", "Consent", "Fresh", "Imported",
-    "Link", "Preferences", "Prepared", "PreparedAnswers", "QuellError", "Suppression", "Topic"]
+    "Link", "Preferences", "Prepared", "PreparedAnswers", "QuellError", "Recipients",
+    "Suppression", "Topic"]

@@ -33,9 +33,9 @@ from .nodes import (
 from .pool import Gate, Joiner
 from .prepared import Prepared, PreparedAnswers, read_prepared
 from .results import (
-    Consent, Document, Imported, Link, Preferences, Suppression, read_consent, read_hashes,
-    read_history, read_imported, read_links, read_preferences, read_records, read_suppression,
-    read_url)
+    Consent, Document, Imported, Link, Preferences, Recipients, Suppression, read_consent,
+    read_hashes, read_history, read_imported, read_links, read_preferences, read_recipients,
+    read_records, read_suppression, read_url)
 from .uploads import Source, materialized, opened, upload
 
 # Several times what a node needs for one of many.
@@ -325,6 +325,14 @@ class AsyncClient:
         path = with_query("/v1/history", **subject(address, domain))
         return Awaited(self._read(Request(path, method="GET"), read_history))
 
+    def recipients(
+            self, *, after: Optional[str] = None, limit: int = 100, stream: Optional[str] = None,
+            reason: Optional[str] = None) -> Awaited[Recipients]:
+        """A page of up to 1,000 suppressed recipients, for a tenant that stores addresses."""
+        path = with_query("/v1/recipients", after=after, limit=limit, stream=stream, reason=reason)
+        request = Request(path, method="GET")
+        return Awaited(self._have(self._reads, request, read_recipients, WRITE_PATIENCE))
+
     def import_list(
             self, source: Source, *, stream: Optional[str], topic: str = "*",
             reason: Optional[str] = None, column: Optional[str] = None,
@@ -361,9 +369,9 @@ class AsyncClient:
 
     async def events(
             self, *, after: Optional[str] = None,
-            stream: Optional[str] = None) -> AsyncGenerator[Event, None]:
+            stream: Optional[str] = None, addresses: bool = False) -> AsyncGenerator[Event, None]:
         """As `changes`, with a `Fresh` event after each second without a change."""
-        feed = self._feed(after, stream)
+        feed = self._feed(after, stream, addresses)
         try:
             while True:
                 for event in await feed.read():
@@ -373,13 +381,13 @@ class AsyncClient:
 
     async def changes(
             self, *, after: Optional[str] = None,
-            stream: Optional[str] = None) -> AsyncGenerator[Change, None]:
+            stream: Optional[str] = None, addresses: bool = False) -> AsyncGenerator[Change, None]:
         """The change feed, without an end, from whichever nodes are available.
 
         `after` is the last `cursor` that you processed. Without one, all current records come
         first; with `"$"`, only future changes. Raises `QuellError` for a wrong key or stream.
         """
-        events = self.events(after=after, stream=stream)
+        events = self.events(after=after, stream=stream, addresses=addresses)
         try:
             async for event in events:
                 if isinstance(event, Change):
@@ -399,8 +407,8 @@ class AsyncClient:
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
-    def _feed(self, after: Optional[str], stream: Optional[str]) -> Feed:
-        return Feed(self._nodes.all, after, stream)
+    def _feed(self, after: Optional[str], stream: Optional[str], addresses: bool) -> Feed:
+        return Feed(self._nodes.all, after, stream, addresses)
 
     async def _joined(
             self, joiner: Joiner[Question, Any, Result], question: Question,

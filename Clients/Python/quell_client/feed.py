@@ -21,7 +21,7 @@ SILENCE_SECONDS = 5.0
 # Between two rounds of questions, when no node answers.
 PAUSE_SECONDS = 1.0
 # Statuses that say that the question is wrong; another node would say the same.
-WRONG = range(400, 405)
+WRONG = (*range(400, 405), 409)
 # The most that is read at once. An event is far shorter.
 PIECE_BYTES = 64 << 10
 
@@ -47,10 +47,12 @@ class Change(ChangeFields):
     `person` is the recipient hash. `suppressed` is false if a consent removed this suppression;
     the recipient may have others. Store `cursor` after you have processed the change. `feedback`
     is what the recipient said about the opt-out, and `domain` is set for a domain rule.
+    `address` is the stored address, if you passed `addresses=True` and Quell has it.
     """
 
     feedback: Optional[str] = None
     domain: Optional[str] = None
+    address: Optional[str] = None
 
 
 class Fresh(NamedTuple):
@@ -106,12 +108,16 @@ class Response:
 class Feed:
     """A position in the feed, and the connection that reads on from it."""
 
-    def __init__(self, nodes: List[Node], after: Optional[str], stream: Optional[str]) -> None:
+    def __init__(
+            self, nodes: List[Node], after: Optional[str], stream: Optional[str],
+            addresses: bool = False) -> None:
         self._nodes, self._after, self._failures = nodes, after or "0", 0
         if not (self._after.isascii() and self._after.isprintable()):
             raise ValueError("`after` is not a cursor")
-        self._path = "/v1/changes?" + urllib.parse.urlencode(
-            {} if stream is None else {"stream": stream})
+        query = {} if stream is None else {"stream": stream}
+        if addresses:
+            query["include"] = "addresses"
+        self._path = "/v1/changes?" + urllib.parse.urlencode(query)
         self._response: Optional[Response] = None
         self._unread = b""
 
@@ -164,4 +170,5 @@ def read_event(text: bytes) -> Optional[Event]:
     except (ValueError, RecursionError, KeyError, TypeError):
         raise Unusable("a change cannot be read") from None
     change.feedback, change.domain = found.get("feedback"), found.get("domain")
+    change.address = found.get("address")
     return change

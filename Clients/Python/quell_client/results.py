@@ -86,6 +86,16 @@ class Imported(NamedTuple):
     report: Document
 
 
+class Recipients(NamedTuple):
+    """A page of suppressed recipients, each with `recipient`, `address` (or None) and `records`.
+
+    Pass `next` as `after` until it is None; a page before the last one can be empty.
+    """
+
+    recipients: List[Document]
+    next: Optional[str]
+
+
 def reader(what: str) -> Callable[[Callable[[Document], Result]], Callable[[bytes], Result]]:
     """Makes a function of a JSON object into one of a body; a missing field is `Unusable`."""
     def wrap(read: Callable[[Document], Result]) -> Callable[[bytes], Result]:
@@ -130,6 +140,12 @@ def read_url(found: Document) -> str:
 def read_records(found: Document) -> List[Document]:
     """The response of `GET /v1/suppressions`."""
     return list(found["marks"])
+
+
+@reader("who is suppressed")
+def read_recipients(found: Document) -> Recipients:
+    """The response of `GET /v1/recipients`."""
+    return Recipients(list(found["recipients"]), found["next"])
 
 
 @reader("what happened")

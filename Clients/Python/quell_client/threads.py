@@ -26,7 +26,7 @@ from .client import AsyncClient, Question, nodes_and_key, several, tls_of_enviro
 from .compact import Codes
 from .feed import Change, Event
 from .prepared import Prepared, PreparedAnswers
-from .results import Consent, Document, Imported, Link, Preferences, Suppression
+from .results import Consent, Document, Imported, Link, Preferences, Recipients, Suppression
 from .uploads import Source, materialized
 
 Result = TypeVar("Result")
@@ -256,6 +256,13 @@ class Client:
         """One node's response to `GET /v1/history`; its `history` lists the events."""
         return self._background().run(lambda client: client.history(address, domain=domain))
 
+    def recipients(
+            self, *, after: Optional[str] = None, limit: int = 100, stream: Optional[str] = None,
+            reason: Optional[str] = None) -> Recipients:
+        """A page of up to 1,000 suppressed recipients, for a tenant that stores addresses."""
+        return self._background().run(lambda client: client.recipients(
+            after=after, limit=limit, stream=stream, reason=reason))
+
     def import_list(
             self, source: Source, *, stream: Optional[str], topic: str = "*",
             reason: Optional[str] = None, column: Optional[str] = None,
@@ -285,10 +292,11 @@ class Client:
         return self._background().run(lambda client: client.hashes(people))
 
     def events(
-            self, *, after: Optional[str] = None, stream: Optional[str] = None) -> Iterator[Event]:
+            self, *, after: Optional[str] = None, stream: Optional[str] = None,
+            addresses: bool = False) -> Iterator[Event]:
         """As `changes`, with a `Fresh` event after each second without a change."""
         background = self._background()
-        feed = background.client._feed(after, stream)
+        feed = background.client._feed(after, stream, addresses)
         try:
             while True:
                 yield from background.run(lambda _: feed.read())
@@ -296,14 +304,15 @@ class Client:
             background.post(feed.close)
 
     def changes(
-            self, *, after: Optional[str] = None, stream: Optional[str] = None) -> Iterator[Change]:
+            self, *, after: Optional[str] = None, stream: Optional[str] = None,
+            addresses: bool = False) -> Iterator[Change]:
         """What changes, without an end, over whichever nodes are there.
 
         `after` is the `cursor` of the last change that was dealt with. Without one the present
         state comes first; with `"$"` only what comes from now on. Blocks while nothing changes.
         Raises `QuellError` where the key or a name is wrong.
         """
-        for event in self.events(after=after, stream=stream):
+        for event in self.events(after=after, stream=stream, addresses=addresses):
             if isinstance(event, Change):
                 yield event
 

@@ -5,6 +5,7 @@ const pages = {
   traffic: { title: "Traffic", content: traffic, isLive: true },
   deliverability: { title: "Deliverability", content: deliverability },
   person: { title: "Recipient", content: person },
+  addresses: { title: "Suppression list", content: suppressionList },
   functions: { title: "Functions", content: functions },
   lists: { title: "Lists", content: lists },
   voters: { title: "Voters and repair", content: voters },

@@ -20,8 +20,8 @@ ENTER = "\ue007"
 DOWN = "\ue015"
 """The down arrow."""
 
-PAGES = ["Health", "Traffic", "Deliverability", "Recipient", "Functions", "Lists",
-         "Voters and repair"]
+PAGES = ["Health", "Traffic", "Deliverability", "Recipient", "Suppression list", "Functions",
+         "Lists", "Voters and repair"]
 
 
 @pytest.fixture(scope="module")
