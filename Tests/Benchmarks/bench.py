@@ -22,7 +22,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "Support"), str(HERE.parent / "Live")]
 
 ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "s", "u", "w", "x", "y", "js",
-        "rules", "tls", "arrow", "scan")
+        "rules", "tls", "arrow", "scan", "addresses")
 """In this order: the first four share one full node, `e` restarts it, the others make their own."""
 
 BY_NAME = ("spark", "join", "tenants", "years", "seal", "t", "z")
@@ -104,6 +104,7 @@ def table(rows):
 
 def measure(session, keys, counts, begin=lambda position: None):
     """Runs the rows in the order of ROWS; returns what was measured and what was not."""
+    from addressed import address_rows
     from ageing import seal_rows, years_rows
     from audiences import arrow_rows, spark_rows
     from cached import cache_rows
@@ -126,7 +127,7 @@ def measure(session, keys, counts, begin=lambda position: None):
             "e": start_rows, "f": memory_rows, "g": latency_rows,
             "h": majority_rows, "i": visible_rows, "k": counting_rows, "n": cache_rows,
             "u": upkeep_rows, "w": call_rows, "x": deployed_rows, "y": version_rows,
-            "s": subscription_rows, "scan": scan_rows,
+            "s": subscription_rows, "scan": scan_rows, "addresses": address_rows,
             "arrow": arrow_rows, "spark": spark_rows,
             "join": join_rows, "tenants": tenant_rows,
             "years": years_rows, "seal": seal_rows, "rules": rule_rows,

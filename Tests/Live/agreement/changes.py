@@ -327,6 +327,10 @@ def consent(tenant, step):
     tenant.model.remove(record)
     if record.reason == "soft_bounce":
         tenant.restarted_bounce_count.add(step.who)
+    # A backfill must not bring the suppression back, or end an exception.
+    if tenant.stores_addresses and not record.is_domain_rule and step.pick([True, False], salt=2):
+        tenant.json(step.voter, "POST", "/v1/addresses", {"addresses": [step.who]})
+        tenant.model.store_address(step.who)
 
 
 def read_version(tenant, node, address, stream):

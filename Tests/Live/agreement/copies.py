@@ -1,5 +1,6 @@
 """Copies of the cluster's state, which must give the same answers at the end of a sequence."""
 
+import json
 import types
 
 from cluster import Node, eventually, quell
@@ -8,7 +9,8 @@ from joining import joiner
 from . import readers
 from .tenant import Tenant
 
-ON_EACH_COPY = [readers.check_batch, readers.redis, readers.history, readers.export, readers.counts]
+ON_EACH_COPY = [readers.check_batch, readers.redis, readers.history, readers.export, readers.counts,
+                readers.stored_addresses]
 
 
 def back_up(testbed, name):
@@ -64,15 +66,24 @@ def import_export(tenant):
     import_at_empty(tenant, export.text)
 
 
-def import_addresses(tenant):
-    """Imports the export of addresses into a new tenant of the node `empty`, and returns that."""
-    other = Tenant(tenant.testbed, tenant.name + "-copy")
+def import_addresses(tenant, suffix, text):
+    """Imports an export of addresses into a new tenant of the node `empty`, and returns that."""
+    other = Tenant(tenant.testbed, tenant.name + suffix)
     other.model, other.verdicts = tenant.model, tenant.verdicts
     other.connections = tenant.connections
     other.create("empty")
     other.admin("domain-rules", "empty", domain_rules=True)
-    import_at_empty(other, tenant.exported_addresses)
+    import_at_empty(other, text)
     return other
+
+
+def import_stored_addresses(tenant):
+    """Returns a comparison of the checks of everyone who was never erased."""
+    rows = [row for row in readers.exported(tenant, "n1", "&include=exceptions,addresses")
+            if tenant.addresses.get(row["recipient"]) not in tenant.model.erased]
+    other = import_addresses(tenant, "-moved", "\n".join(map(json.dumps, rows)))
+    return lambda: [{key: one for key, one in side.items() if key[0] not in tenant.model.erased}
+                    for side in readers.check_batch(other, "empty")]
 
 
 def comparisons(tenant):
@@ -84,5 +95,7 @@ def comparisons(tenant):
     import_export(tenant)
     yield "records of the imported export", lambda: readers.export(tenant, "empty")
     yield "checks of the imported export", lambda: readers.check_batch(tenant, "empty")
-    other = import_addresses(tenant)
+    other = import_addresses(tenant, "-copy", tenant.exported_addresses)
     yield "checks of the imported addresses", lambda: readers.check_batch(other, "empty")
+    if tenant.stores_addresses:
+        yield "checks of the imported stored addresses", import_stored_addresses(tenant)

@@ -70,6 +70,7 @@ class Model:
         self.made_permanent = set()
         self.ever_permanent = set()
         self.erased = set()
+        self.named = set()  # the addresses that a tenant with that option stores
         self.times_imported = Counter()
         # Simultaneous writes may be counted twice or not at all.
         self.least_counted, self.most_counted = Counter(), Counter()
@@ -132,11 +133,18 @@ class Model:
         self.writes[record][self.last_write] = source
         if reason not in TEMPORARY:
             self.ever_permanent.add(record)
+        if source != MAYBE_UNDONE:
+            self.store_address(owner)
         if reason == "erasure":
+            self.named.discard(owner)
             self.erased.add(owner)
             for key in [key for key in self.exceptions if key[0].owner == owner]:
                 del self.exceptions[key]
         return record
+
+    def store_address(self, owner):
+        if "@" in owner and not self.writes.get(Record(owner, "*", "*", "erasure")):
+            self.named.add(owner)
 
     def add_simultaneous(self, owner, stream, topic, reason):
         """Adds a write whose node may have missed another change to the record."""

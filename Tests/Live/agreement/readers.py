@@ -404,6 +404,25 @@ def export_with_exceptions(tenant, node):
     return decisions_from(tenant, exported(tenant, node, "&include=exceptions"))
 
 
+@reader(every=4)
+def stored_addresses(tenant, node):
+    """The list of recipients, and the addresses in it, in the export and in the feed."""
+    if not tenant.stores_addresses:
+        return {}, {}
+    page, changes = tenant.get_all(node, ["/v1/recipients", "/v1/changes?include=addresses"])
+    listed = [one | row for one in page.json()["recipients"] for row in one["records"]]
+    found, expected = {}, {}
+    for ours, theirs in suppressions(tenant, listed), decisions_from(tenant, listed):
+        found, expected = found | ours, expected | theirs
+    for name, rows in (("list", listed), ("feed", json_lines(changes.text)),
+                       ("export", exported(tenant, node, "&include=addresses"))):
+        for row in rows:
+            if who := tenant.addresses.get(row.get("person") or row.get("recipient")):
+                found.setdefault((name, who), set()).add(row["address"])
+                expected[name, who] = {who if who in tenant.model.named else None}
+    return found, expected
+
+
 @reader(every=None)
 def export_addresses(tenant, node):
     # The command exits with 65 if only the other rows of an import are suppressed.

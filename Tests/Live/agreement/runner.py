@@ -54,7 +54,7 @@ class Sequence:
 
     def __init__(self, testbed, seed, wrong_readers):
         self.seed, self.steps, self.wrong_readers = seed, steps_of(seed), wrong_readers
-        self.tenant = Tenant(testbed, f"seed{seed}")
+        self.tenant = Tenant(testbed, f"seed{seed}", stores_addresses=seed % 2 == 1)
         self.log = []
         self.disagreements = {}  # reader -> its first one
         self.changes_made, self.answers_compared = Counter(), Counter()

@@ -41,13 +41,14 @@ def checkboxes(page):
 class Tenant:
     """A tenant with the model's streams and topics."""
 
-    def __init__(self, testbed, name):
+    def __init__(self, testbed, name, stores_addresses=False):
         self.testbed, self.name, self.model = testbed, name, Model()
         self.folder = testbed.cluster.dir.parent / name
         self.folder.mkdir()
         self.audience = self.file("audience.txt", "\n".join(PEOPLE) + "\n")
         self.connections, self.forwarder = {}, None
         self.has_domain_rules = False
+        self.stores_addresses = stores_addresses
 
         # What earlier changes left for later ones.
         self.undo_buttons = {}
@@ -69,7 +70,11 @@ class Tenant:
             for topic in topics:
                 self.admin("topics", node, stream=stream, name=topic)
         self.admin("soft-bounces", node, count=SOFT_BOUNCE_DAYS, window_days=60)
-        self.key = self.admin("keys", node, name="all", scopes=KEY_SCOPES)["key"]
+        scopes = KEY_SCOPES
+        if self.stores_addresses:
+            self.admin("addresses", node, store_addresses=True)
+            scopes = [*scopes, "addresses"]
+        self.key = self.admin("keys", node, name="all", scopes=scopes)["key"]
 
     def start(self):
         """Creates the tenant, the links of its mail, and its forwarder."""
