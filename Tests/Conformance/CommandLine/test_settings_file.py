@@ -211,6 +211,7 @@ def test_settings_of_a_newer_release_are_kept(one):
         "/v1/domains": {"public_url": None, "track_url": "https://t.example"},
         "/v1/pages": {"pages": {"name": "Old", "contact": "a@example.com", "banner": {"a": 1}}},
         "/v1/domain-rules": {"domain_rules": False}, "/v1/soft-bounces": {"count": 0},
+        "/v1/addresses": {"store_addresses": False},
         "/v1/retention": {"days": {"future_reason": 50}}}
     with Pretender(lambda asked: reply(answers[asked.path.partition("?")[0]])) as newer:
         env = {"QUELL_ADMIN_URL": newer.url, "QUELL_ADMIN_KEY": one.admin_key}

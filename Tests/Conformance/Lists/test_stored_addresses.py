@@ -327,3 +327,11 @@ def test_settings_file(own, tmp_path):
     done = quell("settings", "apply", tmp_path / "s.yaml", "--cluster", own.node.cluster.file)
     assert done.returncode != 0 and "addresses deletes them and needs --prune" in done.stderr
     assert "demo stores" in run(own.node.cluster, "addresses", "status").stdout
+
+
+def test_nothing_is_stored_before_finalization(fresh):
+    cluster = fresh(release=4)
+    cluster.stop()
+    cluster.start()
+    for words in ("addresses", "on"), ("key", "add", "lists", "--scopes", "addresses"):
+        assert "upgrade finalize" in run(cluster, *words, code=64).stderr

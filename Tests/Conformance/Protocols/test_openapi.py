@@ -28,7 +28,8 @@ def described(tmp_path_factory):
     """A node of this test's own, whose settings strangers may change."""
     with Cluster(tmp_path_factory.mktemp("openapi") / "dev", "--loops", "1") as made:
         # What schemathesis likes to begin with, so that it does not always hear 404.
-        for verb in (["stream", "add", "0"], ["topic", "add", "0", "--stream", "0"]):
+        for verb in (["stream", "add", "0"], ["topic", "add", "0", "--stream", "0"],
+                     ["addresses", "on"]):
             done = quell(*verb, "--cluster", made.file)
             assert done.returncode == 0, done
         yield made
@@ -191,7 +192,8 @@ def test_answers_have_no_other_members(fresh):
 @pytest.mark.integration
 def test_node_does_what_it_describes(described, listener, tmp_path):
     """No undocumented status, type or body, no 5xx for bad input, no route without its key."""
-    keys = {"public": described.api_key, "admin": described.admin_key}
+    scopes = "check,suppress,consent,import,export,link,changes,addresses"
+    keys = {"public": described.add_key(scopes), "admin": described.admin_key}
     token = Api(described.node).token(address())
     done = tool(
         tmp_path, "schemathesis.cli", "--config-file",

@@ -41,6 +41,7 @@ def test_each_setting_is_returned_audited_and_stored_as_released(fresh):
          "unsubscribe=90d"),
         (f"soft-bounces/{tenant}", {"count": 3, "window_days": 60}, bytes([3, 0, 60]),
          "soft bounces 3 in 60d"),
+        (f"addresses/{tenant}", {"store_addresses": True}, b"\1" + bytes(8), "stored addresses on"),
         (f"labels/{tenant}/{stream}/{topic}", {"labels": {"hidden": True}},
          bytes.fromhex(stream + topic) + field('{"hidden":true}'), "labels"),
     ]
