@@ -121,6 +121,8 @@ declare module "quell" {
     readonly cursor: string;
     readonly person: string;
     readonly ref?: string | null;
+    /** Present if the tenant stores addresses and the API key has the scope `addresses`. */
+    readonly address?: string | null;
     /** `*` stands for all streams or topics. */
     readonly stream: string | null;
     readonly topic: string | null;

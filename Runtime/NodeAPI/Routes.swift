@@ -106,7 +106,7 @@ package enum PublicRoute: RouteTable {
         case .suppressions:
             Route("/v1/suppressions", [.get, .head], .key(.suppress, or: .resubscribe))
         case .suppress: Route("/v1/suppressions", .post, .key(.suppress))
-        case .history: Route("/v1/history", .get, .key(.suppress))
+        case .history: Route("/v1/history", .get, .key(.suppress, or: .history))
         case .report: Route("/v1/report", .get, .key(.suppress))
         case .proof: Route("/v1/proof", .get, .anybody)
         case .consent: Route("/v1/consents", .post, .resubscribing)

@@ -9,6 +9,12 @@ extension Catalog {
         registers(of: .forwarders(tenant)).compactMap { ProviderForwarder($0) }
     }
 
+    /// What a forwarder last reported.
+    package func status(of forwarder: ProviderForwarder, _ tenant: TenantID) -> ForwarderStatus {
+        registers[forwarder.statusName(of: tenant)].flatMap { ForwarderStatus($0) }
+            ?? ForwarderStatus()
+    }
+
     /// The tenants that count as forwarding everything to every provider.
     ///
     /// Forwarders of earlier releases do not announce themselves, and a restore can lose an

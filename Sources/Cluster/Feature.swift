@@ -41,6 +41,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case largePages = "large_pages"
     case membershipOverTCP = "membership_over_tcp"
     case forwarders
+    case providerRepair = "provider_repair"
     case restoring
     case narrowScopes = "narrow_scopes"
     case storedAddresses = "stored_addresses"
@@ -95,6 +96,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .largePages: (5, "custom pages above 16 KiB")
         case .membershipOverTCP: (5, "membership over TCP")
         case .forwarders: (5, "forwarder announcements")
+        case .providerRepair: (5, "provider repair and the scope `history`")
         case .restoring: (5, "restoring deleted tenants, streams and topics")
         case .narrowScopes: (5, "the scopes `webhook` and `resubscribe`")
         case .storedAddresses: (5, "stored addresses")

@@ -68,6 +68,8 @@ public struct KeyScopes: OptionSet, Equatable, Sendable {
     public static let view = KeyScopes(rawValue: 256)
     /// As `view`, and suppress and resubscribe the own tenant's recipients there.
     public static let support: KeyScopes = KeyScopes(rawValue: 512)
+    /// Read one address's history; unlike `suppress`, it can neither write nor erase.
+    public static let history: KeyScopes = KeyScopes(rawValue: 8_192)
     /// Call functions that suppress; unlike `suppress`, it can neither read nor erase.
     public static let webhook: KeyScopes = KeyScopes(rawValue: 1_024)
     /// Read one address's suppressions, and remove all but legal blocks and erasures.
@@ -80,7 +82,7 @@ public struct KeyScopes: OptionSet, Equatable, Sendable {
         (.check, "check"), (.suppress, "suppress"), (.consent, "consent"),
         (.bulkImport, "import"), (.export, "export"), (.link, "link"), (.deploy, "deploy"),
         (.changes, "changes"), (.view, "view"), (.support, "support"), (.webhook, "webhook"),
-        (.resubscribe, "resubscribe"), (.addresses, "addresses"),
+        (.resubscribe, "resubscribe"), (.addresses, "addresses"), (.history, "history"),
     ]
 
     /// All that senders need.

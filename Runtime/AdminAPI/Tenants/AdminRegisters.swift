@@ -211,6 +211,7 @@ extension AdminService {
         }
         if scopes.contains(.addresses) { try catalog.require(.storedAddresses) }
         if scopes.contains(.support) { try catalog.require(.supportScope) }
+        if scopes.contains(.history) { try catalog.require(.providerRepair) }
         if !scopes.isDisjoint(with: [.webhook, .resubscribe]) { try catalog.require(.narrowScopes) }
         let key = ApiKey.random()
         let right = try deployRight(of: key, tenant, scopes, body)

@@ -8,7 +8,11 @@ extension Operation {
         "Announce that `quell forward` copies suppressions to a provider's list.",
         json: .object(
             ["service": .service, "stream": .nameOrAll, "class": .listClass],
-            optional: ["topic": Shape.text.orNull],
+            optional: [
+                "topic": Shape.text.orNull, "list": Shape.text.orNull, "repair": Shape.flag.orNull,
+                "lagging": Shape.flag.orNull, "overdue": Shape.flag.orNull,
+                "conflicts": .whole(0...0xFFFF_FFFF), "waiting": .whole(0...0xFFFF_FFFF),
+            ],
             isClosed: true
         ),
         answer: .forwarders,
@@ -42,7 +46,10 @@ extension Shape {
     fileprivate static let listClass: Shape = words(["marketing", "transactional"])
     fileprivate static let forwarders: Shape = object([
         "forwarders": list(
-            object(["service": service, "stream": text, "topic": text, "class": listClass])
+            object([
+                "service": service, "stream": text, "topic": text, "class": listClass,
+                "repair": flag,
+            ])
         ),
         "assumed": flag,
     ])

@@ -25,13 +25,15 @@ extension PublicRoute: DescribedRoutes {
         case .history:
             Operation(
                 "Get the suppressions and consents that this node has seen for an address.",
-                query: Parameter.subject,
+                query: Parameter.subject + [
+                    Parameter("fresh", .flag, "Wait until a majority confirms the node's data.")
+                ],
                 answer: .object(
                     [
                         "history": .list(.happening), "node": .text,
                         "whole_since": Shape.time.orNull, "expired_before": Shape.time.orNull,
                     ],
-                    optional: ["incomplete": .list(.incompleteRecord)]
+                    optional: ["incomplete": .list(.incompleteRecord), "fresh": .flag]
                 ),
                 .conflict
             )
@@ -294,6 +296,7 @@ extension Operation {
         query: [
             Parameter("after", .text, "The last `cursor` received. Omit it to start over."),
             Parameter("stream", .text, "Limit the feed to this stream. The default is all."),
+            Parameter("refs", .words(["recipient"]), "Fill in `ref` from other records."),
             Parameter("wait", .text, "How long to wait for new changes, such as `30s`."),
             .include,
         ],
@@ -369,6 +372,7 @@ extension Shape {
         ],
         optional: [
             "source": text, "key": text, "stands": flag, "until": time, "lifted": time,
+            "consent": flag,
             "lifted_unseen": flag, "evidence": anyObject.orNull, "admin": text, "import": id,
             "feedback": text, "written": time, "tag": text, "tags": list(text), "provider": text,
             "domain": text, "overrides_stream": text.orNull, "overrides_reason": text,

@@ -22,9 +22,11 @@ package struct ToldMark {
     /// Nil for a damaged one, which suppresses.
     package let mark: Mark?
     /// What the sender calls the person; nil where it has not said.
-    package let ref: KeptRef?
+    package var ref: KeptRef?
     /// What the recipient said about the opt-out that is in force.
     package var feedback: KeptRef?
+    /// The record that `ref` belongs to, if that is another one.
+    package var refKey: MarkKey?
 }
 
 /// Where a reader wants to begin.
@@ -458,6 +460,23 @@ extension ToldMark {
     fileprivate func naming(_ cut: CutName) -> ToldMark {
         let cursor = FeedCursor(cut: cut, place: cursor.place)
         return ToldMark(cursor: cursor, key: key, mark: mark, ref: ref, feedback: feedback)
+    }
+
+    /// If the record has no external ID, with the latest one of the recipient's other records.
+    package func withRecipientsRef(_ feed: LoopFeed, _ view: inout View) throws -> ToldMark {
+        guard ref == nil, try view.mark(key.person.erasure)?.suppressions.isEmpty ?? true else {
+            return self
+        }
+        var others: [MarkKey] = []
+        try view.forEachMark(of: key.person) { other, _ in others.append(other) }
+        var best: ToldMark = self
+        for other in others where other != key {
+            let told = ToldMark(cursor: cursor, key: other, mark: nil, ref: nil)
+            guard let found = try told.named(feed, &view).ref, best.ref.map(found.wins) ?? true
+            else { continue }
+            (best.ref, best.refKey) = (found, other)
+        }
+        return best
     }
 
     /// With what the sender calls the person.

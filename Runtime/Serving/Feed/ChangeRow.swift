@@ -35,7 +35,7 @@ struct ChangeRow {
         let person = told.key.person.recipient
         let source = live.max { $0.time < $1.time }?.shownSource.name
         cursor = told.cursor.text
-        let ref: [UInt8]? = tenant.text(of: told.ref, told.key)
+        let ref: [UInt8]? = tenant.text(of: told.ref, told.refKey ?? told.key)
         let domain: [UInt8]? = ref.flatMap(RuleDomain.name(inReference:))
         var fields: [(name: StaticString, value: Value)] = [
             ("person", .text(Array((hexText(person.high) + hexText(person.low)).utf8))),

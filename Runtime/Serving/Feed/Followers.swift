@@ -48,6 +48,8 @@ struct Follower {
     /// There was nothing more to tell.
     var isCurrent = false
     var freshNanos: UInt64 = 0
+    /// A record without an external ID gets one of the recipient's other records.
+    var sharesRefs: Bool = false
 
     var isEvents: Bool { form == .events }
 
@@ -160,6 +162,10 @@ final class FeedService {
                 "`wait` must be 0s to \(Limits.feedWaitSeconds)s, such as `30s`."
             )
         }
+        let refs: [UInt8]? = call.parameter("refs")
+        guard refs == nil || refs == Array("recipient".utf8) else {
+            throw Refused(.badRequest, "`refs` must be `recipient`.")
+        }
         let seal = place.drop { $0 != FeedStart.sealMark }
         if !seal.isEmpty, !seal.elementsEqual(followers.feed.seal.utf8) {
             _ = worker.node.post(.sealedCursor(Array(seal.prefix(Limits.cursorSealBytes))))
@@ -176,7 +182,8 @@ final class FeedService {
                 nowNanos: now
             ),
             askedNanos: now,
-            endNanos: now + wait * 1_000_000_000
+            endNanos: now + wait * 1_000_000_000,
+            sharesRefs: refs != nil
         )
         let includes: Inclusions = try call.inclusions(for: asker)
         follower.reader.includesExceptions = includes.exceptions
@@ -295,6 +302,10 @@ final class FeedService {
                 worker.abortHTTP(exchange, hasBegun: one.hasBegun)
                 return true
             }
+        }
+        for at in told.indices where one.sharesRefs {
+            // If another record is unreadable, the entry is still sent.
+            told[at] = (try? told[at].withRecipientsRef(followers.feed, &worker.view)) ?? told[at]
         }
         if case .more = progress { one.isCurrent = false } else { one.isCurrent = true }
         guard one.hasBegun || one.reader.hasArrived else {

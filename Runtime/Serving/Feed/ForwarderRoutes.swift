@@ -20,7 +20,11 @@ struct ForwarderRoutes {
     func announce(_ call: Call, _ exchange: Exchange) throws {
         try worker.needMarks()
         let body: JSONValue = try call.json()
-        try body.refuseOthers(than: ["service", "stream", "topic", "class"])
+        try body.refuseOthers(than: [
+            "service", "stream", "topic", "class", "list", "repair", "lagging", "overdue",
+            "conflicts", "waiting",
+        ])
+        let status: ForwarderStatus = try status(in: body)
         let word: String = try body.required("class")
         let classes: [StreamClass] = [.marketing, .transactional]
         guard let streamClass = classes.first(where: { $0.name == word }) else {
@@ -32,7 +36,30 @@ struct ForwarderRoutes {
             topic: Array((try body.optional("topic") ?? "*").utf8)
         )
         let forwarder = ProviderForwarder(service, scope: scope, streamClass)
-        try write([forwarder], value: [1], call, exchange)
+        var values: [([UInt8], [UInt8])] = [(forwarder.statusName(of: tenant.id), status.bytes)]
+        if !worker.catalog.forwarders(of: tenant.id).contains(forwarder) {
+            values.append((ProviderForwarder.registerName(forwarder, of: tenant.id), [1]))
+        }
+        try write(values, call, exchange)
+    }
+
+    private func status(in body: JSONValue) throws -> ForwarderStatus {
+        func count(_ name: String) throws -> UInt32 {
+            guard let value = body[name] else { return 0 }
+            guard let count = value.integer.flatMap({ UInt32(exactly: $0) }) else {
+                throw Refused(.badRequest, "`\(name)` must be a count.")
+            }
+            return count
+        }
+        var status: ForwarderStatus = ForwarderStatus()
+        status.repairs = try body.flag("repair")
+        status.isLagging = try body.flag("lagging")
+        status.isOverdue = try body.flag("overdue")
+        status.conflictsCount = try count("conflicts")
+        status.waitingCount = try count("waiting")
+        let list: String = try body.optional("list") ?? ""
+        status.list = String(decoding: list.utf8.prefix(ForwarderStatus.listBytes), as: UTF8.self)
+        return status
     }
 
     func remove(_ call: Call, _ exchange: Exchange) throws {
@@ -44,7 +71,8 @@ struct ForwarderRoutes {
         {
             removed.append(one)
         }
-        try write(removed, value: [], call, exchange)
+        let names: [[UInt8]] = removed.map { ProviderForwarder.registerName($0, of: tenant.id) }
+        try write(names.map { ($0, []) }, call, exchange)
     }
 
     func list(into answer: inout HTTPAnswer) {
@@ -59,6 +87,7 @@ struct ForwarderRoutes {
                 json.field("stream", String(decoding: words.stream, as: UTF8.self))
                 json.field("topic", String(decoding: words.topic, as: UTF8.self))
                 json.field("class", forwarder.streamClass.name)
+                json.field("repair", worker.catalog.status(of: forwarder, tenant.id).repairs)
                 json.endObject()
             }
             json.endArray()
@@ -75,14 +104,12 @@ struct ForwarderRoutes {
     }
 
     private func write(
-        _ forwarders: [ProviderForwarder?],
-        value: [UInt8],
+        _ values: [([UInt8], [UInt8])],
         _ call: Call,
         _ exchange: Exchange
     ) throws {
         try worker.catalog.require(.forwarders)
-        let steps: [[Draft]] = forwarders.map { forwarder in
-            let name: [UInt8] = ProviderForwarder.registerName(forwarder, of: tenant.id)
+        let steps: [[Draft]] = values.map { name, value in
             let known: UInt64 = worker.catalog.registers[name]?.generation ?? 0
             // With the time, the later write also wins on a node that has missed the earlier one.
             let register = Register(

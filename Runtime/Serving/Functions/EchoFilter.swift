@@ -2,7 +2,8 @@
 //
 // Storing an echo would widen a suppression or undo a resubscription. The function marks the events
 // that can be echoes. The node leaves one out only if a forwarder to that provider copies a record
-// that the recipient has or had; a forwarder never removes an entry from the provider's list.
+// that the recipient has or had. If the list is repaired, the node leaves out all of them: a stale
+// node would guess wrongly, and the next round imports the real stops.
 
 import Cluster
 import FunctionKit
@@ -11,6 +12,7 @@ import NodeCatalog
 import NodeShared
 import Storage
 import Suppression
+import Wire
 
 /// Why an event counts as an echo.
 enum Echo {
@@ -20,10 +22,13 @@ enum Echo {
     case removed
     /// The forwarder itself is only assumed.
     case assumed
+    /// A repair round decides.
+    case repaired
 
     var logLine: String {
         switch self {
         case .active: "ignored the provider's report of a suppression that Quell forwards"
+        case .repaired: "ignored the report of a list entry; provider repair imports new entries"
         case .removed:
             "skipped a stop for a recipient whose forwarded suppression was removed; delete the "
                 + "provider's entry, or suppress the recipient in Quell"
@@ -39,16 +44,28 @@ struct EchoFilter {
     private let worker: WorkerContext
     private let forwarders: [ProviderForwarder]
     private let isAssumed: Bool
+    private let isRepaired: Bool
+    /// Those of the forwarders that also copy pauses.
+    private let repairing: [ProviderForwarder]
 
     /// Nil if every event is stored, as on a cache node, which has no records to compare.
     init?(_ call: Call, _ tenant: KnownTenant, _ worker: WorkerContext) {
         let mode: [UInt8] = (call.parameter("forwarder") ?? []).map(\.lowercasedASCII)
-        guard worker.cache == nil, !mode.equals("none") else { return nil }
+        guard !mode.equals("none") else { return nil }
         let all: [ProviderForwarder.Service] = ProviderForwarder.Service.allCases
         let services: [ProviderForwarder.Service] = all.filter { $0.mayHaveSent(call.body) }
         let announced: [ProviderForwarder] = worker.catalog.forwarders(of: tenant.id)
             .filter { services.contains($0.service) }
-        let isAssumed: Bool = announced.isEmpty && !mode.equals("copy")
+        let isAssumed: Bool = announced.isEmpty && !mode.equals("copy") && !mode.equals("repair")
+        let isRepaired: Bool =
+            mode.equals("repair")
+            || !mode.equals("copy") && services.count == 1
+                && announced.contains {
+                    let status: ForwarderStatus = worker.catalog.status(of: $0, tenant.id)
+                    return status.willImport(nowMillis: worker.now().wallMillis)
+                        && $0.service.isAbout(list: status.list, call.body)
+                }
+        guard worker.cache == nil || isRepaired else { return nil }
         // Another provider's list is filled by a user's own code, which announces nothing.
         guard
             !isAssumed || services.isEmpty
@@ -56,11 +73,14 @@ struct EchoFilter {
         else { return nil }
         self.worker = worker
         self.isAssumed = isAssumed
+        self.isRepaired = isRepaired
+        repairing = announced.filter { worker.catalog.status(of: $0, tenant.id).repairs }
         forwarders = announced.isEmpty ? all.map { ProviderForwarder($0) } : announced
     }
 
     /// Nil if the event must be stored, which includes a recipient whose records are unreadable.
     func echo(about subject: RecordSubject) -> Echo? {
+        if isRepaired { return .repaired }
         var found: Echo?
         for case let person? in [subject.person, subject.addressDomain?.person] {
             do {
@@ -69,6 +89,8 @@ struct EchoFilter {
                     let key: MarkKey = record.key
                     guard forwarders.contains(where: { $0.mayCopy(key) }) else { continue }
                     if forwarders.contains(where: { $0.copies(key, in: known) }) {
+                        found = .active
+                    } else if key.reason == .pause, repairing.contains(where: { $0.mayCopy(key) }) {
                         found = .active
                     } else if found == nil, try wasPermanent(record) {
                         found = .removed
@@ -89,6 +111,21 @@ struct EchoFilter {
 }
 
 extension ProviderForwarder.Service {
+    /// Whether the events in a body can only be about this list of the provider.
+    fileprivate func isAbout(list: String, _ body: [UInt8]) -> Bool {
+        func has(_ text: String) -> Bool {
+            let word: [UInt8] = Array(text.utf8)
+            return body.indices.contains { body[$0] == word[0] && body[$0...].starts(with: word) }
+        }
+        return switch self {
+        case .ses: has(":ses:\(list):") && !has("OnTenantSuppressionList")
+        case .sendgrid: list == "global" && !has("asm_group_id")
+        // The entry may be one for a single tag, which repair skips.
+        case .mailgun: false
+        case .postmark: (try? JSONValue(parsing: body))?["MessageStream"]?.string == list
+        }
+    }
+
     /// Whether a body has the word with which this provider reports an entry of its list.
     ///
     /// The node looks for itself because the function ABI has no field for the provider.

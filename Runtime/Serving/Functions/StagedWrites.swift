@@ -160,7 +160,8 @@ extension FunctionService {
                 people.removeAll { subject in
                     guard let echo = echoes.echo(about: subject) else { return false }
                     functions.note(name, echo.logLine)
-                    functions.count(name, 1, as: echo == .active ? .echo : .skipped)
+                    let isHarmless: Bool = echo == .active || echo == .repaired
+                    functions.count(name, 1, as: isHarmless ? .echo : .skipped)
                     return true
                 }
                 if people.isEmpty { batch.echoCount += 1 }

@@ -326,7 +326,7 @@ final class PublicService: HTTPService {
         case .suppress: return try records.suppress(call, by: asker, exchange)
         case .history:
             try worker.needMarks()
-            try HistoryRoute(worker: worker).history(call, by: asker, into: &answer)
+            return try records.history(call, by: asker, exchange, into: &answer)
         case .report:
             try worker.needMarks()
             return try records.report(call, by: asker, exchange, state: checks.state, into: &answer)

@@ -77,7 +77,7 @@ extension Proof {
     /// Whether the evidence shows that the recipient agreed to get mail.
     ///
     /// Every kind of undo is stored as a consent too, but it only corrects one write.
-    fileprivate func isRecipientsConsent(_ ring: TokenKeyRing) -> Bool {
+    func isRecipientsConsent(_ ring: TokenKeyRing) -> Bool {
         guard let text = try? ring.openEvidence(evidence, of: key),
             let json = try? JSONValue(parsing: text)
         else { return false }

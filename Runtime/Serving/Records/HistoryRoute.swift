@@ -55,16 +55,25 @@ struct HistoryRoute {
         by asker: RecognisedKey,
         into answer: inout HTTPAnswer
     ) throws {
-        let tenant = asker.tenant
+        try respond(about: worker.subject(in: call, asker.tenant), to: asker, into: &answer)
+    }
+
+    func respond(
+        about subject: RecordSubject,
+        to asker: RecognisedKey,
+        isFresh: Bool = false,
+        into answer: inout HTTPAnswer
+    ) throws {
         let members = try history(
-            of: try worker.subject(in: call, tenant),
-            tenant,
+            of: subject,
+            asker.tenant,
             proves: asker.key.scopes.contains(.consent)
         )
         answer.json { json in
             json.beginObject()
             members(&json)
             json.field("node", worker.config.name)
+            if isFresh { json.field("fresh", true) }
             json.endObject()
         }
     }
@@ -230,6 +239,7 @@ extension JSONWriter {
         field("topic", words.map { String(decoding: $0.topic, as: UTF8.self) })
         field("reason", one.key.reason.word)
         field("id", one.dot.historyID)
+        if let proof = one.proof { field("consent", proof.isRecipientsConsent(tenant.ring)) }
         if let domain = one.domain { field("domain", domain.text) }
         if let wide = one.key.overridden {
             overrides(stream: tenant.words(of: wide.scope)?.stream, wide.reason)

@@ -5,6 +5,7 @@
 //
 //     forwarder/TENANT/SERVICE/STREAM/TOPIC/CLASS     1, or empty after its removal
 //     forwarder/TENANT/none                           empty: an operator has confirmed the list
+//     forwarder-status/TENANT/SERVICE/...             ForwarderStatus.swift
 
 package import Suppression
 
@@ -34,7 +35,8 @@ package struct ProviderForwarder: Equatable, Sendable {
     /// Nil unless the register announces a forwarder that has not been removed.
     package init?(_ register: Register) {
         let words: [String] = ProviderForwarder.words(register)
-        guard words.count == 6, !register.value.isEmpty, let service = Service(rawValue: words[2]),
+        guard words.count == 6, words[0] == "forwarder", !register.value.isEmpty,
+            let service = Service(rawValue: words[2]),
             let stream = UInt32(words[3]), let topic = UInt32(words[4]),
             let streamClass = UInt8(words[5]).flatMap(StreamClass.init(rawValue:))
         else { return nil }
@@ -59,6 +61,12 @@ package struct ProviderForwarder: Equatable, Sendable {
         return Array("forwarder/\(hexText(tenant.raw))/\(own ?? "none")".utf8)
     }
 
+    /// The name of the register with this forwarder's last report.
+    package func statusName(of tenant: TenantID) -> [UInt8] {
+        Array("forwarder-status".utf8)
+            + Self.registerName(self, of: tenant).drop { $0 != UInt8(ascii: "/") }
+    }
+
     /// Whether this forwarder lists the recipient because of a record: it stops the forwarder's
     /// mail, and never expires.
     package func copies(_ key: MarkKey, in known: RecipientRecords) -> Bool {
@@ -75,7 +83,7 @@ package struct ProviderForwarder: Equatable, Sendable {
     }
 
     private static func words(_ register: Register) -> [String] {
-        guard register.name.starts(with: "forwarder/".utf8) else { return [] }
+        guard register.name.starts(with: "forwarder".utf8) else { return [] }
         return register.name.split(separator: UInt8(ascii: "/"))
             .map { String(decoding: $0, as: UTF8.self) }
     }

@@ -74,6 +74,8 @@ extension Checkpoint {
         // The fence that precedes the undo of an import is no act; the undo has its own entry.
         guard let register = change.register, register.generation > 0,
             !register.name.starts(with: "undo/".utf8),
+            // Nor is the status that a forwarder reports every few minutes.
+            !register.name.starts(with: "forwarder-status/".utf8),
             let dot = change.indexedDots.last
         else { return }
         let row = Act.row(of: register, atMillis: change.time.wallMillis)

@@ -99,8 +99,8 @@ struct KeyVerb: ParsableCommand {
             name: .long,
             help: """
                 What the key may do, separated by commas: check, suppress, webhook, consent, \
-                resubscribe, import, export, link, changes, view, support, addresses. For a key \
-                that deploys functions: deploy.
+                resubscribe, import, export, link, changes, view, support, addresses, history. \
+                For a key that deploys functions: deploy.
                 """
         )
         var scopes: String

@@ -82,3 +82,21 @@ def test_an_upgraded_tenant_may_have_a_forwarder(fresh: Callable[..., Cluster]) 
     run(one, "tenant", "forwarders", "demo", "--remove", "all")
     assert is_stored(Api(one.node), POSTMARK)
     assert "tenant forwarders" not in quell("doctor", "--cluster", one.file).stdout
+
+
+def test_a_repaired_list_is_left_to_the_next_round(fresh: Callable[..., Cluster]) -> None:
+    one = fresh()
+    run(one, "fn", "deploy", "--shipped", "webhook")
+    api, event = Api(one.node), {**POSTMARK, "MessageStream": "news"}
+    assert not is_stored(api, event, "offers", "?forwarder=repair")
+    for trouble in ({"waiting": 101}, {"overdue": True}, {"repair": False}, {}):
+        api.ok("POST", "/v1/changes/forwarder", {
+            "service": "postmark", "stream": "marketing", "topic": "news", "class": "marketing",
+            "list": "news", "repair": True, **trouble})
+        assert is_stored(api, event, "offers") == bool(trouble)
+    assert is_stored(api, {**event, "Origin": "Recipient"}, "offers")
+    other = {**event, "MessageStream": "other"}
+    assert is_stored(api, other, "offers")
+    api.suppress(paused := address(), reason="pause")
+    assert not is_stored(api, other, "offers", reader=paused)
+    assert "forwarder-status" not in run(one, "trail")

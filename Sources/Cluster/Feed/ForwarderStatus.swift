@@ -1,0 +1,62 @@
+// What a forwarder to an email provider last reported about itself.
+//
+//     flags u8 (1 repairs, 2 lagging, 4 overdue) | conflicts u32 | waiting u32 | list
+//
+// The register's generation is the time of the report.
+
+package import Suppression
+
+/// One report.
+package struct ForwarderStatus: Equatable, Sendable {
+    /// A forwarder reports every change of its status, and repeats it this often.
+    package static let intervalSeconds: UInt64 = 120
+    /// Bytes of `list`: Postmark's stream IDs have at most 30.
+    package static let listBytes: Int = 64
+
+    package var repairs: Bool = false
+    /// It has not reached the end of the feed for several minutes.
+    package var isLagging: Bool = false
+    /// Its repair rounds fail or do not finish.
+    package var isOverdue: Bool = false
+    package var conflictsCount: UInt32 = 0
+    /// Changes in a plan that awaits confirmation.
+    package var waitingCount: UInt32 = 0
+    /// How the provider's events name the list: a Postmark stream, an SES region, or `global`.
+    package var list: String = ""
+    private var reportedMillis: UInt64 = 0
+
+    package init() {}
+
+    /// Nil for a register without a report.
+    package init?(_ register: Register) {
+        let bytes: [UInt8] = register.value
+        guard bytes.count >= 9 else { return nil }
+        repairs = bytes[0] & 1 != 0
+        isLagging = bytes[0] & 2 != 0
+        isOverdue = bytes[0] & 4 != 0
+        conflictsCount = bytes[1..<5].reduce(0) { $0 << 8 | UInt32($1) }
+        waitingCount = bytes[5..<9].reduce(0) { $0 << 8 | UInt32($1) }
+        list = String(decoding: bytes[9...], as: UTF8.self)
+        reportedMillis = register.generation
+    }
+
+    /// The register's value.
+    package var bytes: [UInt8] {
+        var bytes: [UInt8] = [repairs ? 1 : 0]
+        if isLagging { bytes[0] |= 2 }
+        if isOverdue { bytes[0] |= 4 }
+        bytes.append(bigEndian: conflictsCount)
+        bytes.append(bigEndian: waitingCount)
+        return bytes + list.utf8
+    }
+
+    /// Whether five reports in a row are missing.
+    package func isStopped(nowMillis: UInt64) -> Bool {
+        nowMillis > reportedMillis && nowMillis - reportedMillis > 5_000 * Self.intervalSeconds
+    }
+
+    /// Whether the next round can be expected to import a new entry of the provider's list.
+    package func willImport(nowMillis: UInt64) -> Bool {
+        repairs && !isOverdue && !isLagging && waitingCount == 0 && !isStopped(nowMillis: nowMillis)
+    }
+}
