@@ -29,6 +29,9 @@ OTHER = {
                "tolerations": [{"operator": "Exists"}]},
     "metrics": {"podMonitor": True, "podMonitorLabels": {"release": "prometheus"}},
     "networkPolicy": {"resp": []}}
+FORWARDERS = {"forwarders": {"crm": {
+    "to": "https://quell-0.quell-nodes:8100/hook", "secret": "quell-crm", "args": ["--from-now"],
+    "env": [{"name": "TZ", "value": "UTC"}]}}}
 VOTERS = ("quell-0", "quell-1", "quell-2")
 
 
@@ -36,7 +39,7 @@ def test_lint_and_schemas(tmp_path: Path) -> None:
     """No unknown field and no wrong type, with the usual values and with most others."""
     done = helm("lint", "--strict", values=USUAL)
     assert done.returncode == 0, done
-    other = render(OTHER)
+    other = render(OTHER | FORWARDERS)
     # A PodMonitor is not part of Kubernetes, so there is no schema for it here.
     other.remove(only(other, "PodMonitor"))
     (tmp_path / "all.yaml").write_text(yaml.safe_dump_all(render(USUAL) + other))
@@ -73,6 +76,7 @@ def test_platform_values_reach_the_pods() -> None:
     ("quell", {}, "set publicUrl"), ("quell", {**URL, "voters": {"count": 2}}, "count"),
     ("quell", {**URL, "backups": {}}, "backups"), ("a" * 19, URL, "shorter release name"),
     ("quell", URL, "set settings.tenants"),
+    ("quell", {**USUAL, "forwarders": {"crm": {"to": "redis://a/b"}}}, "secret"),
     ("quell", {**USUAL, "config": {"base_port": 9000}}, "remove config.base_port"),
     ("quell", {**USUAL, "config": {"http_port": 9000}}, "remove config.http_port"),
     ("quell", {**USUAL, "podLabels": {"app.kubernetes.io/name": "a"}}, "remove podLabels"),
@@ -119,6 +123,20 @@ def verdict(pods: Pods, name: str, reader: str) -> str:
     return done.stdout.split("\t")[0] or done.stderr
 
 
+def run_forwarder(pods: Pods) -> None:
+    """Runs its pod in the finished Job's place, until it has read the feed and saved a cursor."""
+    key = ok(pods, "quell", "key", "add", "crm", "--tenant", "acme", "--scopes", "changes")
+    eventually(lambda: "crm" in pods.forwarded(
+        "quell-0", "quell", "key", "list", "--tenant", "acme").stdout, "the key arrives")
+    pods.files["quell-crm"] = {"api.key": key.encode(), "secret": b"whsec_" + b"A" * 32}
+    usual, pods.parts = pods.parts, [{**part, "kind": "Job"} for part in render(USUAL | FORWARDERS)
+                                     if part["metadata"]["name"] == "quell-forward-crm"]
+    forwarder = pods.start("job")
+    eventually((pods.volume("job", "state") / "state").exists, "the forwarder's cursor", 60)
+    forwarder.kill()
+    pods.parts = usual
+
+
 def test_install_lost_volume_and_restore(pods: Pods, tmp_path: Path) -> None:
     """The procedures of Docs/operating/docker-kubernetes.md, one after the other."""
     values = {**USUAL, "preStopSeconds": 0, "config": {"worker_threads": 1}}
@@ -137,6 +155,7 @@ def test_install_lost_volume_and_restore(pods: Pods, tmp_path: Path) -> None:
     ok(pods, "quell", "suppress", "ada@example.com", "--stream", "marketing")
     eventually(lambda: verdict(pods, "quell-caches-1", "ada@example.com") == "deny", "the cache")
     assert verdict(pods, "quell-caches-1", "grace@example.com") == "allow"
+    run_forwarder(pods)
 
     # The founder loses its volume while it may still create a cluster.
     assert pods.stop("quell-0") == 0

@@ -75,6 +75,17 @@ caches:
   nodeSelector: {}
   tolerations: []
 
+# One pod of `quell forward` for each entry, with its state in /var/lib/quell/state. `secret` names a
+# Secret with Quell's API key in `api.key` and the destination's in `secret`. An entry may also have
+# `env`, `resources`, `volumes` and `volumeMounts`.
+#
+#   forwarders:
+#     sendgrid:
+#       to: https://api.sendgrid.com/v3/asm/groups/42/suppressions
+#       secret: quell-sendgrid
+#       args: [--service=sendgrid, --stream=marketing, --class=marketing, --repair]
+forwarders: {}
+
 tls:
   # With false, the HTTP, admin and Redis ports are plain.
   enabled: true

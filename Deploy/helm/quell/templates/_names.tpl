@@ -28,6 +28,11 @@ app.kubernetes.io/name: quell-settings
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{- define "quell.forwarders" -}}
+app.kubernetes.io/name: quell-forward
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
 {{- define "quell.labels" -}}
 {{ include "quell.nodes" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}

@@ -17,6 +17,12 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "quell.job" . | nindent 14 }}
+    {{- if .Values.forwarders }}
+    - ports: [{port: 8100, protocol: TCP}]
+      from:
+        - podSelector:
+            matchLabels: {{- include "quell.forwarders" . | nindent 14 }}
+    {{- end }}
     {{- range $listener, $port := dict "http" 8100 "admin" 8101 "resp" 8102 "metrics" 8107 }}
     {{- /* A rule with an empty `from` would admit everybody. */}}
     {{- with get $.Values.networkPolicy $listener }}
