@@ -76,6 +76,7 @@ let package = Package(
         .target(name: "CGMime", path: "Sources/CShims/CGMime"),
         .target(name: "CPortable", path: "Sources/CShims/CPortable"),
         .target(name: "CKafka", path: "Sources/CShims/CKafka"),
+        .target(name: "CCurl", path: "Sources/CShims/CCurl"),
         .target(name: "CLLHTTP", path: "Runtime/CLLHTTP", linkerSettings: llhttp),
         .target(
             name: "CTLSServer",
@@ -305,6 +306,7 @@ let package = Package(
             name: "Forwarding",
             dependencies: [
                 "CKafka", "Client", "CommandSupport", "FunctionHost", "FunctionKit", "Token",
+                "CCurl", "Cluster", "Suppression", "Wire",
             ],
             swiftSettings: strict
         ),

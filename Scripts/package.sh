@@ -88,7 +88,7 @@ Version: $version
 Architecture: $machine
 Maintainer: The Quell authors <quell@localhost>
 Installed-Size: $(du -sk --exclude=DEBIAN "$root" | cut -f1)
-Depends: adduser, $depends
+Depends: adduser, libcurl4 | libcurl4t64, $depends
 Recommends: esbuild, libgmime-3.0-0
 Suggests: librdkafka1
 Section: mail

@@ -4,7 +4,7 @@ global:
   scrape_interval: 15s
   evaluation_interval: 15s
 
-rule_files: [alerts.yml, anomalies.yml, objectives.yml, probe.yml]
+rule_files: [alerts.yml, anomalies.yml, objectives.yml, probe.yml, forwarders.yml]
 
 alerting:
   alertmanagers:

@@ -44,7 +44,7 @@ public struct ClientLimits: Sendable {
 
     /// Addresses that one check or links call takes (DESIGN 10.2).
     public static let batchAddressesCount = 10_000
-    /// What is kept of a header field's name and value: `Retry-After` with a date has 29 bytes.
+    /// What is kept of a header field's name and value: Quell's own are shorter.
     static let fieldBytes: Int = 64
     /// Redirects that one Redis command follows: to the slot's owner, and on during a migration.
     static let redirectsCount: Int = 5

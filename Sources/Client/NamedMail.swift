@@ -17,7 +17,7 @@ public struct NamedRecord: Sendable {
     /// When it expires, in seconds since 1970; 0 for never.
     var expiresSeconds: UInt64 = 0
     /// The scopes of the exceptions that cover it.
-    var exceptions: [(stream: String?, topic: String?)] = []
+    package var exceptions: [(stream: String?, topic: String?)] = []
 
     /// Takes the members of a row; `until` is an RFC 3339 time.
     public init(stream: String?, topic: String?, reason: String, until: String? = nil) {

@@ -46,6 +46,17 @@ package final class ListFile {
         use(packed.text, "[\(packed.origin.joined(separator: ": "))]", madeFrom: [path])
     }
 
+    /// Stores a list that is downloaded; an import treats it as it does standard input.
+    package init(named name: String, fill: (([UInt8]) throws -> Void) throws -> Void) throws {
+        origin = Origin(path: "-", name: name)
+        do {
+            let file: ScratchFile = try ScratchFile()
+            try fill { try file.append($0[...]) }
+            try file.flush()
+            use(file, "", madeFrom: ["-"])
+        } catch let error as UnpackError { throw Failure(error, in: name) }
+    }
+
     /// Replaces the hashes in this list with the addresses of an audience.
     package func match(_ audiencePath: String) throws(Failure) {
         guard audiencePath != "-" || origin.path != "-" else {

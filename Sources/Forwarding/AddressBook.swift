@@ -1,48 +1,114 @@
-// The sender's own list of addresses, by the digests under which the feed names people.
+// The addresses of recipient hashes: from the sender's own list, and those that Quell stores.
 
 import Client
 package import CommandSupport
 import Foundation
 import Glibc
 
-/// A list in any form that `quell check --file` reads; read again when its file changes.
-package struct AddressBook {
-    let path: String
+/// A recipient hash as a number, which takes a fifth of the memory of its text.
+typealias RecipientHash = UInt128
+
+extension RecipientHash {
+    init(hex: String) { self = RecipientHash(hex, radix: 16) ?? 0 }
+
+    var hex: String {
+        let digits: String = String(self, radix: 16)
+        return String(repeating: "0", count: 32 - digits.utf8.count) + digits
+    }
+}
+
+/// The file may have any form that `quell check --file` reads, and is read again when it changes.
+package final class AddressBook {
+    let path: String?
     private let column: String?
     let doors: Endpoints
-    private var addresses: [String: [String]] = [:]
-    /// The addresses of each domain, by its hash; empty unless the tenant has domain rules.
-    private var members: [String: Set<String>] = [:]
+    /// Whether the tenant stores addresses and the API key may read them.
+    var usesStoredAddresses: Bool = false
+    private var addresses: [RecipientHash: [String]] = [:]
+    private var stored: [RecipientHash: String] = [:]
+    /// The recipients of each domain, by its hash; empty unless the tenant has domain rules.
+    private var members: [RecipientHash: Set<RecipientHash>] = [:]
     private var readVersion: [Int]?
 
-    package init(path: String, column: String?, doors: Endpoints) {
+    package init(path: String?, column: String?, doors: Endpoints) throws(Failure) {
         self.path = path
         self.column = column
         self.doors = doors
+        do throws(Failure) {
+            _ = try doors.call { client throws(ClientError) in
+                try client.recipients(after: nil, limit: 1, stream: nil, reason: nil)
+            }
+            usesStoredAddresses = true
+        } catch {
+            guard path == nil else { return }
+            guard error.code != .unreachable else { throw error }
+            throw Failure(.usage, "--service needs --addresses FILE or stored addresses: \(error)")
+        }
     }
 
     /// Each spelling of a person: to Amazon `Ada@` is not `ada@`.
-    subscript(person: String) -> [String] { addresses[person] ?? members[person]?.sorted() ?? [] }
+    subscript(person: String) -> [String] { people(RecipientHash(hex: person)).keys.sorted() }
 
-    func isDomain(_ hash: String) -> Bool { members[hash] != nil }
+    /// The addresses of a recipient or a domain, each with its recipient.
+    func people(_ hash: RecipientHash) -> [String: RecipientHash] {
+        var found: [String: RecipientHash] = [:]
+        for person in members[hash] ?? [hash] {
+            for address in addresses[person] ?? [] { found[address] = person }
+            if let address = stored[person] { found[address] = person }
+        }
+        return found
+    }
+
+    func isDomain(_ hash: String) -> Bool { members[RecipientHash(hex: hash)] != nil }
+
+    /// Takes an address that Quell stores; nil forgets it.
+    func store(_ address: String?, for person: String) {
+        let hash: RecipientHash = RecipientHash(hex: person)
+        stored[hash] = addresses[hash]?.contains(address ?? "") == true ? nil : address
+    }
+
+    /// Reads a page of stored addresses, and removes the recipients that it covers from a list.
+    ///
+    /// The list is in descending order. Returns whether any of their addresses was found.
+    func fetch(_ unknown: inout [String]) throws(Failure) -> Bool {
+        guard let first = unknown.last else { return false }
+        let before: String = (RecipientHash(hex: first) &- 1).hex
+        let page: RecipientPage = try doors.call { client throws(ClientError) in
+            try client.recipients(after: before, limit: 1_000, stream: nil, reason: nil)
+        }
+        var covered: Set<String> = []
+        while let hash = unknown.last, hash <= page.next ?? hash {
+            covered.insert(unknown.removeLast())
+        }
+        var isFound: Bool = false
+        for row in page.entries {
+            guard let hash = row.records.first?.hash, covered.contains(hash),
+                let address = row.address
+            else { continue }
+            store(address, for: hash)
+            isFound = true
+        }
+        return isFound
+    }
 
     /// Makes the next delivery hash the file again, as domain rules may be newly enabled.
-    mutating func expectDomains() {
+    func expectDomains() {
         if members.isEmpty { readVersion = nil }
     }
 
-    var isOutdated: Bool { version != readVersion }
+    var isOutdated: Bool { path != nil && version != readVersion }
 
     private var version: [Int] {
         var facts = stat()
-        guard unsafe stat(path, &facts) == 0 else { return [] }
+        guard let path, unsafe stat(path, &facts) == 0 else { return [] }
         return [facts.st_size, facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec]
     }
 
     /// Reads the file, and has a node digest it.
     ///
     /// Whoever has left it since stays known: those who opt out are the first to go.
-    mutating func read() throws(Failure) {
+    func read() throws(Failure) {
+        guard let path else { return }
         let version = version
         do {
             let list: ListFile = try ListFile(path)
@@ -70,12 +136,16 @@ package struct AddressBook {
         readVersion = version
     }
 
-    private mutating func add(_ some: [String]) throws(Failure) {
+    private func add(_ some: [String]) throws(Failure) {
         let people = try doors.call { client throws(ClientError) in try client.hashes(some) }
         for (hashes, address) in zip(people, some) {
-            guard let own = hashes.first else { continue }
-            if !self[own].contains(address) { addresses[own, default: []].append(address) }
-            for domain in hashes.dropFirst() { members[domain, default: []].insert(address) }
+            guard let own = hashes.first.map({ RecipientHash(hex: $0) }) else { continue }
+            if addresses[own]?.contains(address) != true {
+                addresses[own, default: []].append(address)
+            }
+            for domain in hashes.dropFirst() {
+                members[RecipientHash(hex: domain), default: []].insert(own)
+            }
         }
     }
 }

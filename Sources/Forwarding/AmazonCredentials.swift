@@ -16,7 +16,7 @@ final class AmazonCredentials {
     /// Bytes of the file: a session token has a few thousand, and no fixed limit.
     private static let fileBytes: Int = 32_768
 
-    private let region: String
+    let region: String
     private let path: String?
     private var last: AmazonSignature
 

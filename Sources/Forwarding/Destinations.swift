@@ -87,11 +87,11 @@ package final class RedisDestination: Destination {
 }
 
 /// The same for the same words.
-private func wordsID(_ words: [UInt8]) -> String {
-    let number = words.reduce(0xCBF2_9CE4_8422_2325 as UInt64) {
-        ($0 ^ UInt64($1)) &* 0x100_0000_01B3
-    }
-    return String(number, radix: 16)
+private func wordsID(_ words: [UInt8]) -> String { String(checksum(words), radix: 16) }
+
+/// FNV-1a.
+func checksum(_ bytes: some Sequence<UInt8>) -> UInt64 {
+    bytes.reduce(0xCBF2_9CE4_8422_2325 as UInt64) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
 }
 
 /// Messages of a NATS subject.
@@ -122,24 +122,6 @@ package final class NATSDestination: Destination {
             } catch { return .later("\(error)") }
         }
         return .taken
-    }
-}
-
-/// What a URL names.
-struct WebServer {
-    let client: QuellClient
-    let path: String
-
-    init(_ url: String) throws(Failure) {
-        let scheme = url.firstRange(of: "://")
-        let host = url[(scheme?.upperBound ?? url.startIndex)...]
-        guard scheme != nil, let slash = host.firstIndex(of: "/"),
-            url.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F })
-        else { throw Failure(.usage, "--to takes http://HOST/PATH or https://HOST/PATH") }
-        path = String(url[slash...])
-        do throws(ClientError) {
-            client = try QuellClient(address: String(url[..<slash]), key: "")
-        } catch { throw Failure(error) }
     }
 }
 
@@ -246,13 +228,14 @@ package final class Webhook: Destination {
     ) throws(ClientError) -> WebResponse {
         let signed = Array("\(id).\(seconds).".utf8) + body
         let code = Data(ServiceSignature.hmac(of: signed, key: key)).base64EncodedString()
-        return try server.client.send(
-            body,
-            to: server.path,
+        return try server.send(
+            "POST",
+            server.path,
             fields: [
                 ("webhook-id", id), ("webhook-timestamp", "\(seconds)"),
                 ("webhook-signature", "v1,\(code)"),
-            ]
+            ],
+            body: body
         )
     }
 }

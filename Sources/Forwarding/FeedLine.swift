@@ -6,6 +6,8 @@ import Foundation
 /// What holds for one mark.
 struct FeedLine: Decodable {
     let person: String
+    /// The stored address, if it was requested and is known.
+    let address: String?
     /// Nil for one that was deleted.
     let stream: String?
     let topic: String?
@@ -21,7 +23,7 @@ struct FeedLine: Decodable {
     let overridesReason: String?
 
     enum CodingKeys: String, CodingKey {
-        case person, stream, topic, reason, suppressed, source, domain, until, active
+        case person, address, stream, topic, reason, suppressed, source, domain, until, active
         case overridesReason = "overrides_reason"
     }
 
@@ -55,15 +57,16 @@ struct FeedLine: Decodable {
         return cleaned
     }
 
-    /// Sets `ref` to null and removes `feedback` in every entry of these recipients.
+    /// Sets `ref` and `address` to null and removes `feedback` in every entry of these recipients.
     ///
-    /// A node writes both directly after `person`. The text need not be valid JSON: a crash may
+    /// A node writes them directly after `person`. The text need not be valid JSON: a crash may
     /// have cut off a dead letter.
     static func removingRefs(of people: Set<String>, from text: [UInt8]) -> [UInt8] {
         guard !people.isEmpty else { return text }
         let name: [UInt8] = Array(#"","ref":"#.utf8)
         let null: [UInt8] = Array("null".utf8)
         let feedback: [UInt8] = Array(#","feedback":""#.utf8)
+        let address: [UInt8] = Array(#","address":"#.utf8)
         var out: [UInt8] = []
         var copied: Int = 0
         for start in text.occurrences(of: name) where start >= copied {
@@ -77,6 +80,10 @@ struct FeedLine: Decodable {
             }
             out += text[copied..<start]
             out += name + null
+            if text[end...].starts(with: address + [quote]) {
+                end = endOfString(in: text, from: end + address.count + 1)
+                out += address + null
+            }
             copied = end
         }
         out += text[copied...]

@@ -4,6 +4,7 @@
 // that neither that batch nor a file keeps an erased recipient's data until the receiver is back.
 
 import Client
+import Cluster
 package import CommandSupport
 import Foundation
 
@@ -35,6 +36,11 @@ package final class Forwarder {
     private var isOutdated: Bool = false
     /// Since when the current batch is being retried.
     private var retryingSince: Date?
+    private var nodeIndex: Int = 0
+    /// When to ask for stored addresses again, after a node has refused them.
+    private var nextAddressRequest: Date = .distantPast
+
+    private var list: ServiceList? { destination as? ServiceList }
 
     /// Goes on where the destination or `state` says, or at `begin` where neither does yet.
     /// - Throws: a file that cannot be read or written, a destination that refuses.
@@ -86,43 +92,73 @@ package final class Forwarder {
 
     /// Follows one node after the other, for ever.
     package func run() throws -> Never {
+        // The first answer ends at once: it has the place from which "now" counts, and says when
+        // what came meanwhile is told.
+        try follow(waitSeconds: 0)
+        while true {
+            if let list, let repair = list.repair, list.hasCaughtUp, repair.isDue {
+                repair.run(for: list) { try self.follow(waitSeconds: 0) }
+                try count()
+            }
+            try follow(waitSeconds: list?.isBusy == true ? 1 : Forwarder.waitSeconds)
+        }
+    }
+
+    /// Delivers one response of the feed, from the first node that completes one.
+    private func follow(waitSeconds: Int) throws {
         var limits = ClientLimits()
         limits.answerMillis = (Forwarder.waitSeconds + 15) * 1_000
         // A batch is what one read brings, and costs a flush here and one there. Some 3,000 lines
         // let a destination catch up that takes a tenth of a second for each.
         limits.readBytes = 1 << 20
-        var isFirst = true
-        var at = 0
-        while true {
-            isOutdated = false
+        while failure == nil {
+            (line, isOutdated) = ([], false)
+            let includesAddresses: Bool = Date() >= nextAddressRequest
             do throws(ClientError) {
-                let address = doors.addresses[at % doors.addresses.count]
-                let node = try QuellClient(address: address, key: doors.key, limits: limits)
-                self.node = node
-                while failure == nil {
-                    line = []
-                    isOutdated = false
-                    // The first answer ends at once: it has the place from which "now" counts, and
-                    // says when what came meanwhile is told.
-                    let hasPlace = !cursor.isEmpty && cursor != "$" && !isFirst
-                    try node.changes(
-                        after: cursor,
-                        stream: stream,
-                        waitSeconds: hasPlace ? Forwarder.waitSeconds : 0,
-                        includesExceptions: destination.takesExceptions
-                    ) { self.take($0) }
-                    isFirst = false
+                if node == nil {
+                    let address = doors.addresses[nodeIndex % doors.addresses.count]
+                    node = try QuellClient(address: address, key: doors.key, limits: limits)
                 }
+                try node?.changes(
+                    after: cursor,
+                    stream: stream,
+                    waitSeconds: cursor.isEmpty || cursor == "$" ? 0 : waitSeconds,
+                    includesExceptions: destination.takesExceptions,
+                    includesAddresses: includesAddresses,
+                    sharesRefs: destination is FunctionDestination
+                ) { self.take($0) }
+                list?.book.usesStoredAddresses = includesAddresses
+                break
             } catch {
-                if failure == nil, !isOutdated {
-                    guard error.isPassing else { throw Failure(error) }
-                    note("quell: \(error); trying the next node")
-                    at += 1
-                    if at % doors.addresses.count == 0 { Thread.sleep(forTimeInterval: 1) }
+                node = nil
+                if failure != nil || isOutdated { continue }
+                guard error.isPassing else {
+                    guard includesAddresses else { throw Failure(error) }
+                    // A key never gains a scope, but a tenant can begin to store addresses.
+                    nextAddressRequest = .distantFuture
+                    if case .refused(409, _, _) = error { nextAddressRequest = Date() + 30 }
+                    continue
                 }
+                note("quell: \(error); trying the next node")
+                nodeIndex += 1
+                if nodeIndex % doors.addresses.count == 0 { Thread.sleep(forTimeInterval: 1) }
             }
-            if let failure { throw failure }
         }
+        if let failure { throw failure }
+    }
+
+    /// Resets the repair state if the node has not recognized the cursor, as after a restore.
+    private func noticeRestart(at first: [UInt8]) throws {
+        func place(_ text: String) -> FeedCursor.Place? {
+            let plain = text.utf8.prefix { $0 == 0x2D || (0x30...0x39).contains($0) }
+            return FeedCursor(text: Array(plain))?.place
+        }
+        guard let repair = list?.repair, case .line? = place(cursor),
+            let next = try JSONDecoder().decode(Place.self, from: Data(first)).cursor,
+            case .state? = place(next)
+        else { return }
+        note("quell: the feed starts over, so repair no longer owns the entries that it has added")
+        try repair.notes.reset()
     }
 
     /// Bytes of an answer; what is whole leaves before more is read.
@@ -146,6 +182,7 @@ package final class Forwarder {
     /// Sends what was gathered, and writes down the place behind it.
     private func deliver() throws {
         guard let last = marks.last else { return }
+        try noticeRestart(at: marks[0])
         let end = try JSONDecoder().decode(Place.self, from: Data(last))
         if end.stalenessMillis != nil { destination.caughtUp() }
         guard let place = end.cursor else {
@@ -269,8 +306,9 @@ package final class Forwarder {
         fflush(nil)
     }
 
-    /// Writes the counts down, for a node exporter.
+    /// Reports the status to the cluster, and writes the counts down for a node exporter.
     private func count() throws {
+        list?.report()
         guard let metrics else { return }
         let text = """
             # TYPE quell_forward_delivered_total counter
@@ -291,7 +329,7 @@ package final class Forwarder {
             quell_forward_retrying_seconds \(Int(-(retryingSince?.timeIntervalSinceNow ?? 0)))
             # TYPE quell_forward_written_seconds gauge
             quell_forward_written_seconds \(Int(Date().timeIntervalSince1970))
-
+            \(list?.repair?.metrics ?? "")
             """
         try Files.replace(metrics, Array(text.utf8), mode: 0o644)
     }

@@ -106,9 +106,9 @@ package final class FunctionDestination: Destination {
         for request in requests.dropFirst(accepted.count) {
             let response: WebResponse
             do throws(ClientError) {
-                response = try server.client.send(
-                    method: String(decoding: request.method, as: UTF8.self),
-                    target: target(of: request),
+                response = try server.send(
+                    String(decoding: request.method, as: UTF8.self),
+                    target(of: request),
                     fields: request.fields,
                     body: request.body
                 )

@@ -14,6 +14,7 @@ import Client
 package import CommandSupport
 package import Foundation
 import Token
+import Wire
 
 /// The suppression list of an account at a service.
 package final class MailService {
@@ -34,8 +35,10 @@ package final class MailService {
     /// Seconds for which a check of the list is trusted.
     private static let checkedSeconds: TimeInterval = 60
 
-    private let kind: Kind
-    private let server: WebServer
+    let kind: Kind
+    let server: WebServer
+    /// The ID of a SendGrid unsubscribe group.
+    let group: Int64?
     private let secret: String
     private var amazon: AmazonCredentials?
     private var nextCheck: TimeInterval = 0
@@ -49,6 +52,7 @@ package final class MailService {
         self.kind = kind
         secret = kind == .ses ? "" : given ?? ""
         server = try WebServer(url)
+        group = url.firstMatch(of: #//asm/groups/(\d+)/suppressions$/#).map { Int64($0.1) ?? -1 }
         // Other paths of a service may say 200 as well, and list nobody.
         let (path, form): (Regex<Substring>, String) =
             switch kind {
@@ -77,7 +81,7 @@ package final class MailService {
     /// - Returns: nil if addresses may be added; otherwise why the check must be repeated first.
     /// - Throws: if the service says that it will not.
     package func check() throws(Failure) -> Outcome? {
-        let isGroup: Bool = kind == .sendgrid && server.path.hasSuffix("/suppressions")
+        let isGroup: Bool = group != nil
         let now: TimeInterval = ProcessInfo.processInfo.systemUptime
         guard kind == .ses || isGroup, now >= nextCheck else { return nil }
         let path: String =
@@ -86,7 +90,7 @@ package final class MailService {
             : String(server.path.dropLast("suppression/addresses".count)) + "account"
         let response: WebResponse
         do throws(ClientError) {
-            response = try server.client.get(path, fields: proof("GET", path, body: []))
+            response = try server.send("GET", path, fields: proof("GET", path, body: []))
         } catch { return .later("cannot check the list: \(error)") }
         if [401, 408, 429, 500, 502, 503, 504].contains(response.status) { return later(response) }
         let isJudged: Bool = try isGroup ? judge(group: response) : judge(account: response)
@@ -112,14 +116,16 @@ package final class MailService {
                     + "unsubscribe the recipients from all mail; correct the group's ID"
             )
         }
-        return response.status == 200 && response.members?["id"] != nil
+        return response.status == 200 && response.json?["id"] != nil
     }
 
     /// False if the response does not say which reasons the SES account suppresses.
     private func judge(account response: WebResponse) throws(Failure) -> Bool {
-        guard response.status == 200, let account = response.members else { return false }
-        let attributes = account["SuppressionAttributes"] as? [String: Any]
-        let enabled: [String] = attributes?["SuppressedReasons"] as? [String] ?? []
+        guard response.status == 200, let account = response.json, account.members != nil else {
+            return false
+        }
+        let reasons: JSONValue? = account["SuppressionAttributes"]?["SuppressedReasons"]
+        let enabled: [String] = reasons?.array?.compactMap(\.string) ?? []
         let missing: [String] = ["BOUNCE", "COMPLAINT"].filter { !enabled.contains($0) }
         guard missing.isEmpty else {
             throw Failure(
@@ -142,13 +148,45 @@ package final class MailService {
         }
     }
 
-    /// Asks once, no sooner than the service's rate allows.
-    ///
-    /// `isBounce` is about the first address.
-    func add(_ addresses: [String], isBounce: Bool) throws -> Outcome {
-        if let later = try check() { return later }
+    /// How the provider's events name this list; empty if they do not.
+    var listName: String {
+        switch kind {
+        case .ses: amazon?.region ?? ""
+        case .sendgrid: group == nil ? "global" : ""
+        case .mailgun: ""
+        case .postmark: String(server.path.split(separator: "/").dropLast().last ?? "")
+        }
+    }
+
+    /// Seconds after its response within which the provider creates an entry.
+    var delaySeconds: UInt32 { kind == .postmark ? 60 : 0 }
+
+    /// Sends a request, no sooner than the service's rate allows.
+    func send(
+        _ method: String,
+        _ target: String,
+        body: [UInt8],
+        streaming take: (([UInt8]) -> Bool)? = nil
+    ) throws(ClientError) -> WebResponse {
         Thread.sleep(forTimeInterval: max(nextSeconds - ProcessInfo.processInfo.systemUptime, 0))
         defer { nextSeconds = ProcessInfo.processInfo.systemUptime + (kind == .ses ? 1 : 0.2) }
+        let fields: [(name: String, value: String)] = proof(method, target, body: body)
+        return try server.send(method, target, fields: fields, body: body, streaming: take)
+    }
+
+    /// Tries once to add addresses; `isBounce` is about the first.
+    ///
+    /// If the result is certain, `settle` gets the addresses that were not added, and the latest
+    /// timestamp that the others can have.
+    func add(
+        _ addresses: [String],
+        isBounce: Bool,
+        settle: (Set<String>, UInt32?) -> Void = { _, _ in }
+    ) throws -> Outcome {
+        if let later = try check() {
+            settle(Set(addresses), nil)
+            return later
+        }
         let json: Any =
             switch kind {
             case .ses: ["EmailAddress": addresses[0], "Reason": isBounce ? "BOUNCE" : "COMPLAINT"]
@@ -159,15 +197,25 @@ package final class MailService {
         let body = Array(try JSONSerialization.data(withJSONObject: json))
         let answer: WebResponse
         do throws(ClientError) {
-            answer = try server.client.send(
-                body,
-                to: server.path,
-                isPut: kind == .ses,
-                fields: proof("PUT", server.path, body: body)
-            )
+            answer = try send(kind == .ses ? "PUT" : "POST", server.path, body: body)
         } catch { return .later("\(error)") }
+        if (400...499).contains(answer.status) { settle(Set(addresses), nil) }
         switch answer.status {
-        case 200...299: return kind == .postmark ? postmark(answer.body, addresses.count) : .listed
+        case 200...299:
+            let time: UInt32? = answer.fields["date"].flatMap(WebResponse.date).map {
+                UInt32(clamping: Int($0.timeIntervalSince1970) + Int(delaySeconds))
+            }
+            guard kind == .postmark else {
+                settle([], time)
+                return .listed
+            }
+            // Postmark returns 200, with a status for each address.
+            guard let json = answer.json else { return .later("the response is not JSON") }
+            let rows: [JSONValue] = json["Suppressions"]?.array ?? []
+            let failed: [JSONValue] = rows.filter { $0["Status"]?.string != "Suppressed" }
+            let isComplete: Bool = rows.count == addresses.count
+            if isComplete { settle(Set(failed.compactMap { $0["EmailAddress"]?.string }), time) }
+            return isComplete && failed.isEmpty ? .listed : .refused("not `Suppressed`")
         case 400 where !answer.isAboutToken, 422: return .refused("status \(answer.status)")
         default: return later(answer)
         }
@@ -196,35 +244,21 @@ package final class MailService {
         case .ses:
             amazon?.signature().fields(
                 method: method,
-                host: server.client.authority,
+                host: server.authority,
                 path: path,
                 body: body,
                 time: Date().formatted(.iso8601)
             ) ?? []
         }
     }
-
-    /// Postmark says 200, and of each address whether it has taken it.
-    private func postmark(_ body: [UInt8], _ count: Int) -> Outcome {
-        do {
-            let json = try JSONSerialization.jsonObject(with: Data(body)) as? [String: Any]
-            let rows = json?["Suppressions"] as? [[String: Any]] ?? []
-            let listed = rows.count { $0["Status"] as? String == "Suppressed" }
-            return listed == count ? .listed : .refused("not `Suppressed`")
-        } catch { return .later("the response is not JSON") }
-    }
 }
 
 extension WebResponse {
-    /// The members of the JSON object in the body; nil for any other body.
-    fileprivate var members: [String: Any]? {
-        do { return try JSONSerialization.jsonObject(with: Data(body)) as? [String: Any] } catch {
-            return nil
-        }
-    }
+    /// Nil if the body is not JSON.
+    var json: JSONValue? { try? JSONValue(parsing: body) }
 
     /// Whether AWS refuses the session token, which is not the fault of an address.
-    fileprivate var isAboutToken: Bool {
+    var isAboutToken: Bool {
         let text: String = String(decoding: body, as: UTF8.self)
         return text.contains("ExpiredToken") || text.contains("security token")
     }

@@ -29,6 +29,7 @@ extension OwedMark {
 /// All of them.
 struct OwedMarks {
     private let path: String
+    private let list: String
     /// With the time from which each is owed.
     private(set) var marks: [OwedMark: Date] = [:]
     private var unwritten: String = ""
@@ -36,6 +37,7 @@ struct OwedMarks {
     /// Refuses the file of another list, which would begin behind all that the first one has got.
     init(path: String, list: String) throws(Failure) {
         self.path = path
+        self.list = list
         var found: [OwedMark: Date] = [:]
         if FileManager.default.fileExists(atPath: path) {
             let lines = try Files.read(path, limitBytes: Files.size(path))
@@ -73,7 +75,11 @@ struct OwedMarks {
     /// Puts what has changed on the disk.
     mutating func keep() throws(Failure) {
         guard !unwritten.isEmpty else { return }
-        try Files.append(path, Array(unwritten.utf8))
+        if marks.isEmpty {
+            try Files.replace(path, Array("\(list)\n".utf8), mode: 0o600)
+        } else {
+            try Files.append(path, Array(unwritten.utf8))
+        }
         unwritten = ""
     }
 }

@@ -1,4 +1,4 @@
-// Signature Version 4 of Amazon Web Services, for a request without a query to a plain path.
+// Signature Version 4 of Amazon Web Services.
 
 internal import Crypto
 internal import Suppression
@@ -19,6 +19,8 @@ public struct AmazonSignature: Sendable {
     }
 
     /// The fields that prove a request; `time` as in `2030-01-31T12:00:00Z`.
+    ///
+    /// `path` is percent-encoded, and the parameters of its query are sorted by name.
     public func fields(
         method: String,
         host: String,
@@ -35,7 +37,10 @@ public struct AmazonSignature: Sendable {
         let lines: String = all.map { "\($0.name.lowercased()):\($0.value)\n" }.joined()
         let steps = [String(stamp.prefix(8))] + place
         let scope = steps.joined(separator: "/")
-        let request: [String] = [method, path, "", lines, names, sum(body)]
+        // AWS encodes the path a second time.
+        let encoded: String = path.prefix { $0 != "?" }.map { $0 == "%" ? "%25" : "\($0)" }.joined()
+        let query: String = String(path.drop { $0 != "?" }.dropFirst())
+        let request: [String] = [method, encoded, query, lines, names, sum(body)]
         let signed = [algorithm, stamp, scope, sum(Array(request.joined(separator: "\n").utf8))]
         let code = (steps + [signed.joined(separator: "\n")]).reduce(Array("AWS4\(secret)".utf8)) {
             ServiceSignature.hmac(of: Array($1.utf8), key: $0)

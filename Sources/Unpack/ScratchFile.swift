@@ -12,7 +12,7 @@ public final class ScratchFile {
     /// Opens the file for reading, in this process.
     public var path: String { "/proc/self/fd/\(file.fileDescriptor)" }
 
-    init() throws(UnpackError) {
+    package init() throws(UnpackError) {
         // Not /tmp, which is memory on many machines.
         let folder: String = ProcessInfo.processInfo.environment["TMPDIR"] ?? "/var/tmp"
         var name: [CChar] = Array((folder + "/quell-XXXXXX").utf8CString)
@@ -38,12 +38,12 @@ public final class ScratchFile {
         return copy
     }
 
-    func append(_ bytes: ArraySlice<UInt8>) throws(UnpackError) {
+    package func append(_ bytes: ArraySlice<UInt8>) throws(UnpackError) {
         buffer += bytes
         if buffer.count >= Limits.blockBytes { try flush() }
     }
 
-    func flush() throws(UnpackError) {
+    package func flush() throws(UnpackError) {
         do { try file.write(contentsOf: buffer) } catch { throw ScratchFile.failure(in: folder) }
         buffer.removeAll(keepingCapacity: true)
     }

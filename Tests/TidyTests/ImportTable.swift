@@ -34,7 +34,7 @@ enum ImportTable {
         "Sources/BulkLists": platform.union(["Client", "CommandSupport", "Foundation"]),
         "Sources/Forwarding": platform.union([
             "CKafka", "Client", "CommandSupport", "Foundation", "FunctionHost", "FunctionKit",
-            "Token",
+            "Token", "CCurl", "Cluster", "Suppression", "Wire",
         ]),
         "Sources/SettingsFile": [
             "Address", "Client", "Cluster", "CommandSupport", "Foundation", "NodeAPI",

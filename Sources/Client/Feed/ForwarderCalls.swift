@@ -1,6 +1,6 @@
 // The calls that announce, list and remove forwarders to email providers.
 
-import Wire
+package import Wire
 
 /// A tenant's forwarders.
 package struct ForwarderList: Sendable {
@@ -13,18 +13,8 @@ package struct ForwarderList: Sendable {
 
 extension QuellClient {
     /// Tells the cluster what a forwarder copies; false if the cluster's release cannot store that.
-    package func announceForwarder(
-        service: String,
-        stream: String,
-        topic: String,
-        mailClass: String
-    ) throws(ClientError) -> Bool {
-        let request = Request(post: "/v1/changes/forwarder") { json in
-            json.field("service", service)
-            json.field("stream", stream)
-            json.field("topic", topic)
-            json.field("class", mailClass)
-        }
+    package func announceForwarder(_ body: (inout JSONWriter) -> Void) throws(ClientError) -> Bool {
+        let request = Request(post: "/v1/changes/forwarder", body)
         do { _ = try ask(request) } catch {
             if case .refused(let status, _, _) = error, [404, 409].contains(status) {
                 return false

@@ -14,8 +14,6 @@ struct Answer: Equatable {
     var body: [UInt8] = []
     /// The connection may carry another request.
     var keepsAlive = false
-    /// The value of `Retry-After`; empty without that field.
-    var retryAfter: [UInt8] = []
     /// The value of `Quell-Freshness`; empty without that field.
     var freshness: [UInt8] = []
     /// The value of `Quell-Cluster`; empty without that field.
@@ -165,10 +163,6 @@ final class AnswerParser {
         }
         unsafe settings.on_header_value_complete = { parser in
             guard let parser = unsafe parser, let cell = unsafe cellOf(parser) else { return -1 }
-            if unsafe isRetryAfter(cell.pointee.name) {
-                let value: [UInt8] = unsafe cell.pointee.value
-                unsafe cell.pointee.answer.retryAfter = value
-            }
             if unsafe isFreshness(cell.pointee.name) {
                 let value: [UInt8] = unsafe cell.pointee.value
                 unsafe cell.pointee.answer.freshness = value
@@ -209,10 +203,6 @@ final class AnswerParser {
             return Int32(HPE_PAUSED.rawValue)
         }
     }
-}
-
-private func isRetryAfter(_ name: [UInt8]) -> Bool {
-    name.elementsEqual("retry-after".utf8) { $0 | 0x20 == $1 }
 }
 
 private func isFreshness(_ name: [UInt8]) -> Bool {

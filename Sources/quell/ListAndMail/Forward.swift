@@ -16,6 +16,7 @@ import CommandSupport
 import Forwarding
 import Foundation
 import FunctionProjects
+import NodeConfig
 
 struct Forward: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -41,6 +42,11 @@ struct Forward: ParsableCommand {
             is the provider's API key. Quell's API key then also needs the scope `link`. For \
             SES, the secret is ACCESS_KEY_ID:SECRET_ACCESS_KEY[:SESSION_TOKEN].
 
+            With --repair, the forwarder also compares both lists regularly. It imports opt-outs \
+            whose webhook was lost, restores deleted entries, adds and ends pauses, and deletes \
+            entries after a resubscription. The API key then also needs `export`, `import` and \
+            `history`. A dry run exits with 1 if the lists differ, and with 2 if one is unreadable.
+
             With --function, a deployed function of kind `forward` turns each record into HTTP \
             requests, whose paths are appended to --to. The secret file contains the secrets that \
             the function declares, one NAME=VALUE per line.
@@ -56,7 +62,7 @@ struct Forward: ParsableCommand {
         name: .long,
         help: "Destination URL, with the scheme http, https, redis, rediss, nats, tls or kafka."
     )
-    var to: String
+    var to: String = ""
     @Option(name: .long, help: "File with the destination's secret, as @FILE.")
     var secret: String?
     @Option(
@@ -92,7 +98,7 @@ struct Forward: ParsableCommand {
     var service: MailService.Kind?
     @Option(
         name: .long,
-        help: "With --service: your recipient list, used to map hashes to addresses."
+        help: "With --service: your recipient list, unless the tenant stores addresses."
     )
     var addresses: String?
     @Option(name: .long, help: "Address column of the --addresses list. (default: detected)")
@@ -110,11 +116,32 @@ struct Forward: ParsableCommand {
             """
     )
     var mailClass: String?
+    @Flag(name: .long, help: "With --service: keep both lists equal, which also deletes entries.")
+    var repair: Bool = false
+    @Option(name: .long, help: "Time between repair rounds. (default: 1h)")
+    var repairEvery: String?
+    @Option(name: .long, help: "Most changes that a round makes unconfirmed. (default: 100)")
+    var maxChanges: Int?
+    @Flag(name: .long, help: "With --repair: print the differences, change nothing and exit.")
+    var dryRun: Bool = false
+    @Option(name: .long, help: "Approve the waiting plan with this ID and exit; needs --state.")
+    var confirm: String?
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print one JSON object for each attempt to deliver a batch.")
     var json = false
 
     func validate() throws {
+        if confirm != nil {
+            guard state != nil, !dryRun else {
+                throw ValidationError("--confirm needs --state FILE, and excludes --dry-run.")
+            }
+            return
+        }
+        guard !to.isEmpty else { throw ValidationError("Missing expected argument '--to <to>'") }
+        guard repair || repairEvery == nil && maxChanges == nil && !dryRun else {
+            throw ValidationError("--repair-every, --max-changes and --dry-run need --repair.")
+        }
+        guard !repair || service != nil else { throw ValidationError("--repair needs --service.") }
         guard (attempts ?? 1) > 0 else {
             throw ValidationError("--attempts takes a number from 1.")
         }
@@ -135,8 +162,8 @@ struct Forward: ParsableCommand {
                     "--addresses, --column, --topic and --class need --service."
                 )
             }
-        } else if addresses == nil || stream == nil {
-            throw ValidationError("--service needs --addresses FILE and --stream NAME.")
+        } else if stream == nil {
+            throw ValidationError("--service needs --stream NAME.")
         } else if mailClass != "marketing", mailClass != "transactional" {
             throw ValidationError(
                 "--service needs --class marketing, or transactional if the provider "
@@ -146,7 +173,28 @@ struct Forward: ParsableCommand {
     }
 
     func run() throws {
+        if let confirm {
+            let count: Int = try RepairFiles(state: state ?? "").confirm(confirm)
+            if json { return print(JSONText.object([("confirmed", .count(count))])) }
+            return print("confirmed \(count) changes; the forwarder checks and applies them")
+        }
         let doors = try target.publicDoors()
+        if dryRun, let service, let options = try repairOptions() {
+            let (list, book, scope) = try provider(service, doors)
+            do {
+                let one = try ListRepair(
+                    list,
+                    book,
+                    scope: scope,
+                    state: state ?? "",
+                    options: options
+                )
+                if try one.dryRun() { finish(.no) }
+            } catch let failure as Failure where failure.code == .unreachable {
+                throw Failure(.unknown, "the comparison is incomplete: \(failure)")
+            }
+            return
+        }
         let forwarder = try Forwarder(
             from: doors,
             to: try destination(doors),
@@ -157,6 +205,41 @@ struct Forward: ParsableCommand {
             isJSON: json
         )
         try forwarder.run()
+    }
+
+    private func repairOptions() throws -> ListRepair.Options? {
+        guard repair else { return nil }
+        var options: ListRepair.Options = ListRepair.Options()
+        if let repairEvery {
+            guard let span = TimeSpan(repairEvery), span.millis >= 1_000 else {
+                throw ValidationError("--repair-every takes a duration from 1s, such as 30m.")
+            }
+            options.intervalSeconds = Double(span.millis) / 1_000
+        }
+        if let maxChanges {
+            guard maxChanges >= 0 else { throw ValidationError("--max-changes takes a count.") }
+            options.maxChangesCount = maxChanges
+        }
+        (options.isDryRun, options.isJSON) = (dryRun, json)
+        return options
+    }
+
+    private func provider(
+        _ service: MailService.Kind,
+        _ doors: Endpoints
+    ) throws -> (MailService, AddressBook, ListScope) {
+        let list: MailService = try service.list(at: to, secret: secret)
+        let (stream, topic): (String, String) = (self.stream ?? "", self.topic ?? "*")
+        // A misspelt topic would list nobody who stopped the real one; a link names both.
+        _ = try doors.call { client throws(ClientError) in
+            try client.links(stream: stream, topic: topic, addresses: ["a@example.com"])
+        }
+        let book = try AddressBook(path: addresses, column: column, doors: doors)
+        if case .later(let why, _)? = try list.check() {
+            note("quell: \(why); the list is checked again before the first address is added")
+        }
+        let scope = ListScope(url: to, stream: stream, topic: topic, mailClass: mailClass ?? "")
+        return (list, book, scope)
     }
 
     private func destination(_ doors: Endpoints) throws -> any Destination {
@@ -182,35 +265,10 @@ struct Forward: ParsableCommand {
             }
             return try KafkaTopic(url: to, properties: String(decoding: bytes ?? [], as: UTF8.self))
         }
-        if let service, let addresses, let stream {
-            let key: String? =
-                service == .ses ? secret : try Given.key(secret ?? "", in: "--secret")
-            let list = try MailService(service, url: to, secret: key)
-            // A misspelt topic would list nobody who stopped the real one; a link names both.
-            _ = try doors.call { client throws(ClientError) in
-                try client.links(stream: stream, topic: topic ?? "*", addresses: ["a@example.com"])
-            }
-            if case .later(let why, _)? = try list.check() {
-                note("quell: \(why); the list is checked again before the first address is added")
-            }
-            return try ServiceList(
-                list,
-                AddressBook(path: addresses, column: column, doors: doors),
-                mail: NamedMail(
-                    stream: stream,
-                    topic: topic ?? "*",
-                    isTransactional: mailClass == "transactional"
-                ),
-                state: state ?? "",
-                name: "\(to) \(stream) \(topic ?? "*") \(mailClass ?? "")"
-            ) { client throws(ClientError) in
-                try client.announceForwarder(
-                    service: service.rawValue,
-                    stream: stream,
-                    topic: topic ?? "*",
-                    mailClass: mailClass ?? ""
-                )
-            }
+        if let service {
+            let options: ListRepair.Options? = try repairOptions()
+            let (list, book, scope) = try provider(service, doors)
+            return try ServiceList(list, book, scope: scope, state: state ?? "", repair: options)
         }
         let text = try secret.map { secret throws(Failure) in
             // A service always has the file: an empty one says that nobody wants a password.
@@ -238,4 +296,10 @@ struct Forward: ParsableCommand {
     }
 }
 
-extension MailService.Kind: ExpressibleByArgument {}
+extension MailService.Kind: ExpressibleByArgument {
+    /// The list at a URL, with the value of `--secret`.
+    func list(at url: String, secret: String?) throws -> MailService {
+        let key: String? = self == .ses ? secret : try Given.key(secret ?? "", in: "--secret")
+        return try MailService(self, url: url, secret: key)
+    }
+}

@@ -4,6 +4,7 @@ import ArgumentParser
 import BulkLists
 import Client
 import CommandSupport
+import Forwarding
 import Foundation
 import Node
 import NodeConfig
@@ -97,6 +98,10 @@ struct Import: ParsableCommand {
         )
     )
     var match: String?
+    @Option(name: .long, help: "Email provider to download from; <file> is then the list's URL.")
+    var service: MailService.Kind?
+    @Option(name: .long, help: "With --service: file with the provider's API key, as @FILE.")
+    var secret: String?
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print the summary as JSON.")
     var json = false
@@ -113,7 +118,8 @@ struct Import: ParsableCommand {
     mutating func run() throws {
         if let undo = ImportUndoByID(self) { return try undo.run() }
         guard path != nil else { throw ValidationError("Missing expected argument '<file>'") }
-        let list: ListFile = try ListFile(file, choice)
+        let list: ListFile =
+            try service?.list(at: file, secret: secret).download() ?? ListFile(file, choice)
         defer { withExtendedLifetime(list) {} }
         if let match { try list.match(match) }
         path = list.path

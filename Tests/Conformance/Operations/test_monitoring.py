@@ -74,7 +74,8 @@ def exported(cluster, node):
 def test_rules_are_valid():
     """Prometheus accepts every rule."""
     assert "SUCCESS" in promtool(
-        "check", "rules", "alerts.yml", "anomalies.yml", "objectives.yml", "probe.yml")
+        "check", "rules", "alerts.yml", "anomalies.yml", "objectives.yml", "probe.yml",
+        "forwarders.yml")
 
 
 @pytest.mark.integration

@@ -433,6 +433,27 @@ def export_addresses(tenant, node):
                             if row["reason"] != "exception"])
 
 
+@reader(every=None)
+def provider_repair(tenant, node):
+    """Repair restores exactly the wanted entries, and plans no change to one that is listed."""
+    def planned(listed):
+        port = tenant.testbed.provider.server_port
+        lines = tenant.command(
+            [node], "forward", "--service", "sendgrid", "--repair", "--dry-run",
+            "--to", f"http://127.0.0.1:{port}/v3/asm/suppressions/global",
+            "--secret", f"@{tenant.file('listed', ','.join(['key', *listed]))}",
+            "--addresses", tenant.audience, "--stream", FORWARDED[0], "--topic", FORWARDED[1],
+            "--class", "marketing", "--state", tenant.folder / "none", exit_codes=(0, 1))
+        return {who: action for action, who in map(str.split, lines.splitlines())}
+
+    model = tenant.model
+    wanted = [who for who in PEOPLE if any(
+        one.reason == "pause" or not model.expires(one) for one in model.stops(who, *FORWARDED))]
+    found = planned([]) | {(who, "listed"): "differs" for who in planned(PEOPLE)}
+    return found, dict.fromkeys(wanted, "restore") | {
+        (who, "listed"): "differs" for who in PEOPLE if who not in wanted}
+
+
 @reader(every=1)
 def forwarder(tenant, _):
     """The provider's list has each permanent suppression. The forwarder never removes one."""

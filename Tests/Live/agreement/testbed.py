@@ -22,6 +22,13 @@ DAYS_OFFLINE = 40
 class Provider(http.server.BaseHTTPRequestHandler):
     """SendGrid's suppression list, one for each API key."""
 
+    def do_GET(self):
+        """For a dry run of repair: the API key names the addresses that were listed long ago."""
+        names = self.headers["Authorization"].split(",")[1:] * self.path.endswith("offset=0")
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(json.dumps([{"email": one, "created": 1} for one in names]).encode())
+
     def do_POST(self):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         key = self.headers["Authorization"].removeprefix("Bearer ")

@@ -1,0 +1,177 @@
+// `quell forward --repair`: when rounds run, which of their changes are made, and their results.
+
+import Client
+import Cluster
+package import CommandSupport
+import Foundation
+
+/// The repair of one provider's list.
+package final class ListRepair {
+    /// The command's flags.
+    package struct Options {
+        package var intervalSeconds: Double = 3_600
+        package var maxChangesCount: Int = 100
+        package var isDryRun: Bool = false
+        package var isJSON: Bool = false
+
+        package init() {}
+    }
+
+    /// Seconds until a failed round is tried again, at most.
+    private static let retrySeconds: TimeInterval = 300
+    /// Seconds by which a round may be late; SES lists a million entries in 17 minutes.
+    private static let graceSeconds: TimeInterval = 3_600
+    private static let actions: [(action: Difference.Action, name: String)] = [
+        (.importIt, "imported"), (.restore, "restored"), (.expire, "expired"), (.delete, "deleted"),
+    ]
+
+    let notes: EntryNotes
+    let quell: QuellList
+    private let service: MailService
+    private let book: AddressBook
+    private let files: RepairFiles
+    private let options: Options
+    private var nextRound: Date = Date()
+    private var failuresCount: Int = 0
+    private var conflictsCount: Int = 0
+    private var waitingCount: Int = 0
+    private var totals: [String: Int] = [:]
+
+    /// Checks that the cluster and the API key permit repair.
+    package init(
+        _ service: MailService,
+        _ book: AddressBook,
+        scope: ListScope,
+        state: String,
+        options: Options
+    ) throws(Failure) {
+        let quell: QuellList = QuellList(nodes: book.doors, scope: scope)
+        _ = try quell.histories(of: ["a@example.com"])
+        if !options.isDryRun {
+            _ = try quell.call { client throws(ClientError) in
+                try client.importPlace(stream: scope.stream, topic: scope.topic)
+            }
+        }
+        self.quell = quell
+        self.service = service
+        self.book = book
+        self.options = options
+        files = RepairFiles(state: state)
+        notes = try EntryNotes(state: state, list: scope.name, service, isDryRun: options.isDryRun)
+    }
+
+    /// Prints the differences and returns whether there are any; throws if a list is unreadable.
+    package func dryRun() throws -> Bool {
+        var round = RepairRound(service: service, quell: quell, book: book, notes: notes) {}
+        try book.read()
+        try round.compare { [] }
+        for one in round.differences {
+            let (action, address) = (one.action.rawValue, one.address)
+            Terminal.write(
+                options.isJSON
+                    ? JSONText.object([("action", .text(action)), ("address", .text(address))])
+                    : "\(action)\t\(Terminal.column(address))"
+            )
+        }
+        note("\(round.entriesCount) entries compared, \(round.differences.count) differences")
+        if round.unnamedCount > 0 {
+            note("\(round.unnamedCount) suppressed recipients have no known address")
+        }
+        return !round.differences.isEmpty
+    }
+
+    var isDue: Bool { Date() >= nextRound || failuresCount == 0 && Files.size(files.confirmed) > 0 }
+
+    /// Runs a round; a failure does not stop the forwarder, which still has opt-outs to add.
+    func run(for list: ServiceList, followFeed: @escaping () throws -> Void) {
+        var followed: Date = Date()
+        var round = RepairRound(service: service, quell: quell, book: book, notes: notes) {
+            guard followed.timeIntervalSinceNow < -1 else { return }
+            try followFeed()
+            followed = Date()
+        }
+        notes.touched = []
+        defer { notes.touched = nil }
+        do {
+            try round.compare {
+                try followFeed()
+                return list.owedRecipients
+            }
+            try apply(&round, isErased: list.isErased)
+            failuresCount = 0
+            nextRound = Date() + options.intervalSeconds
+        } catch {
+            failuresCount += 1
+            nextRound = Date() + min(options.intervalSeconds, Self.retrySeconds)
+            note("quell: the repair round stopped: \(error)")
+            report([("event", .text("repair_failed")), ("error", .text("\(error)"))])
+        }
+    }
+
+    private func apply(_ round: inout RepairRound, isErased: @escaping (String) -> Bool) throws {
+        let (reason, states) = (service.bounceReason, round.states)
+        let approved: Set<UInt64> = try files.approved()
+        func mustBeHidden(_ one: Difference) -> Bool {
+            states[one.person] == .erased || isErased(one.person.hex)
+        }
+        // An erased recipient's address cannot be in a plan, and can only be restored.
+        func needsApproval(_ one: Difference) -> Bool {
+            one.isLimited && !mustBeHidden(one)
+                && (approved.isEmpty
+                    || !approved.contains(checksum(one.line(bounceReason: reason))))
+        }
+        let openCount: Int = round.differences.count(where: needsApproval)
+        let waits: Bool = openCount > options.maxChangesCount
+        waitingCount = waits ? openCount : 0
+        var plan: String?
+        if waits {
+            let open = round.differences.lazy.filter(needsApproval)
+            let id = try files.write(open.map { $0.line(bounceReason: reason) }, to: files.plan)
+            plan = id
+            note(
+                "quell: \(openCount) changes exceed --max-changes; review \(files.plan), then run "
+                    + "`quell forward --state \(files.plan.dropLast(5)) --confirm \(id)`"
+            )
+        } else {
+            files.remove(files.plan)
+        }
+        var counts: [(String, Int)] = [("entries", round.entriesCount)]
+        for (action, name) in Self.actions {
+            let count: Int = try round.apply(action) { !waits || !needsApproval($0) }
+            totals[name, default: 0] += count
+            counts.append((name, count))
+        }
+        if !approved.isEmpty { files.remove(files.confirmed) }
+        let conflicts = round.differences.lazy.filter {
+            $0.action == .conflict && !mustBeHidden($0)
+        }
+        try files.write(conflicts.map { $0.line(bounceReason: reason) }, to: files.conflicts)
+        conflictsCount = conflicts.count
+        counts += [("conflicts", conflictsCount), ("waiting", waitingCount)]
+        note("quell: repair: " + counts.map { "\($0.1) \($0.0)" }.joined(separator: ", "))
+        let members: [(String, JSONText.Value)] = counts.map { ($0.0, .count($0.1)) }
+        report([("event", .text("repaired")), ("plan", .maybe(plan))] + members)
+    }
+
+    private func report(_ members: [(String, JSONText.Value)]) {
+        guard options.isJSON else { return }
+        Terminal.write(JSONText.object(members))
+        fflush(nil)
+    }
+
+    var status: ForwarderStatus {
+        var status: ForwarderStatus = ForwarderStatus()
+        status.repairs = true
+        status.isOverdue = failuresCount > 1 || nextRound.timeIntervalSinceNow < -Self.graceSeconds
+        status.conflictsCount = UInt32(clamping: conflictsCount)
+        status.waitingCount = UInt32(clamping: waitingCount)
+        return status
+    }
+
+    /// Lines for the file of `--metrics`.
+    var metrics: String {
+        Self.actions.reduce("# TYPE quell_forward_repairs_total counter\n") {
+            $0 + "quell_forward_repairs_total{action=\"\($1.name)\"} \(totals[$1.name] ?? 0)\n"
+        }
+    }
+}

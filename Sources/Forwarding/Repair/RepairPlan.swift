@@ -1,0 +1,122 @@
+// The differences that a round has found, and the files in which an operator sees them.
+//
+//     STATE.conflicts    unwanted entries that the forwarder must not delete
+//     STATE.plan         {"plan":ID}, and the changes that exceed --max-changes
+//     STATE.confirmed    that file after --confirm ID, until a round has applied it
+//
+// Each difference is a line of JSON that begins with the recipient hash, by which erasure finds it.
+
+package import CommandSupport
+import Foundation
+import Glibc
+import Wire
+
+/// One difference between the two lists.
+struct Difference {
+    enum Action: String {
+        case importIt = "import"
+        case delete, restore, conflict
+        /// Deletes the entry of a pause that has expired.
+        case expire
+    }
+
+    let person: RecipientHash
+    let address: String
+    /// Nil if the provider lacks the address.
+    let listed: ListedEntry?
+    var action: Action
+
+    /// Whether it counts toward `--max-changes`.
+    var isLimited: Bool { action != .conflict && action != .expire }
+
+    func line(bounceReason: String) -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.appendJSON { json in
+            json.beginObject()
+            json.field("person", person.hex)
+            if action != .conflict { json.field("action", action.rawValue) }
+            if let listed {
+                listed.write(into: &json, bounceReason: bounceReason)
+            } else {
+                json.field("address", address)
+            }
+            json.endObject()
+        }
+        return bytes
+    }
+}
+
+/// The three files of one forwarder.
+package struct RepairFiles {
+    let conflicts: String
+    let plan: String
+    let confirmed: String
+
+    package init(state: String) {
+        conflicts = state + ".conflicts"
+        plan = state + ".plan"
+        confirmed = state + ".confirmed"
+    }
+
+    /// Approves the plan that waits, and returns its number of changes.
+    package func confirm(_ id: String) throws(Failure) -> Int {
+        guard Files.size(plan) > 0 else { throw Failure(.usage, "no plan waits in \(plan)") }
+        let bytes: [UInt8] = try Files.read(plan, limitBytes: .max)
+        guard bytes.starts(with: Self.head(id)) else {
+            throw Failure(.usage, "\(plan) has another plan; review it, and confirm its ID")
+        }
+        // A copy of what was read, because a round may replace the plan meanwhile.
+        try Files.replace(confirmed, bytes, mode: 0o600)
+        // The forwarder must be able to read the file if root confirms the plan.
+        var owner: stat = stat()
+        if unsafe stat(plan, &owner) == 0 {
+            _ = unsafe chown(confirmed, owner.st_uid, owner.st_gid)
+        }
+        return bytes.count { $0 == 0x0A } - 1
+    }
+
+    /// The checksums of the approved lines.
+    func approved() throws(Failure) -> Set<UInt64> {
+        guard Files.size(confirmed) > 0 else { return [] }
+        let bytes: [UInt8] = try Files.read(confirmed, limitBytes: .max)
+        return Set(bytes.split(separator: 0x0A).lazy.map { checksum($0) })
+    }
+
+    /// Replaces a file without holding all of its lines in memory; returns a plan's ID.
+    @discardableResult
+    func write(_ lines: some Sequence<[UInt8]>, to path: String) throws(Failure) -> String {
+        let id: String = String(lines.reduce(0 as UInt64) { $0 &+ checksum($1) }, radix: 16)
+        let draft: String = path + ".part"
+        var bytes: [UInt8] = path == plan ? Self.head(id) : []
+        remove(draft)
+        try Files.create(draft, [], mode: 0o600)
+        for line in lines {
+            bytes += line + [0x0A]
+            guard bytes.count > 4 << 20 else { continue }
+            try Files.append(draft, bytes)
+            bytes = []
+        }
+        try Files.append(draft, bytes)
+        try Files.move(draft, to: path)
+        return id
+    }
+
+    func remove(_ path: String) { _ = unsafe unlink(path) }
+
+    /// Removes the lines of erased recipients.
+    func forget(_ people: Set<String>) throws(Failure) {
+        for path in [conflicts, plan, confirmed] {
+            try Files.edit(path) { (bytes: [UInt8]) throws(Failure) -> [UInt8] in
+                var kept: [UInt8] = []
+                for line in bytes.split(separator: 0x0A) {
+                    let hash = line.dropFirst(#"{"person":""#.utf8.count).prefix(32)
+                    if people.contains(String(decoding: hash, as: UTF8.self)) { continue }
+                    kept += line + [0x0A]
+                }
+                return kept
+            }
+        }
+    }
+
+    private static func head(_ id: String) -> [UInt8] { Array("{\"plan\":\"\(id)\"}\n".utf8) }
+}

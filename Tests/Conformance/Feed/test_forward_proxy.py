@@ -1,0 +1,49 @@
+"""The forwarder reaches a third party through `HTTPS_PROXY`, and verifies its certificate."""
+
+import contextlib
+import http.server
+import ssl
+import subprocess
+import threading
+
+from cluster import address, eventually
+from forwarders import SECRET, Receiver, nonblocking, program
+
+
+class Tunnel(http.server.BaseHTTPRequestHandler):
+    """A proxy that hands each tunnel to the receiver, which has no TLS port of its own."""
+
+    def do_CONNECT(self):
+        self.send_response(200)
+        self.end_headers()
+        with (contextlib.suppress(OSError),
+              self.server.tls.wrap_socket(self.connection, server_side=True) as inner):
+            self.server.receiver.finish_request(inner, self.client_address)
+
+
+def test_a_webhook_behind_a_proxy(cluster, api, tmp_path, monkeypatch):
+    certificate, key = tmp_path / "certificate", tmp_path / "key"
+    subprocess.run(
+        ["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=receiver",
+         "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate],
+        check=True, capture_output=True)
+    (tmp_path / "secret").write_text(SECRET)
+    api.suppress(address())
+    with contextlib.ExitStack() as stack:
+        proxy = stack.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Tunnel))
+        proxy.receiver = receiver = stack.enter_context(Receiver())
+        proxy.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        proxy.tls.load_cert_chain(certificate, key)
+        threading.Thread(target=proxy.serve_forever, args=(0.01,), daemon=True).start()
+        stack.callback(proxy.shutdown)
+        for name in ("https_proxy", "no_proxy", "NO_PROXY"):
+            monkeypatch.delenv(name, raising=False)
+        monkeypatch.setenv("HTTPS_PROXY", f"http://127.0.0.1:{proxy.server_port}")
+        flags = ["--to", receiver.url.replace("http", "https") + "/hook",
+                 "--secret", f"@{tmp_path}/secret", "--state"]
+        doubting = program(cluster, stack, *flags, tmp_path / "first")
+        eventually(lambda: "certificate" in nonblocking(doubting), "an unknown issuer")
+        assert not receiver.marks
+        monkeypatch.setenv("SSL_CERT_FILE", str(certificate))
+        program(cluster, stack, *flags, tmp_path / "second")
+        eventually(receiver.stopped, "the delivery")
