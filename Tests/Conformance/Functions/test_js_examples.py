@@ -161,7 +161,12 @@ def test_crm(one, tmp_path):
         eventually(lambda: len(server.requests) == 3, "three requests", seconds=30)
         assert server.requests == [
             (f"/api/contacts/{ref}/opt-outs/marketing%3Anews/unsubscribe", "Bearer t0ken",
-             {"active": True}) for ref in ("a%2Fb", "a%2Fb", "last")]
+             {"active": True, "until": None}) for ref in ("a%2Fb", "a%2Fb", "last")]
+        body = {"address": address(), "stream": "marketing"}
+        Api(one.node).ok("POST", "/v1/suppressions", {**body, "reason": "pause", "ref": "ada"})
+        Api(one.node).ok("POST", "/v1/suppressions", {**body, "reason": "complaint"})
+        eventually(lambda: "ada/opt-outs/*%3A*/complaint" in server.contacts(), "the complaint")
+        assert server.requests[3][2]["until"], "the end of the pause"
 
 
 def test_a_forwarder_cannot_skip_by_accident(tmp_path):
