@@ -120,8 +120,12 @@ package struct AddressExport: ~Copyable {
         var text: String = addressCount == 0 ? header : ""
         addressCount += addresses.count
         for (address, hashes) in zip(addresses, hashes) {
+            let rules: [ExportedRecord] = hashes.dropFirst().flatMap { entries[$0]?.records ?? [] }
             for hash in hashes where entries[hash]?.written.insert(address).inserted == true {
                 for record in entries[hash]?.records ?? [] {
+                    // A domain rule's row is imported into the recipient's own record. No
+                    // exception applies to the rule, so none may apply to that record.
+                    if rules.contains(where: record.wouldOverride) { continue }
                     var fields: [String?] = [
                         record.stream, record.topic, record.reason, record.since, record.until,
                         record.ref,

@@ -141,3 +141,22 @@ def test_an_imported_exception_overrides_only_its_own_import(fresh):
     done = Api(one.node, one.add_key("import")).ok(
         "POST", "/v1/import", rows, media_type="application/x-ndjson")
     assert done["invalid"] == 2 and "scope consent" in done["rejected"][0]["why"]
+
+
+def imported_copy(cluster, reader):
+    """The same mailbox at another domain, after the export of its address is imported."""
+    other = "moved-" + reader.replace("@", "@new.")
+    done = run(cluster, "export", "--addresses", "-", "--include", "exceptions", stdin=reader)
+    run(cluster, "import", "-", stdin=done.stdout.replace(reader, other))
+    return other
+
+
+def test_an_imported_exception_does_not_override_a_domain_rule(fresh):
+    one, reader = fresh(), "ada@blocked.example"
+    api = Api(one.node)
+    run(one, "tenant", "domain-rules", "demo", "on")
+    leave_but_news(api, reader)
+    rule = {"domain": "blocked.example", "stream": "marketing", "topic": "*",
+            "reason": "unsubscribe"}
+    eventually(lambda: api.send("POST", "/v1/suppressions", rule).status == 200, "domain rules")
+    assert api.decision(reader) == api.decision(imported_copy(one, reader)) == "deny"
