@@ -160,3 +160,19 @@ def test_an_imported_exception_does_not_override_a_domain_rule(fresh):
             "reason": "unsubscribe"}
     eventually(lambda: api.send("POST", "/v1/suppressions", rule).status == 200, "domain rules")
     assert api.decision(reader) == api.decision(imported_copy(one, reader)) == "deny"
+
+
+@pytest.mark.parametrize("stream", ["*", "marketing"])
+def test_an_exception_to_a_pause_imports_back(fresh, stream):
+    one, reader = fresh(), address()
+    api = Api(one.node)
+    api.suppress(reader, stream=stream, topic="*", reason="pause")
+    assert put(api, reader, {"news": True}).status == 200
+    rows = run(one, "export", "--include", "exceptions").stdout
+    run(one, "import", "-", stdin=rows)
+    for who in (reader, imported_copy(one, reader)):
+        assert [api.decision(who, topic=name) for name in ("news", "offers")] == ["allow", "deny"]
+
+    api.suppress(reader, stream=stream, topic="*", reason="pause")
+    assert "another source" in run(one, "import", "-", code=65, stdin=rows).stderr
+    assert api.decision(reader) == "deny"
