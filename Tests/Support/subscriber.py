@@ -40,15 +40,18 @@ def manage_path(api, reader):
     return urllib.parse.urlsplit(link["url"]).path
 
 
-def save(node, path, also=()):
-    """Presses the button below a page's topics, after ticking the boxes with these titles."""
+def save(node, path, also=(), without=(), at=None):
+    """Presses the button below a page's topics, after ticking the boxes with the titles `also`
+    and clearing those in `without`. The form goes to the node `at`, if one is given."""
     form = call(node.http, "GET", path).text.partition("</fieldset>")
     boxes = re.findall(r'name="send" value="(\w+)"( checked)?[^>]*><span><bdi>([^<]*)', form[0])
     rest = form[2].partition("</form>")[0]
     assert "<button" in rest
     fields = [("choice", "topics"), *re.findall(r'name="(\w+)" value="(\w*)"', rest)]
-    fields += [("send", value) for value, ticked, title in boxes if ticked or title in also]
-    return call(node.http, "POST", path, urllib.parse.urlencode(fields), {"Content-Type": FORM})
+    fields += [("send", value) for value, ticked, title in boxes
+               if ticked and title not in without or title in also]
+    body = urllib.parse.urlencode(fields)
+    return call((at or node).http, "POST", path, body, {"Content-Type": FORM})
 
 
 def everywhere(cluster, reader, expected):

@@ -59,8 +59,9 @@ struct ManageRoute {
         guard let form = try? Form(contentType: call.contentType, body: call.body) else {
             throw Refused.notManageForm
         }
-        let steps: [[Draft]]
+        var steps: [[Draft]]
         var result: Outcome = .chosen
+        var isPartial: Bool = false
         if let token = form.value(of: "undo") {
             steps = undo(token, link)
             result = steps.isEmpty ? .undoRefused : .undone
@@ -68,6 +69,11 @@ struct ManageRoute {
             do { steps = try self.steps(form, link, call) } catch let refused as Refused
                 where refused.status == .unavailable
             {
+                // The node cannot resubscribe now, but it stores the form's opt-outs.
+                isPartial = true
+                steps = (try? self.steps(form, link, call, resubscribes: false)) ?? []
+            }
+            if isPartial, steps.isEmpty {
                 answer.tryAgain(translator(link.tenant, call), link.tenant.settings.look)
                 return .answered
             }
@@ -78,10 +84,10 @@ struct ManageRoute {
             return .answered
         }
         let caller = Caller(door: .http, exchange: exchange)
-        writes.send(steps: steps[...], caller: caller, by: nil, offersUndo: true) { [result] in
-            let outcome: WriteOutcome = $0
+        writes.send(steps: steps[...], caller: caller, by: nil, offersUndo: true) {
+            [result, isPartial] outcome in
             worker.completeHTTP(exchange) { answer in
-                guard case .durable(let durability, let undo, _) = outcome else {
+                guard case .durable(let durability, let undo, _) = outcome, !isPartial else {
                     return answer.tryAgain(translator(link.tenant, call), link.tenant.settings.look)
                 }
                 show(link, call, result, undo: undo, durability, into: &answer)
@@ -125,7 +131,12 @@ struct ManageRoute {
     }
 
     /// The writes of a form; none if it changes nothing.
-    private func steps(_ form: Form, _ link: Link, _ call: Call) throws -> [[Draft]] {
+    private func steps(
+        _ form: Form,
+        _ link: Link,
+        _ call: Call,
+        resubscribes: Bool = true
+    ) throws -> [[Draft]] {
         let person: Person = link.claims.person
         var change = PreferenceChange(
             stream: link.stream.id,
@@ -149,7 +160,7 @@ struct ManageRoute {
             change.unwanted += stoppedTopics(in: form, link).filter {
                 !ticks.added.contains($0) && !ticks.cleared.contains($0)
             }
-            guard !ticks.added.isEmpty, !change.unwanted.contains(.any) else { break }
+            guard resubscribes, !ticks.added.isEmpty, !change.unwanted.contains(.any) else { break }
             known = try worker.completeRecords(of: person)
             // A tick leaves a pause alone, which has its own button.
             let paused: [MarkKey] = known.records.filter {
@@ -161,7 +172,7 @@ struct ManageRoute {
                 $1.subscription == .resumable
             }
             change.wanted = offered.map(\.0.id).filter(ticks.added.contains)
-        case "resume":
+        case "resume" where resubscribes:
             known = try worker.completeRecords(of: person)
             change.seen = link.seen(in: known).filter {
                 $0.key.reason == .pause && $0.key.scope.topic == .any

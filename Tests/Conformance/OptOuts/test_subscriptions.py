@@ -268,6 +268,15 @@ def test_a_manage_page_records_ticked_and_unticked_topics(api, node):
     assert (stops["news"], stops["offers"]) == ([], ["unsubscribe", "import"])
 
 
+def test_a_node_that_cannot_resubscribe_stores_the_forms_opt_outs(four):
+    """A cache node has no records to resubscribe from."""
+    reader, api = address(), Api(four.node)
+    api.suppress(reader)
+    saved = save(four.node, manage_path(api, reader), ["news"], ["offers"], at=four.caches[0])
+    assert saved.status == 503
+    everywhere(four, reader, {"news": "deny", "offers": "deny"})
+
+
 def test_repeated_opt_outs_do_not_fill_a_manage_link(fresh):
     """60 writes to 20 records; an opt-out after the link was made still stays."""
     three, reader = fresh(nodes=3), address()
