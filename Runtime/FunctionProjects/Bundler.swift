@@ -39,7 +39,7 @@ package enum Bundler {
         if entry.hasSuffix(".js") || entry.hasSuffix(".mjs"), !importsFiles(text) {
             var lines = SourceLines(files: [entry])
             lines.add(line: 1, column: 1, file: 0, sourceLine: 1)
-            return source + lines.trailer
+            return source + strictMarker(for: source) + lines.trailer
         }
         let (plain, small): (String, String) = (".build/\(name).js", ".build/\(name).min.js")
         try esbuild(["./" + entry, "--outfile=\(plain)"] + bundling, in: folder, for: entry)
@@ -58,7 +58,16 @@ package enum Bundler {
         guard let lines = SourceMap.lines(map, of: bundle) else {
             throw Failure(.internal, "\(folder)/\(small).map: is not a source map")
         }
-        return bundle + lines.trailer
+        return bundle + strictMarker(for: bundle) + lines.trailer
+    }
+
+    /// The comment that makes a message's property throw if `sees` does not list it (engine.c).
+    ///
+    /// Bundles of 0.3.0 lack the comment, and still read `undefined`.
+    private static func strictMarker(for source: [UInt8]) -> [UInt8] {
+        let text: String = String(decoding: source, as: UTF8.self)
+        let use = text.range(of: #"\b(tenant|tag|attributes)\b"#, options: .regularExpression)
+        return use == nil ? [] : Array("\n//# strictMessage".utf8)
     }
 
     /// Removes the byte order mark of an imported text file, and makes an SVG file a `data:` URL.

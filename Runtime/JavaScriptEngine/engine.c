@@ -173,6 +173,9 @@ static JSValue load(int kind, bool has_crypto) {
     JSValue global = JS_GetGlobalObject(context);
     /* The library takes this object, deletes the global, and adds its entry points. */
     JSValue natives = make_natives(context);
+    static const char marker[] = "\n//# strictMessage";
+    bool is_strict = memmem(source, source_bytes, marker, sizeof marker - 1);
+    JS_SetPropertyStr(context, natives, "strictMessage", JS_NewBool(context, is_strict));
     JS_SetPropertyStr(context, global, "quellNatives", JS_DupValue(context, natives));
     const char *library = kind != CHECK || needs_library() ? library_source : globals_source;
     JSValue exports = evaluate(compile(library, strlen(library), "quell", JS_STRIP_DEBUG));

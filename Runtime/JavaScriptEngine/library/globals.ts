@@ -37,7 +37,7 @@ for (const name of ["toLocaleString", "toLocaleDateString", "toLocaleTimeString"
 natives.message = {
   get address(): never { throw new TypeError("add `sees: [address]` to function.yaml"); },
 };
-for (const name of ["tenant", "tag", "attributes"]) {
+for (const name of natives.strictMessage ? ["tenant", "tag", "attributes"] : []) {
   Object.defineProperty(natives.message, name, {
     get(): never { throw new TypeError(`add \`${name}\` to \`sees\` in function.yaml`); },
     // Older scripts may keep values of their own under these names.

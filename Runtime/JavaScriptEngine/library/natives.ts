@@ -17,6 +17,8 @@ interface Natives {
   bind(handlers: unknown, kind: number): Dispatch | undefined;
   /** The prototype of a check's message. */
   message: object;
+  /** False for a bundle of 0.3.0, where a message has no tenant, tag or attributes. */
+  strictMessage: boolean;
 }
 
 const scope = globalThis as { quellNatives?: Natives };

@@ -307,6 +307,18 @@ def test_fn_test_names_a_mistake(
     assert done.returncode != 0 and cause in done.stdout + done.stderr, done
 
 
+def test_an_older_bundle_reads_an_undefined_tag(four: Cluster, tmp_path: Path) -> None:
+    """Release 0.3.0 built the same bundle without the marker."""
+    acme, key = new_tenant(four)
+    source = 'export default { check: (m) => m.tag === undefined ? "deny" : "allow" };'
+    folder = rule(tmp_path, "check", source)
+    assert quell("fn", "build", folder, env=CACHE).returncode == 0
+    built = folder / ".build" / "check.qfn"
+    built.write_bytes(built.read_bytes().replace(b"//# strictMessage", b" " * 17))
+    activate_for(four, built, acme)
+    eventually(lambda: ask(four.node, key, [address()])[0][0] == "deny", "the rule")
+
+
 def test_caps_and_previews(four: Cluster, tmp_path: Path) -> None:
     """Neither a preview, nor a message that another rule or cap refuses, spends a cap."""
     acme, key = new_tenant(four)
