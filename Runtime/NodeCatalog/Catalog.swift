@@ -148,7 +148,7 @@ package final class KnownTenant: Sendable {
         isErased = parts.isErased
     }
 
-    /// The hash of an address's domain if checks must read it; every listener asks here.
+    /// The hash of an address's domain if checks must read it.
     package func domainHash(of address: borrowing CanonicalAddress) -> Recipient? {
         domainRules == .off ? nil : digester.domain(of: address)
     }

@@ -86,11 +86,17 @@ public struct CanonicalAddress: ~Copyable {
         }
     }
 
+    /// Where the domain begins in `block`.
+    var domainStart: Int {
+        var start: Int = CanonicalAddress.tagBytes + count
+        while start > CanonicalAddress.tagBytes, block[start - 1] != 0x40 { start -= 1 }
+        return start
+    }
+
     /// Holds the message of a domain's hash instead of an address: "d1" and the domain.
     mutating func holdDomain(of address: borrowing CanonicalAddress) {
         let end: Int = CanonicalAddress.tagBytes + address.count
-        var start: Int = end
-        while start > CanonicalAddress.tagBytes, address.block[start - 1] != 0x40 { start -= 1 }
+        let start: Int = address.domainStart
         block[0] = 0x64
         count = end - start
         for i in 0..<count { block[CanonicalAddress.tagBytes + i] = address.block[start + i] }

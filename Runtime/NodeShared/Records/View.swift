@@ -324,7 +324,9 @@ package struct View: ~Copyable {
             if answer == .ask || query.streamClass != .marketing && answer == .denied {
                 decision = asked(query, memory, answer, now: now).decision
             }
-            if query.hasDomain, decision != .deny, let domain = query.ofDomain {
+            if query.hasDomain, let domain = query.ofDomain, memory.filter.probe(domain) != .absent,
+                decision != .deny
+            {
                 let other: Verdict = verdict(ofOneHash: domain, now: now)
                 decision =
                     DomainRules.verdict(own: Verdict(decision: decision), domain: other)
@@ -367,7 +369,10 @@ package struct View: ~Copyable {
                 verdicts.append((Verdict(decision: .deny), false))
                 continue
             }
-            let isUnmarked: Bool = !query.hasDomain && memory.filter.probe(query) == .absent
+            var isUnmarked: Bool = memory.filter.probe(query) == .absent
+            if let domain = query.ofDomain, memory.filter.probe(domain) != .absent {
+                isUnmarked = false
+            }
             verdicts.append((isUnmarked ? unmarked : verdict(query, now: now), true))
         }
     }

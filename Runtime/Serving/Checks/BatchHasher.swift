@@ -13,6 +13,7 @@ struct BatchHasher: ~Copyable {
     private var recipients: [Recipient] = []
     /// One for each recipient if the tenant has domain rules, otherwise empty.
     private var domains: [Recipient] = []
+    private var domainHashes: DomainHashCache = DomainHashCache()
     private var isValid: [Bool] = []
 
     /// One query for each address; nil for a malformed one.
@@ -40,7 +41,7 @@ struct BatchHasher: ~Copyable {
             if keepsAddresses { seen.append(address) }
             isValid.append(true)
             digests.append(address, for: tenant.digester)
-            if hasDomains { domains.append(tenant.digester.domain(of: address)) }
+            if hasDomains { domains.append(domainHashes.hash(of: address, tenant.digester)) }
         }
         digests.finish(with: tenant.digester, into: &recipients)
         var queries: [Query?] = Array(repeating: nil, count: isValid.count)

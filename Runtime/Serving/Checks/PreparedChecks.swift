@@ -51,6 +51,7 @@ struct PreparedChecks: ~Copyable {
     private var asked: [(place: Place, digest: Int)?] = []
     /// The hash of each digest's domain; empty for a tenant without domain rules.
     private var domains: [Recipient] = []
+    private var domainHashes: DomainHashCache = DomainHashCache()
     /// Whether the tenant had domain rules when the run was prepared.
     private(set) var hasDomains: Bool = false
     private var placeName: [UInt8] = []
@@ -156,7 +157,7 @@ struct PreparedChecks: ~Copyable {
         if keepsAddresses { addresses.append(address) }
         asked.append((place, digests.count))
         digests.append(address, for: tenant.digester)
-        if hasDomains, let domain = tenant.domainHash(of: address) { domains.append(domain) }
+        if hasDomains { domains.append(domainHashes.hash(of: address, tenant.digester)) }
     }
 
     /// Stream and topic by name; a run mostly names one set, so the last is remembered.
