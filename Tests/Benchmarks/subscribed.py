@@ -13,9 +13,6 @@ from writing import Clicks
 EXCEPTIONS = 1_000
 """Suppressed people who also left the whole stream, and then took another topic back."""
 
-ROUNDS = 3
-"""At most, so that the three comparisons take about as long as one other row."""
-
 
 def use_everything(node, marks):
     """Titles, a domain rule, a rule for soft bounces, and some exceptions."""
@@ -87,8 +84,8 @@ def subscription_rows(session):
             sides = rate(session, plain, None), rate(session, full, "spring-sale")
             for warm_up in sides:
                 warm_up()
-            measured = alternate(*sides, min(session.rounds, ROUNDS), session.say)
+            measured = alternate(*sides, session.rounds, session.say)
             rows.append(paired(
                 "s", f"{name}, with domain rules and exceptions | a tenant without any", measured,
-                "k/s", "", lambda ratio: None, scale=1e-3))
+                "k/s", ">= 0.9", lambda ratio: ratio >= 0.9, scale=1e-3))
     return rows

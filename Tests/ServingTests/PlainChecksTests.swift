@@ -9,15 +9,16 @@ import Wire
 @testable import Serving
 
 @Suite struct PlainChecksTests {
-    @Test("what it takes for plain has these three names alone, and these values")
+    @Test("what it takes for plain has these four names alone, and these values")
     func questions() throws {
         let fields = [
             "stream=s", "stream=t", "topic=n", "topic=", "topic", "Topic=n", "topics=n", "", "x=1",
             "address=a+b@c", "address=+a@c", "address=a%40c", "address=", "address==", "signed",
+            "tag=x", "tag=a+b", "tag=%41",
         ]
         var random = SplitMix(seed: 1)
         var plainCount = 0
-        for _ in 0..<30_000 {
+        for _ in 0..<45_000 {
             let parts = (0...random.below(4)).map { _ in fields[random.below(fields.count)] }
             let query = Array(parts.joined(separator: "&").utf8)
             guard let plain = PlainQuestion(query.span) else { continue }
@@ -27,7 +28,9 @@ import Wire
             #expect(long.value(of: "address") == address, "\(parts)")
             #expect(long.value(of: "stream") == Array(query[plain.stream]), "\(parts)")
             #expect((long.value(of: "topic") ?? []) == Array(query[plain.topic]), "\(parts)")
-            #expect(long.places.count == 2 + min(1, long.count(of: "topic")), "\(parts)")
+            #expect((long.value(of: "tag") ?? []) == Array(query[plain.tag]), "\(parts)")
+            let optional = min(1, long.count(of: "topic")) + min(1, long.count(of: "tag"))
+            #expect(long.places.count == 2 + optional, "\(parts)")
         }
         #expect(plainCount > 300)
     }

@@ -46,7 +46,13 @@ final class CheckService {
     /// The verdict about one message, by the records or by a cached verdict; allocates nothing.
     ///
     /// The query must be about the address that `worker.recipient` has read last.
-    func verdict(_ query: Query, _ cached: Verdict?, by sender: Sender, now: Instant) -> Verdict {
+    func verdict(
+        _ query: Query,
+        _ cached: Verdict?,
+        tag: [UInt8]? = nil,
+        by sender: Sender,
+        now: Instant
+    ) -> Verdict {
         var verdict: Verdict = cached ?? worker.view.verdict(query, now: now)
         let tenant: TenantID = query.person.tenant
         guard let rules = functions.beginCheck(tenant) else { return verdict }
@@ -55,7 +61,12 @@ final class CheckService {
         seen.truncate(to: 0)
         if rules.seesAddresses { seen.append(worker.scratch) }
         let run = CheckRun(tenant: tenant, sender: sender, nowMillis: now.wallMillis)
-        apply(rules, run, single.queries, seen, &single.decisions)
+        var context: SenderContext?
+        if let tag {
+            context = SenderContext()
+            context?.tag = tag
+        }
+        apply(rules, run, single.queries, seen, context: context, &single.decisions)
         follow(single.decisions[0], at: 0, &verdict)
         return verdict
     }

@@ -26,10 +26,13 @@ struct PlainQuestion: Equatable {
     /// Empty where none is named.
     let topic: Range<Int>
     let address: Range<Int>
+    /// Empty where none is named; it has no escapes.
+    let tag: Range<Int>
 
-    /// Nil unless the query has `stream`, `address` and perhaps `topic`, once each, and no more.
+    /// Nil unless the query has only `stream`, `address`, perhaps `topic` and `tag`, once each.
     init?(_ query: Span<UInt8>) {
         var (stream, topic, address): (Range<Int>?, Range<Int>?, Range<Int>?) = (nil, nil, nil)
+        var tag: Range<Int>?
         var start: Int = 0
         while start < query.count {
             let end: Int = query.offset(of: UInt8(ascii: "&"), from: start) ?? query.count
@@ -40,6 +43,11 @@ struct PlainQuestion: Equatable {
                 topic = (start + 6)..<end
             } else if address == nil, field.starts(with: "address=") {
                 address = (start + 8)..<end
+            } else if tag == nil, field.starts(with: "tag="),
+                field.offset(of: UInt8(ascii: "%")) == nil,
+                field.offset(of: UInt8(ascii: "+")) == nil
+            {
+                tag = (start + 4)..<end
             } else {
                 return nil
             }
@@ -50,6 +58,7 @@ struct PlainQuestion: Equatable {
             query[address.lowerBound] != UInt8(ascii: "+")
         else { return nil }
         (self.stream, self.topic, self.address) = (stream, topic ?? 0..<0, address)
+        self.tag = tag ?? 0..<0
     }
 }
 
@@ -59,6 +68,8 @@ struct PlainChecks {
     private var last: (tenant: TenantID, place: KnownTenant.Place)?
     private var stream: [UInt8] = []
     private var topic: [UInt8] = []
+    /// The tag that was accepted last; a tenant's budget of tags starts again each day.
+    var lastTag: (name: [UInt8], hash: TagHash, tenant: TenantID, day: UInt16)?
     /// The node's name as JSON.
     private var node: [UInt8] = []
     private var body: [UInt8] = []
@@ -152,13 +163,14 @@ extension PublicService {
             )
         else { return nil }
         let address: Span<UInt8> = query.extracting(question.address)
+        let tag: Span<UInt8> = query.extracting(question.tag)
         guard address.offset(of: UInt8(ascii: "%")) != nil else {
-            return check(address, at: place, by: asker, exchange, into: &answer)
+            return check(address, tag: tag, at: place, by: asker, exchange, into: &answer)
         }
         guard let decoded = Percent.decode(query, in: question.address, plusIsSpace: false) else {
             return nil
         }
-        return check(decoded.span, at: place, by: asker, exchange, into: &answer)
+        return check(decoded.span, tag: tag, at: place, by: asker, exchange, into: &answer)
     }
 
     /// Who asks, where that key was recognised before and may check.
@@ -175,8 +187,26 @@ extension PublicService {
         return nil
     }
 
+    /// The name and hash of a tag; nil for one that the general route must refuse.
+    private func accept(
+        _ tag: Span<UInt8>,
+        of tenant: KnownTenant,
+        day: UInt16
+    ) -> (name: [UInt8], hash: TagHash)? {
+        if let (name, hash, owner, acceptedDay) = plain.lastTag, owner == tenant.id,
+            acceptedDay == day, constantTimeEqual(name.span, tag)
+        {
+            return (name, hash)
+        }
+        let name: [UInt8] = copy(tag)
+        guard let hash = try? worker.accept(tag: name, of: tenant) else { return nil }
+        plain.lastTag = (name, hash, tenant.id, day)
+        return (name, hash)
+    }
+
     private func check(
         _ address: Span<UInt8>,
+        tag: Span<UInt8>,
         at place: KnownTenant.Place,
         by asker: RecognisedKey,
         _ exchange: Exchange,
@@ -191,11 +221,25 @@ extension PublicService {
         guard worker.cache == nil || hit != nil, asker.key.refusal(at: asked) == nil else {
             return nil
         }
+        var tagged: TaggedCheck?
+        var tagName: [UInt8]?
+        if !tag.isEmpty {
+            let day: UInt16 = CountKey.day(ofMillis: asked.wallMillis)
+            guard let (name, hash) = accept(tag, of: asker.tenant, day: day) else { return nil }
+            tagged = TaggedCheck(tenant: asker.tenant.id, scope: place.scope, tag: hash)
+            tagName = name
+        }
         if hit != nil { worker.metrics.cacheHits.add() }
-        let verdict: Verdict = checks.verdict(query, hit?.verdict, by: asker.sender, now: asked)
+        let verdict: Verdict = checks.verdict(
+            query,
+            hit?.verdict,
+            tag: tagName,
+            by: asker.sender,
+            now: asked
+        )
         worker.metrics.checkAnswer.record(nanoseconds: Clock.bootNanoseconds() - asked.bootNanos)
         guard worker.functions.counted.isEmpty else {
-            let reply = CheckReply([copy(address)])
+            let reply = CheckReply([copy(address)], tagged: tagged)
             let later = CountedChecks.Answer.http(exchange, reply, [(verdict, true)])
             checks.count(
                 worker.functions.takeCounted(),
@@ -205,6 +249,11 @@ extension PublicService {
                 later
             )
             return .later
+        }
+        if let tagged, verdict.decision == .allow {
+            let day: UInt16 = CountKey.day(ofMillis: asked.wallMillis)
+            let label: CountLabel = worker.labelOfLastAddress(tagged.tag)
+            worker.counts.allowed(1, of: tagged.tenant, day: day, tagged.scope, label)
         }
         var counts: DecisionCounts = DecisionCounts()
         counts.add(verdict.decision)
