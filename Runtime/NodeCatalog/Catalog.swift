@@ -644,9 +644,10 @@ package struct CatalogBuilder {
                 name: Array(name.utf8),
                 isDeleted: isDeleted(TenantItem(tenant, stream, id))
             )
-            guard let parent = tenants[tenant]?.streams.first(where: { $0.id == stream })
+            // Only the name: holding the stream would make `update` copy all its topics.
+            guard let parent = tenants[tenant]?.streams.first(where: { $0.id == stream })?.name
             else { return }
-            tenants[tenant]?.streams.update(parent.name) {
+            tenants[tenant]?.streams.update(parent) {
                 $0.topics.set(entry, name: entry.name)
             }
         case .tokenKey(let tenant, let id, let createdSeconds, let sealed):
