@@ -146,7 +146,7 @@ extension FunctionService {
         _ call: Call
     ) -> [(key: MarkKey, atMillis: UInt64, effect: AddressEffect)] {
         var keys: [(key: MarkKey, atMillis: UInt64, effect: AddressEffect)] = []
-        var places: [MarkKey: Int] = [:]
+        var places: [MarkKey: [UInt64: Int]] = [:]
         var strayCount = 0
         let mayEcho: Bool = batch.effects.contains(where: \.unlessKnown)
         let echoes: EchoFilter? = mayEcho ? EchoFilter(call, tenant, worker) : nil
@@ -170,13 +170,15 @@ extension FunctionService {
             else { continue }
             for person in people.map(\.person) {
                 let key = MarkKey(person: person, scope: scope, reason: reason)
-                if let place = places[key] {
+                // Soft bounces of different days stay apart, because a tenant's rule counts days.
+                let day: UInt64 = reason == .softBounce ? effect.atMillis / 86_400_000 : 0
+                if let place = places[key]?[day] {
                     // Of two events the later counts; one without a time is from now.
                     let before = keys[place].atMillis
                     keys[place].atMillis =
                         min(before, effect.atMillis) == 0 ? 0 : max(before, effect.atMillis)
                 } else {
-                    places[key] = keys.count
+                    places[key, default: [:]][day] = keys.count
                     keys.append((key, effect.atMillis, effect))
                 }
             }

@@ -85,6 +85,15 @@ def test_only_a_permanent_bounce_has_an_echo(three, days, staged):
     assert api.send("POST", "/f/webhook?forwarder=copy", echo).text.startswith(staged)
 
 
+def test_the_days_of_one_webhook_request_all_count(three):
+    reader, api = address(), Api(three.node)
+    events = [{"event": "soft_bounce", "email": reader, "timestamp": int(time.time()) - days * DAY}
+              for days in (4, 0, 2)]
+    eventually(lambda: api.send("POST", "/f/webhook", []).status == 200, "the function runs")
+    assert api.send("POST", "/f/webhook", events).status == 200
+    assert lasts(three.node, reader)
+
+
 def test_an_export_keeps_a_bounce_permanent_or_temporary(three):
     api, lasting, passing = Api(three.node), address(), address()
     for reader, days in ((lasting, (4, 2, 0)), (passing, (0,))):
