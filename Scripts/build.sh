@@ -42,4 +42,7 @@ if ! swift build -c release --product quell --static-swift-stdlib \
     echo 'build: failed, see above' >&2
     exit 1
 fi
+if [[ -f .build/javascript/engine.wasm && -d .build/wasmtime/wasmtime ]]; then
+    .build/release/quell function-child precompile "$PWD/.build/release/quell"
+fi
 echo 'build: .build/release/quell'

@@ -46,6 +46,9 @@ tar -C Functions --exclude .build -cf - examples | tar -C "$prefix/share/quell/k
 if [ -f .build/javascript/engine.wasm ]; then
     install -D -m 0644 -t "$prefix/lib/quell/javascript" .build/javascript/engine.wasm \
         .build/javascript/quell.d.ts .build/javascript/LICENSE.quickjs
+    if [ -f .build/javascript/engine.code ]; then
+        install -m 0644 .build/javascript/engine.code "$prefix/lib/quell/javascript"
+    fi
     cp /usr/share/doc/wasi-libc/copyright "$prefix/lib/quell/javascript/LICENSE.wasi-libc"
 else
     echo 'install: no .build/javascript/engine.wasm; JavaScript functions will be refused' >&2

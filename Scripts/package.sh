@@ -61,6 +61,8 @@ everywhere='^lib(c|m|pthread|dl|rt|gcc_s|stdc\+\+)\.'
 # --- Debian ------------------------------------------------------------------------------------
 root=$work/deb
 Scripts/install.sh "$root/usr" >/dev/null
+# This machine code is for this processor; the package compiles its own when it is installed.
+rm -f "$root/usr/lib/quell/javascript/engine.code"
 [[ -f $root/usr/share/man/man1/quell.1.gz ]] || fail 'the man pages were not generated, see above'
 # Below /usr, Debian's zsh looks in vendor-completions only.
 mv "$root/usr/share/zsh/site-functions" "$root/usr/share/zsh/vendor-completions"

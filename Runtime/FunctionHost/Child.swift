@@ -69,6 +69,7 @@ struct Child {
 public enum ChildWork {
     /// Runs one piece of work; its failure is the child's last word.
     ///
+    ///     precompile PROGRAM
     ///     probe LIBRARY PROFILE SLOTS RESERVED-BYTES
     ///     compile LIBRARY PROFILE WASM CODE
     ///     compile-engine LIBRARY PROFILE WASM CODE
@@ -77,6 +78,10 @@ public enum ChildWork {
     ///
     /// - Returns: what the work says; only the two measurements say anything.
     public static func run(_ words: [String]) throws(LoadError) -> String? {
+        if words.count == 2, words[0] == "precompile" {
+            try InstalledEngine(beside: words[1]).precompile()
+            return nil
+        }
         guard words.count >= 3, let profile = Profile(rawValue: words[2]),
             let library = EngineLibrary.find(executable: "/", override: words[1])
         else { throw .engine("called with invalid arguments") }

@@ -5,7 +5,7 @@
 //     artifact ─► the same, under its manifest ─► its smoke requests ─► version
 //
 // A JavaScript artifact has a bundle in place of a module, which the shipped engine loads
-// (Script.swift). That engine is compiled when the first such artifact arrives.
+// (Script.swift). That engine is compiled at install time, or else for the first such artifact.
 //
 // Takes milliseconds with a warm cache and a tenth of a second without, so it has no place on a
 // loop: the start-up, a thread of its own and the command line call it.
@@ -87,17 +87,15 @@ public final class Workshop: Sendable {
     /// The JavaScript engine. It is part of the installation, so it is not scanned.
     func scriptEngine() throws(LoadError) -> CompiledModule {
         if let module = javaScript.withLock({ $0 }) { return module }
-        let places = EngineLibrary.places(beside: settings.program, folder: "javascript")
-        let files = places.lazy.compactMap {
-            FileManager.default.contents(atPath: $0 + "/engine.wasm")
+        let installed: InstalledEngine = try InstalledEngine(beside: settings.program)
+        let module: CompiledModule
+        if let code = installed.code(engine.profile),
+            let loaded = try? CompiledModule(code: code, engine, runsScripts: true)
+        {
+            module = loaded
+        } else {
+            module = try compiled(installed.wasm, runsScripts: true)
         }
-        guard let wasm = files.first else {
-            throw .engine(
-                "this build of Quell has no JavaScript engine; install a package, or see what "
-                    + "`make build` reports"
-            )
-        }
-        let module = try compiled(Array(wasm), runsScripts: true)
         javaScript.withLock { $0 = module }
         return module
     }
