@@ -217,5 +217,6 @@ if is_wanted integration; then install_from_conda Tests/conda.txt .build/conda; 
 if [[ $target == release-check ]]; then
     install_from_conda Tests/conda-kubernetes.txt .build/kubernetes
 fi
+if [[ $target == bench ]]; then install_from_conda Tests/conda-valkey.txt .build/valkey; fi
 install_newer_python
 if [[ -n $did_install ]]; then echo 'setup: done'; else echo 'setup: nothing to do'; fi

@@ -1,16 +1,14 @@
 """Rows arrow and spark: filtering a table of addresses with the Python client."""
 
 import functools
-import os
 import shutil
 import sys
 import time
-from pathlib import Path
 
 import people
 import spark_driver
 from cluster import ROOT
-from processes import Failed
+from processes import Failed, processor_seconds
 from references import Redis
 from rounds import alternate
 from session import Row, Session, middle, paired
@@ -48,12 +46,6 @@ rows.write.mode("overwrite").parquet(destination)
 seconds = time.monotonic() - began
 result = seconds, duckdb.sql(f"SELECT count(*) FROM '{destination}/*.parquet'").fetchall()[0][0]
 """
-
-
-def processor_seconds(pid: int) -> float:
-    """The user and system time of a process (proc(5))."""
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def arrow_rows(session: Session) -> list[Row]:

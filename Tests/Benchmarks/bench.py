@@ -22,14 +22,20 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "Support"), str(HERE.parent / "Live")]
 
 ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "s", "u", "w", "x", "y", "js",
-        "rules", "tls", "arrow", "scan", "addresses")
+        "rules", "tls", "arrow", "scan", "addresses", "rule-batch")
 """In this order: the first four share one full node, `e` restarts it, the others make their own."""
 
-BY_NAME = ("spark", "join", "tenants", "years", "seal", "t", "z")
-"""Only when asked for: `spark` needs Spark, `t` perf, and the others gigabytes of disk."""
+BY_NAME = ("valkey", "sending-day", "spark", "join", "tenants", "years", "seal", "t", "z")
+"""Only when asked for: they need Valkey, Spark, perf or gigabytes of disk."""
 
 BESIDE = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y")
 """The rows that release 0.2.0 can run too: the default with `--beside`."""
+
+LETTERS = {
+    "resp": "a", "http": "b", "click": "c", "import": "d", "start": "e", "memory": "f",
+    "latency": "g", "quorum": "h", "gossip": "i", "caps": "k", "cache": "n", "features": "s",
+    "sketch": "u", "calls": "w", "wasm": "x", "versions": "y", "click-steps": "t", "large": "z"}
+"""The rows that also have a letter, which `--rows` accepts and the JSON output uses."""
 
 HOURS_LIMIT = 2
 """The whole run; the full size takes about half of it."""
@@ -46,7 +52,7 @@ def sizes(text: str) -> list[int]:
 def arguments():
     """The call."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rows", help="a,b,... (default: all)")
+    parser.add_argument("--rows", help="resp,http,... (default: all)")
     parser.add_argument("--rounds", type=int, default=7, help="alternating rounds (default: 7)")
     parser.add_argument("--seconds", type=int, default=2, help="of a round (default: 2)")
     parser.add_argument("--marks", type=int, default=1_000_000, help="of rows a, b, e, f")
@@ -67,6 +73,7 @@ def arguments():
     parser.add_argument("--dir", type=Path, help="parent of the temporary folder; a real disk")
     called = parser.parse_args()
     called.rows = called.rows.split(",") if called.rows else BESIDE if called.beside else ROWS
+    called.rows = [LETTERS.get(name, name) for name in called.rows]
     if called.beside and not os.access(called.beside, os.X_OK):
         parser.exit(64, f"bench: {called.beside} is not a program\n")
     unknown = [key for key in called.rows if key not in ROWS + BY_NAME]
@@ -95,8 +102,9 @@ def table(rows):
     widths = [max((len(line[i]) for line in cells[1:]), default=0) for i in range(5)]
     widths = [max(width, len(cells[0][i + 1])) for i, width in enumerate(widths)]
     lines = ["    " + "  ".join(word.ljust(width) for word, width in zip(cells[0][1:], widths))]
+    names = {letter: name for name, letter in LETTERS.items()}
     for row, line in zip(rows, cells[1:]):
-        lines.append(f"{row.key}   {row.name}")
+        lines.append(f"{names.get(row.key, row.key)}   {row.name}")
         lines.append(
             "    " + "  ".join(word.ljust(width) for word, width in zip(line, widths)).rstrip())
     return "\n".join(lines)
@@ -115,10 +123,11 @@ def measure(session, keys, counts, begin=lambda position: None):
     from handovers import handover_rows
     from multitude import multitude_rows
     from owned_rules import rule_rows
-    from reading import http_rows, resp_rows
+    from reading import http_rows, resp_rows, valkey_rows
     from scanning import scan_rows
-    from scripted import script_rows
+    from scripted import batch_rows, script_rows
     from secured import tls_rows
+    from sending_day import sending_day_rows
     from spreading import visible_rows
     from standing import counting_rows, latency_rows, memory_rows, start_rows, upkeep_rows
     from subscribed import subscription_rows
@@ -128,6 +137,7 @@ def measure(session, keys, counts, begin=lambda position: None):
             "h": majority_rows, "i": visible_rows, "k": counting_rows, "n": cache_rows,
             "u": upkeep_rows, "w": call_rows, "x": deployed_rows, "y": version_rows,
             "s": subscription_rows, "scan": scan_rows, "addresses": address_rows,
+            "valkey": valkey_rows, "sending-day": sending_day_rows, "rule-batch": batch_rows,
             "arrow": arrow_rows, "spark": spark_rows,
             "join": join_rows, "tenants": tenant_rows,
             "years": years_rows, "seal": seal_rows, "rules": rule_rows,

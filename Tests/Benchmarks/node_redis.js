@@ -6,18 +6,7 @@
 
 const http = require("http");
 const { createClient } = require("redis");
-
-const ROLES = new Set(["abuse", "admin", "info", "noreply", "no-reply", "postmaster", "support"]);
-const DOMAINS = new Set(require("../../Functions/examples/role-accounts/src/domains.json"));
-
-function rule(address) {
-  const [local, domain] = address.split("@");
-  if (ROLES.has(local.split("+")[0])) return "deny";
-  for (let rest = domain; rest.includes("."); rest = rest.slice(rest.indexOf(".") + 1)) {
-    if (DOMAINS.has(rest)) return "deny";
-  }
-  return "allow";
-}
+const { rule } = require("./role_accounts");
 
 const [port, redisPort] = process.argv.slice(2).map(Number);
 const redis = createClient({ socket: { host: "127.0.0.1", port: redisPort } });

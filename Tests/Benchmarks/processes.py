@@ -10,6 +10,7 @@ import shutil
 import signal
 import subprocess
 import time
+from pathlib import Path
 
 import cluster
 import dial
@@ -132,3 +133,9 @@ def settle(node, seconds=300):
     cluster.eventually(
         lambda: metrics(node)["quell_state_checkpoint_lag_changes"] == 0,
         "checkpoint lag 0", seconds, every=0.1)
+
+
+def processor_seconds(pid):
+    """The CPU time that the threads of a process have used, to the nanosecond."""
+    tasks = Path(f"/proc/{pid}/task").glob("*/schedstat")
+    return sum(int(task.read_text(encoding="ascii").split()[0]) for task in tasks) / 1e9

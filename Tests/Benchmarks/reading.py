@@ -6,7 +6,7 @@ import cluster
 import people
 from drivers import redis_benchmark, write_requests, wrk
 from processes import Failed, metrics
-from references import Nginx, Redis
+from references import Nginx, Redis, Valkey
 from rounds import alternate, warm_up
 from session import Row, paired
 
@@ -35,11 +35,17 @@ def half_hit(node, before):
     return total
 
 
-def resp_rows(session):
+def valkey_rows(session):
+    """valkey: the row `resp` beside Valkey."""
+    return resp_rows(session, Valkey, "valkey", 3)
+
+
+def resp_rows(session, peer=Redis, key="a", goal=2.5):
     """a: SISMEMBER at depth 64 on one loop, and the memory that either side takes for it."""
     node = session.full_node()
-    with session.server(Redis) as redis:
-        session.say("filling Redis")
+    title = peer.__name__
+    with session.server(peer) as redis:
+        session.say(f"filling {title}")
         filling = people.Resp(redis.port)
         people.add(filling, people.suppressed(session.marks))
         filling.send([b"SCARD", people.SET.encode()])
@@ -48,7 +54,7 @@ def resp_rows(session):
         ours = people.Resp(cluster.split(node.resp)[1], people.login(node))
         theirs = people.members(filling, asked)
         if people.members(ours, asked) != theirs:
-            raise Failed("Quell and Redis answer differently; nothing is timed")
+            raise Failed(f"Quell and {title} answer differently; nothing is timed")
         session.say(f"{COMPARED:,} answers are equal, {theirs.count(b':1'):,} of them hits")
         ours.close()
         filling.close()
@@ -75,9 +81,9 @@ def resp_rows(session):
     share = taken / their_taken
     is_full = session.marks >= 10_000_000
     return [
-        paired("a", f"RESP SISMEMBER, depth 64, {session.marks:,} marks, one loop | Redis",
-               measured, "M/s", ">= 2.5", lambda ratio: ratio >= 2.5, scale=1e-6),
-        Row("a", f"anonymous memory, {session.marks:,} marks | Redis", f"{taken / 1e6:,.1f} MB",
+        paired(key, f"RESP SISMEMBER, depth 64, {session.marks:,} marks, one loop | {title}",
+               measured, "M/s", f">= {goal}", lambda ratio: ratio >= goal, scale=1e-6),
+        Row(key, f"anonymous memory, {session.marks:,} marks | {title}", f"{taken / 1e6:,.1f} MB",
             f"{their_taken / 1e6:,.1f} MB", f"{share:.3f}",
             "<= 0.125" + ("" if is_full else " at 10 M"), share <= 1 / 8 if is_full else None,
             {"ours": taken, "reference": their_taken, "ratio": share}, [taken / 1e6], "MB")]

@@ -10,6 +10,7 @@ import signal
 
 import dial
 from cluster import eventually
+from cluster import ROOT
 from processes import Failed, Server, run, tool
 
 POSTGRES_BIN = "/usr/lib/postgresql/15/bin"
@@ -20,11 +21,19 @@ STANDBY = "standby"
 class Redis(Server):
     """Redis without persistence: its best case."""
 
+    program = ("redis-server",)
+
     def __init__(self, folder, port):
         folder.mkdir()
-        super().__init__("redis-server", [
-            tool("redis-server"), "--port", port, "--bind", "127.0.0.1", "--dir", folder,
+        super().__init__(self.program[0], [
+            tool(*self.program), "--port", port, "--bind", "127.0.0.1", "--dir", folder,
             "--save", "", "--appendonly", "no"], port, folder / "log")
+
+
+class Valkey(Redis):
+    """Valkey with the same options, and so with one thread."""
+
+    program = ("valkey-server", str(ROOT / ".build" / "valkey" / "bin"))
 
 
 class Nginx(Server):

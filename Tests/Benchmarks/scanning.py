@@ -4,13 +4,12 @@ import contextlib
 import http.client
 import time
 from collections.abc import Callable, Iterator
-from pathlib import Path
 
 import cluster
 import people
 from cached import HITS, http_rows, resp_rows
 from drivers import redis_benchmark
-from processes import Failed, metrics, settle
+from processes import Failed, metrics, processor_seconds, settle
 from reading import decisions
 from rounds import Paired, alternate
 from session import Row, Session, paired
@@ -25,12 +24,6 @@ FIRST = 1_000_000
 """The number of its first recipient; those of the hits are below."""
 
 PATH = "/v1/check?stream=marketing&topic=news"
-
-
-def processor_seconds(node: cluster.Node) -> float:
-    """What all threads of a node have used, to the nanosecond."""
-    tasks = Path(f"/proc/{node.pid}/task").glob("*/schedstat")
-    return sum(int(task.read_text(encoding="ascii").split()[0]) for task in tasks) / 1e9
 
 
 class Campaign:
@@ -91,10 +84,10 @@ def compared(session: Session, nodes: list[cluster.Node], count: int, name: str,
     nanos: dict[cluster.Node, list[float]] = {upstream: [], cache: []}
 
     def timed(node: cluster.Node) -> float:
-        used, begun = processor_seconds(upstream), time.perf_counter()
+        used, begun = processor_seconds(upstream.pid), time.perf_counter()
         scan(node)
         taken = time.perf_counter() - begun
-        nanos[node].append((processor_seconds(upstream) - used) / count * 1e9)
+        nanos[node].append((processor_seconds(upstream.pid) - used) / count * 1e9)
         return count / taken
     session.say(name)
     rates = alternate(lambda: timed(upstream), lambda: timed(cache), session.rounds, session.say)

@@ -1,6 +1,7 @@
 """Row js: the role-accounts example in TypeScript, alone and over HTTP beside Node with Redis."""
 
 import os
+import time
 import urllib.parse
 from pathlib import Path
 
@@ -9,10 +10,10 @@ import people
 from calling import LIBRARY
 from deployed import KNOWN, at_rest, deploy, fn
 from drivers import write_requests, wrk
-from processes import Failed, Server, run, settle, tool
+from processes import Failed, Server, processor_seconds, run, settle, tool
 from reading import half_hit
 from references import Redis
-from rounds import alternate
+from rounds import alternate, repeated
 from session import Row, middle, paired
 
 # Isolation, the goal in microseconds, and the calls of one round.
@@ -102,3 +103,27 @@ def script_rows(session):
     return rows + [paired(
         "js", "HTTP GET check through the TypeScript rule, reset, one core | the same rule on "
         "Node with Redis, one core", measured, "k/s", ">= 2", lambda ratio: ratio >= 2, 1e-3)]
+
+
+def batch_rows(session):
+    """rule-batch: compact batches of 10,000 through the TypeScript rule."""
+    fn(session, "new", "batched", "--like", "role-accounts")
+    body = b"\n".join(DENIED + people.sample(KNOWN, 9_998))
+    with session.node("--loops", "1") as node:
+        deploy(session, node, session.dir / "batched")
+        headers = {"Authorization": f"Bearer {node.cluster.api_key}", "Content-Type": "text/plain",
+                   "Accept": "application/octet-stream"}
+
+        def rate():
+            used, end, count = processor_seconds(node.pid), time.monotonic() + session.seconds, 0
+            while time.monotonic() < end:
+                verdicts = cluster.call(
+                    node.http, "POST", "/v1/check?stream=marketing&topic=news", body, headers).body
+                if verdicts != b"\3" * 2 + b"\1" * 9_998:
+                    raise Failed(f"wrong verdicts: {set(verdicts)}")
+                count += len(verdicts)
+            return count / (processor_seconds(node.pid) - used) / 1e3
+        rates = repeated(rate, session.rounds)
+    return [Row("rule-batch", "messages through role-accounts per CPU second",
+                f"{middle(rates):.0f} k/s ({min(rates):.0f}..{max(rates):.0f})",
+                samples=rates, unit="k/s")]

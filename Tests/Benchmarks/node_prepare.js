@@ -1,0 +1,54 @@
+// The reference of row sending-day: /v1/prepare and opt-outs as a team would build them with Node
+// and Valkey. A batch makes one round trip for its look-ups, and one for the campaign's count.
+//
+//     node node_prepare.js PORT VALKEY_PORT CERTIFICATE KEY
+/* eslint-env node */
+
+const { createHmac, createSecretKey, randomBytes } = require("crypto");
+const { readFileSync } = require("fs");
+const https = require("https");
+const { json } = require("stream/consumers");
+const { createClient } = require("redis");
+const { rule } = require("./role_accounts");
+
+const [port, valkeyPort, certificate, key] = process.argv.slice(2);
+const valkey = createClient({ socket: { host: "127.0.0.1", port: Number(valkeyPort) } });
+const secret = createSecretKey(randomBytes(32));
+
+function allowed(address, list, tag) {
+  const claims = Buffer.from(`${address} ${list} ${tag}`).toString("base64url");
+  const signature = createHmac("sha256", secret).update(claims).digest("base64url");
+  const url = `https://u.example.com/u/${claims}.${signature}`;
+  const headers = {
+    "List-Unsubscribe": `<${url}>`, "List-Unsubscribe-Post": "List-Unsubscribe=One-Click",
+  };
+  return { address, decision: "allow", url, headers };
+}
+
+async function prepare({ stream, topic, tag, addresses }) {
+  const list = `${stream}:${topic}`;
+  const all = addresses.map((address) => address.toLowerCase());
+  const domains = all.map((address) => address.slice(address.lastIndexOf("@") + 1));
+  const distinct = [...new Set(domains)];
+  const [left, leftStream, isBlocked] = await Promise.all([
+    valkey.smIsMember(list, all), valkey.smIsMember(`${stream}:*`, all),
+    valkey.smIsMember("domains", distinct)]);
+  const blocked = new Set(distinct.filter((_, at) => isBlocked[at]));
+  for (let at = 0; at < all.length; at++) {
+    if (leftStream[at] && !left[at]) left[at] = !await valkey.sIsMember(`except:${list}`, all[at]);
+  }
+  const results = all.map((address, at) =>
+    left[at] || blocked.has(domains[at]) || rule(address) === "deny"
+      ? { address, decision: "deny" } : allowed(address, list, tag));
+  await valkey.hIncrBy("tags", tag, results.filter((result) => result.url).length);
+  return { results };
+}
+
+const tls = { cert: readFileSync(certificate), key: readFileSync(key) };
+valkey.connect().then(() => https.createServer(tls, async (request, response) => {
+  const body = await json(request);
+  const answer = request.url === "/v1/prepare"
+    ? await prepare(body) : await valkey.sAdd(`${body.stream}:${body.topic}`, body.address);
+  response.setHeader("Content-Type", "application/json");
+  response.end(JSON.stringify(answer));
+}).listen(Number(port), "127.0.0.1"));
