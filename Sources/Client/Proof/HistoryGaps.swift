@@ -21,6 +21,21 @@ extension PersonHistory {
         return said
     }
 
+    /// Whether a suppression that was removed at an unknown time was still there at a moment.
+    ///
+    /// A complete history has every consent, and only a later consent to its record removes it.
+    func outlasts(_ one: HistoryLine, millis: UInt64) -> Bool {
+        let written: UInt64 = one.written.flatMap(Timestamp.parse) ?? one.millis
+        guard one.lifted == nil, wholeSince.flatMap(Timestamp.parse) ?? .max <= written
+        else { return false }
+        let record: [String?] = [one.stream, one.topic, one.reason, one.domain]
+        let next: HistoryLine? = lines.first {
+            $0.isConsent && ($0.at == nil || $0.millis >= written)
+                && [$0.stream, $0.topic, $0.reason, $0.domain] == record
+        }
+        return next?.millis ?? 0 > millis
+    }
+
     private func gap(after one: HistoryLine) -> String {
         guard let end = one.freeMillis else { return "may have been allowed, from an unknown time" }
         let from: String = Timestamp.text(millis: end)
@@ -67,9 +82,16 @@ extension HistoryLine {
     /// Whether this suppression, once written, stopped some of this mail at a moment.
     ///
     /// With `surely`, a consent or an exception at an unknown time counts as earlier than that.
-    func stops(_ mail: NamedMail, atMillis millis: UInt64, surely: Bool) -> Bool {
+    /// `isPresent` says that no consent had removed it by then.
+    func stops(
+        _ mail: NamedMail,
+        atMillis millis: UInt64,
+        surely: Bool,
+        isPresent: Bool = false
+    ) -> Bool {
         func isPast(_ time: UInt64?) -> Bool { time.map { $0 <= millis } ?? surely }
-        if isLifted || !stands && until == nil, isPast(lifted.flatMap(Timestamp.parse)) {
+        if !isPresent, isLifted || !stands && until == nil, isPast(lifted.flatMap(Timestamp.parse))
+        {
             return false
         }
         var record: NamedRecord = self.record(until: until)

@@ -244,7 +244,10 @@ public struct SentAudit {
                 guard start < latest,
                     line.stops(mail, atMillis: max(start, earliest), surely: false)
                 else { continue }
-                if start < earliest, line.stops(mail, atMillis: latest, surely: true) {
+                let isPresent: Bool = !line.stands && history.outlasts(line, millis: latest)
+                if start < earliest,
+                    line.stops(mail, atMillis: latest, surely: true, isPresent: isPresent)
+                {
                     note(nth, line.reason, line.at ?? "an unknown time", millis: line.millis)
                 } else if line.hasUndatedEnd {
                     doubts[nth] = "nobody knows when an opt-out was lifted"

@@ -119,3 +119,16 @@ def test_mail_of_deleted_streams(fresh):
         assert admin(one, one.node, "DELETE", path, None).status == 200
     assert audit(one, rows) == (1, rows[:3], "")
     assert audit(one, [(address(), moment(), "marketing", "unheard-of")])[0] == 2
+
+
+def test_a_late_consent_to_a_repeated_opt_out(cluster):
+    """History has no time for the first write's removal, which came after its replacement."""
+    api, reader = Api(cluster.node), address()
+    first = api.suppress(reader)["id"]
+    rows = [(reader, moment(), "marketing", "*")]
+    api.suppress(reader)
+    api.suppress(reader, topic="*")
+    assert put(api, reader, {"offers": True}).status == 200  # the audit now needs the history
+    cluster.settle()
+    assert api.consent(reader, [first]).status == 200
+    assert audit(cluster, rows) == (1, rows, "")
