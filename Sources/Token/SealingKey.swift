@@ -21,7 +21,8 @@ struct SealingKey: Sendable {
     static let overheadBytes = 28
 
     private let key: CipherKey
-    private let nonceKey: SymmetricKey
+    /// Already keyed, because that takes longer than the rest of sealing a link.
+    private let nonces: HMAC<SHA256>
 
     /// Derives both keys of a purpose.
     ///
@@ -31,7 +32,7 @@ struct SealingKey: Sendable {
     ///   - purpose: names the use; no two uses share one.
     init(master: [UInt8], context: [UInt8], purpose: String) {
         key = CipherKey(SealingKey.derive(master, context, purpose))
-        nonceKey = SealingKey.derive(master, context, "\(purpose)-iv")
+        nonces = HMAC(key: SealingKey.derive(master, context, "\(purpose)-iv"))
     }
 
     static func derive(_ master: [UInt8], _ context: [UInt8], _ purpose: String) -> SymmetricKey {
@@ -62,7 +63,9 @@ struct SealingKey: Sendable {
         message.append(contentsOf: header)
         message.append(contentsOf: plain)
         if attempt > 0 { message.append(attempt) }
-        let code = HMAC<SHA256>.authenticationCode(for: message, using: nonceKey)
+        var mac: HMAC<SHA256> = nonces
+        mac.update(data: message)
+        let code = mac.finalize()
         return seal(plain, header: header, nonce: Array(code.prefix(SealingKey.nonceBytes)))
     }
 

@@ -201,11 +201,11 @@ extension JSONWriter {
     /// `recipient`, and with domain rules `also`, as `/v1/people` has them.
     fileprivate mutating func hashes(of query: Query?) {
         let own: Recipient? = query?.person.recipient
-        field("recipient", own.map { hexText($0.high) + hexText($0.low) })
+        field("recipient", own.map { hexText(UInt128($0.high) << 64 | UInt128($0.low)) })
         guard let domain = query?.ofDomain?.person.recipient else { return }
         key("also")
         beginArray()
-        string(hexText(domain.high) + hexText(domain.low))
+        string(hexText(UInt128(domain.high) << 64 | UInt128(domain.low)))
         endArray()
     }
 }
