@@ -37,6 +37,8 @@ struct StagedWrites {
         [(write: [Draft], stamp: RequestStamp?, domain: NamedDomain?, label: CountLabel)]
     fileprivate var next = 0
     fileprivate var waiting = 0
+    /// The records of the soft bounces that may still be on their way.
+    fileprivate var bouncing: Set<MarkKey> = []
     /// The weakest of all acknowledgments.
     fileprivate var durability = Durability.quorum
 }
@@ -92,6 +94,11 @@ extension FunctionService {
         guard var writes = staged[exchange] else { return }
         while writes.waiting < Limits.stagedWritesCount, writes.next < writes.drafts.count {
             let (write, stamp, domain, label) = writes.drafts[writes.next]
+            if case .suppress(let key, _, _)? = write.last, key.reason == .softBounce {
+                // The tenant's rule counts only the days that are stored already.
+                if writes.waiting == 0 { writes.bouncing = [] }
+                guard writes.bouncing.insert(key).inserted else { break }
+            }
             self.writes.send(
                 write,
                 policy: worker.config.policy,
