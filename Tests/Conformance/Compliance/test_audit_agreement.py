@@ -124,6 +124,7 @@ def test_mail_of_deleted_streams(fresh):
 def test_a_late_consent_to_a_repeated_opt_out(cluster):
     """History has no time for the first write's removal, which came after its replacement."""
     api, reader = Api(cluster.node), address()
+    eventually(lambda: history(api, reader)["whole_since"], "the first checkpoint")
     first = api.suppress(reader)["id"]
     rows = [(reader, moment(), "marketing", "*")]
     api.suppress(reader)
