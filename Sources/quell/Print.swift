@@ -9,3 +9,6 @@ import CommandSupport
 func print(_ items: Any..., separator: String = " ", terminator: String = "\n") {
     Terminal.write(items.map { "\($0)" }.joined(separator: separator), terminator: terminator)
 }
+
+/// Prints `text` at a terminal, and in a pipe the released wording that scripts may read.
+func print(_ text: String, piped: String) { Terminal.write(Terminal.words(text, piped: piped)) }

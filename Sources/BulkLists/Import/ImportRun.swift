@@ -263,9 +263,14 @@ package struct ImportRun {
 
 extension ImportRun {
     private func words(_ done: ImportProgress) -> String {
-        options.undo == nil
-            ? "\(done.accepted) newly suppressed, \(done.already) already, \(done.invalid) rejected"
-            : "\(done.accepted) lifted, \(done.already) stand from before, \(done.invalid) rejected"
+        let isUndo: Bool = options.undo != nil
+        let changed: String =
+            isUndo ? Terminal.words("removed", piped: "lifted") : "newly suppressed"
+        let kept: String =
+            isUndo
+            ? Terminal.words("kept from before", piped: "stand from before")
+            : Terminal.words("already suppressed", piped: "already")
+        return "\(done.accepted) \(changed), \(done.already) \(kept), \(done.invalid) rejected"
     }
 }
 

@@ -76,7 +76,7 @@ package struct ImportSurvey {
                 + "\(found.invalid) rows rejected, \(found.skipped.count) skipped"
         )
         for line in decisions.lines(verb: "to suppress") { Terminal.write(line) }
-        Terminal.write("nothing was sent")
+        Terminal.write(Terminal.words("Nothing was changed (dry run).", piped: "nothing was sent"))
     }
 
     private func line(

@@ -79,37 +79,6 @@ public struct TopicRow: Sendable {
     }
 }
 
-/// An API key's register; the key itself is not in it.
-public struct KeyRow: Sendable {
-    /// Its name.
-    public let name: String
-    /// What it may do.
-    public let scopes: [String]
-    /// Ended for ever.
-    public let isRevoked: Bool
-    /// When it expires, RFC 3339; nil for never.
-    public let expires: String?
-    /// That time has passed.
-    public let isExpired: Bool
-    /// Such as `100/s`; nil for no limit.
-    public let rateLimit: String?
-    /// The minute of its last use on any node, RFC 3339; nil if none is recorded.
-    public let lastUsed: String?
-
-    init?(_ json: JSONValue) {
-        guard let name = json["name"]?.string, let scopes = json["scopes"]?.array,
-            let isRevoked = json["revoked"]?.bool
-        else { return nil }
-        self.name = name
-        self.scopes = scopes.compactMap(\.string)
-        self.isRevoked = isRevoked
-        expires = json["expires"]?.string
-        isExpired = json["expired"]?.bool ?? false
-        rateLimit = json["rate_limit"]?.string
-        lastUsed = json["last_used"]?.string
-    }
-}
-
 /// A node as another one knows it.
 public struct MemberRow: Sendable {
     /// Its name.
@@ -273,12 +242,6 @@ extension QuellClient {
             ("tenant", tenant), ("stream", stream), ("topic", name),
         ]
         return try change(Request(.delete, "/v1/topics", query: query))
-    }
-
-    /// The API keys of a tenant, without their texts.
-    public func keys(tenant: String) throws(ClientError) -> Listing<KeyRow> {
-        let json = try ask(Request(.get, "/v1/keys", query: [("tenant", tenant)]))
-        return try listing(json, "keys", KeyRow.init)
     }
 
     /// Makes an API key; its text is in this answer and nowhere else.

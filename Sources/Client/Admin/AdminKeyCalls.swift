@@ -2,29 +2,10 @@
 
 import Wire
 
-/// A key of an operator.
-public struct AdminKeyRow: Sendable {
-    /// The beginning of its public key, in hexadecimal digits.
-    public let id: String
-    /// Whose it is.
-    public let name: String
-    /// It counts no more.
-    public let isRetired: Bool
-
-    init?(_ json: JSONValue) {
-        guard let id = json["id"]?.string, let name = json["name"]?.string,
-            let isRetired = json["retired"]?.bool
-        else { return nil }
-        self.id = id
-        self.name = name
-        self.isRetired = isRetired
-    }
-}
-
 /// The keys of operators, and what the recovery key signs to change them.
 public struct AdminKeys: Sendable {
     /// The keys.
-    public let listing: Listing<AdminKeyRow>
+    public let listing: Listing<ResponseRow>
     /// In hexadecimal digits.
     public let roster: String
     /// Of the next roster.
@@ -42,7 +23,7 @@ extension QuellClient {
         guard let roster = json["roster"]?.string, let generation = json["generation"]?.integer
         else { throw unexpected("roster") }
         return AdminKeys(
-            listing: try listing(json, "admin_keys", AdminKeyRow.init),
+            listing: try listing(json, "admin_keys", ResponseRow.init),
             roster: roster,
             generation: UInt64(clamping: generation),
             signed: json["signed"]?.array?.compactMap(\.string) ?? []

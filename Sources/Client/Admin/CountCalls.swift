@@ -2,29 +2,10 @@
 
 import Wire
 
-/// One row of counts or one event.
-public struct StatsRow: Sendable {
-    private let value: JSONValue
-
-    init?(_ json: JSONValue) {
-        guard json.members != nil else { return nil }
-        value = json
-    }
-
-    /// The row as the node wrote it.
-    public var json: String { value.text }
-
-    /// A member as text; nil if it is missing or null.
-    public subscript(name: String) -> String? {
-        guard let member = value[name], !member.isNull else { return nil }
-        return member.string ?? member.text
-    }
-}
-
 /// All events that one node has in a time range.
 public struct NodeEvents: Sendable {
     /// Oldest first.
-    public let rows: [StatsRow]
+    public let rows: [ResponseRow]
     /// The node has every event since this time; nil if it cannot tell.
     public let wholeSince: String?
 }
@@ -53,25 +34,27 @@ public struct SoftBounceSetting: Sendable {
 
 extension QuellClient {
     /// The cluster's counts; the query has the parameters of `GET /v1/counts`.
-    public func counts(_ query: [(StaticString, String)]) throws(ClientError) -> Listing<StatsRow> {
-        try listing(try ask(Request(.get, "/v1/counts", query: query)), "counts", StatsRow.init)
+    public func counts(_ query: [(StaticString, String)]) throws(ClientError) -> Listing<
+        ResponseRow
+    > {
+        try listing(try ask(Request(.get, "/v1/counts", query: query)), "counts", ResponseRow.init)
     }
 
     /// What observe mode has counted; the query has the parameters of `GET /v1/observations`.
     public func observations(
         _ query: [(StaticString, String)]
-    ) throws(ClientError) -> Listing<StatsRow> {
+    ) throws(ClientError) -> Listing<ResponseRow> {
         let request: Request = Request(.get, "/v1/observations", query: query)
-        return try listing(try ask(request), "counts", StatsRow.init)
+        return try listing(try ask(request), "counts", ResponseRow.init)
     }
 
     /// Every page of this node's events; the query has the parameters of `GET /v1/events`.
     public func events(_ query: [(StaticString, String)]) throws(ClientError) -> NodeEvents {
-        var rows: [StatsRow] = []
+        var rows: [ResponseRow] = []
         var after: [(StaticString, String)] = []
         while true {
             let json: JSONValue = try ask(Request(.get, "/v1/events", query: query + after))
-            rows += try listing(json, "events", StatsRow.init).rows
+            rows += try listing(json, "events", ResponseRow.init).rows
             guard let next = json["next"]?.string else {
                 return NodeEvents(rows: rows, wholeSince: json["whole_since"]?.string)
             }

@@ -2,23 +2,6 @@
 
 import Wire
 
-/// One key of a kind that is added, used and retired.
-public struct KeyStateRow: Sendable {
-    /// Sixteen hexadecimal digits.
-    public let id: String
-    /// `used`, `accepted`, `unaccepted`, `waiting` or `retired`.
-    public let state: String
-    /// Nodes that are not known to have it.
-    public let lacking: [String]
-
-    init?(_ json: JSONValue) {
-        guard let id = json["id"]?.string, let state = json["state"]?.string else { return nil }
-        self.id = id
-        self.state = state
-        lacking = json["lacking"]?.array?.compactMap(\.string) ?? []
-    }
-}
-
 /// What became of a change of keys.
 public struct KeyChange: Sendable {
     /// Of the key; empty where the answer names none.
@@ -32,11 +15,6 @@ public struct KeyChange: Sendable {
 }
 
 extension QuellClient {
-    /// The cluster keys, the oldest first.
-    public func clusterKeys() throws(ClientError) -> Listing<KeyStateRow> {
-        try listing(try ask(Request(.get, "/v1/cluster-keys")), "cluster_keys", KeyStateRow.init)
-    }
-
     /// Seals with a key that the nodes have in their files.
     public func useClusterKey(id: String) throws(ClientError) -> KeyChange {
         try changeKey(Request(post: "/v1/cluster-keys") { $0.field("id", id) })
@@ -49,8 +27,8 @@ extension QuellClient {
     }
 
     /// The recovery keys, the oldest first.
-    public func recoveryKeys() throws(ClientError) -> Listing<KeyStateRow> {
-        try listing(try ask(Request(.get, "/v1/recovery-keys")), "recovery_keys", KeyStateRow.init)
+    public func recoveryKeys() throws(ClientError) -> Listing<ResponseRow> {
+        try listing(try ask(Request(.get, "/v1/recovery-keys")), "recovery_keys", ResponseRow.init)
     }
 
     /// Seals backups for another key, which the one in use has signed, if there is one.
@@ -75,12 +53,7 @@ extension QuellClient {
         try retireKey(at: "/v1/recovery-keys", id: id, generation: generation, signature: signature)
     }
 
-    /// The link secrets, the oldest first.
-    public func linkSecrets() throws(ClientError) -> Listing<KeyStateRow> {
-        try listing(try ask(Request(.get, "/v1/link-secrets")), "link_secrets", KeyStateRow.init)
-    }
-
-    /// Makes one, which waits for a backup.
+    /// Makes a link secret, which waits for a backup.
     public func addLinkSecret() throws(ClientError) -> KeyChange {
         var request = Request(post: "/v1/link-secrets") { _ in }
         request.isRepeatable = false

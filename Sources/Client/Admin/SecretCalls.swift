@@ -2,24 +2,7 @@
 
 import Wire
 
-/// A secret, without its value.
-public struct SecretRow: Sendable {
-    /// What functions call it.
-    public let name: String
-
-    init?(_ json: JSONValue) {
-        guard let name = json["name"]?.string else { return nil }
-        self.name = name
-    }
-}
-
 extension QuellClient {
-    /// The names of a tenant's secrets; `*` for those of everybody.
-    public func secrets(tenant: String) throws(ClientError) -> Listing<SecretRow> {
-        let json = try ask(Request(.get, "/v1/secrets", query: [("tenant", tenant)]))
-        return try listing(json, "secrets", SecretRow.init)
-    }
-
     /// Sets a secret, or replaces it.
     public func setSecret(
         tenant: String,

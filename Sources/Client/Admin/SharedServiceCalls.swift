@@ -2,28 +2,6 @@
 
 internal import Wire
 
-/// One key that signs receipts, or has signed them.
-public struct ReceiptKeyRow: Sendable {
-    /// The first 16 digits of the public key.
-    public let id: String
-    /// `signing`, `verifying` or `retired`.
-    public let state: String
-    /// 64 hexadecimal digits.
-    public let publicKey: String
-    /// When it was created, RFC 3339; nil for the cluster's first key.
-    public let created: String?
-
-    init?(_ json: JSONValue) {
-        guard let id = json["id"]?.string, let state = json["state"]?.string,
-            let publicKey = json["public_key"]?.string
-        else { return nil }
-        self.id = id
-        self.state = state
-        self.publicKey = publicKey
-        created = json["created"]?.string
-    }
-}
-
 /// What one node knows of its own and its peers' configuration, and of the tenants.
 package struct Checkup: Sendable {
     package typealias Node = (
@@ -73,11 +51,6 @@ extension QuellClient {
         let json: JSONValue = try ask(Request(.get, "/v1/proof"))
         guard let key = json["key"]?.string else { throw unexpected("key") }
         return json["keys"]?.array?.compactMap(\.string) ?? [key]
-    }
-
-    /// The keys that sign or have signed statements, the oldest first.
-    public func receiptKeys() throws(ClientError) -> Listing<ReceiptKeyRow> {
-        try listing(try ask(Request(.get, "/v1/receipt-keys")), "receipt_keys", ReceiptKeyRow.init)
     }
 
     /// Creates a key that signs all statements from now on.

@@ -24,14 +24,6 @@ public struct FactsPage: Sendable {
     var erasedTenants: [UInt64] = []
 }
 
-/// For how long a tenant keeps what has ended under one reason.
-public struct RetentionRow: Sendable {
-    /// Its name.
-    public let reason: String
-    /// How long.
-    public let days: Int
-}
-
 /// One thing that an admin did.
 public struct ActRow: Sendable {
     /// When, RFC 3339; nil where this node did not see it happen.
@@ -162,7 +154,7 @@ extension QuellClient {
     public func retention(
         tenant: String,
         changes: [(reason: String, days: Int?)]
-    ) throws(ClientError) -> Listing<RetentionRow> {
+    ) throws(ClientError) -> Listing<(reason: String, days: Int)> {
         let change = Request(post: "/v1/retention") { json in
             json.field("tenant", tenant)
             json.key("days")
@@ -176,7 +168,7 @@ extension QuellClient {
         let question = Request(.get, "/v1/retention", query: [("tenant", tenant)])
         let json = try ask(changes.isEmpty ? question : change)
         guard let members = json["days"]?.members else { throw unexpected("days") }
-        let rows = members.map { RetentionRow(reason: $0.name, days: Int($0.value.integer ?? 0)) }
+        let rows = members.map { (reason: $0.name, days: Int($0.value.integer ?? 0)) }
         return Listing(rows: rows, json: json.text)
     }
 

@@ -139,6 +139,12 @@ public struct PersonReport: Sendable {
         return "report on \(first.word("address")), person \(first.subject), by \(nodes)"
     }
 
+    /// The address, its hash and its tenant.
+    public var recipient: String {
+        guard let one = statements.first else { return "" }
+        return "\(one.word("address")) (tenant \(one.word("tenant")), hash \(one.word("person")))"
+    }
+
     /// When each node stated it, a line each.
     public var dates: [String] {
         let used: [String] = statements.map { "\($0.node) at \($0.at)" }
@@ -147,6 +153,12 @@ public struct PersonReport: Sendable {
 
     /// The marks that some node keeps, a line each.
     public var marks: [String] { Set(statements.flatMap(\.marks).map(Statement.line)).sorted() }
+
+    /// The same records with their members.
+    public var records: [ResponseRow] {
+        Dictionary(grouping: statements.flatMap(\.marks), by: Statement.line)
+            .sorted { $0.key < $1.key }.compactMap { ResponseRow($0.value[0]) }
+    }
 
     /// Nodes that keep marks, and have stated nothing here or could not prove to be up to date.
     public var missing: [String] {

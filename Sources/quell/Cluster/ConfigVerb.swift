@@ -62,8 +62,9 @@ struct ConfigCheck: ParsableCommand {
         guard json else {
             for line in warnings { note("warning: \(line)") }
             print("\(path) is valid")
-            for row in rows { print("\(row.name)\t\(row.address)\t\(row.encryption)") }
-            return
+            var table: Table = Table(["Listener", "Address", "Encryption"])
+            for row in rows { table.add([row.name, row.address, row.encryption]) }
+            return table.write()
         }
         let listeners: [String] = rows.map {
             JSONText.object([

@@ -184,7 +184,8 @@ struct ContextAdd: ParsableCommand {
 struct ContextUse: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "use",
-        abstract: "Make a context the current one."
+        abstract: "Make a context the current one.",
+        discussion: "EXAMPLE\n  quell context use prod"
     )
 
     @Argument(help: "Name of the context.")
@@ -215,17 +216,27 @@ struct ContextList: ParsableCommand {
         let file = try ContextFile.read()
         Target.noteOverride(of: file)
         if json { return print(file.json) }
+        var table: Table = Table(
+            ["Context", "Current", "Nodes"],
+            empty: "No contexts. Save a cluster as one with `quell context add`."
+        )
         for (name, context) in file.contexts.sorted(by: { $0.key < $1.key }) {
-            let nodes = context.nodes + context.adminNodes
-            print("\(name == file.current ? "*" : " ") \(name)\t\(nodes.joined(separator: ","))")
+            let nodes: String = (context.nodes + context.adminNodes).joined(separator: ",")
+            let isCurrent: Bool = name == file.current
+            table.add(
+                [name, isCurrent ? "*" : "", nodes],
+                piped: "\(isCurrent ? "*" : " ") \(name)\t\(nodes)"
+            )
         }
+        table.write()
     }
 }
 
 struct ContextRemove: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rm",
-        abstract: "Delete a context; the cluster itself is not changed."
+        abstract: "Delete a context; the cluster itself is not changed.",
+        discussion: "EXAMPLE\n  quell context rm staging"
     )
 
     @Argument(help: "Name of the context.")
@@ -239,6 +250,7 @@ struct ContextRemove: ParsableCommand {
         file.contexts[name] = nil
         if file.current == name { file.current = nil }
         try file.write()
-        print(json ? file.json : "\(name) is forgotten")
+        if json { return print(file.json) }
+        print("deleted the context \(name)", piped: "\(name) is forgotten")
     }
 }

@@ -30,10 +30,17 @@ struct UpgradeVerb: ParsableCommand {
         func run() throws {
             let seen = try options.call { client throws(ClientError) in try client.releases() }
             if options.json { return print(seen.json) }
-            print("disk format \(seen.format)" + (seen.isFinalized ? ", finalized" : ""))
+            let state: String = seen.isFinalized ? "finalized" : "not finalized"
+            print(
+                "This node writes data format \(seen.format). Its last upgrade is \(state).",
+                piped: "disk format \(seen.format)" + (seen.isFinalized ? ", finalized" : "")
+            )
+            var table: Table = Table(["Node", "Newest supported format"])
             for row in seen.rows {
-                print("\(row.name)\t\(row.runs.map { "runs \($0)" } ?? "not reached")")
+                let format: String? = row.runs.map { Terminal.words("\($0)", piped: "runs \($0)") }
+                table.add([row.name, format ?? "not reached"])
             }
+            table.write()
             // Scripts read every further line of standard output as a member.
             for title in seen.waiting { note("waits for `quell upgrade finalize`: \(title)") }
         }

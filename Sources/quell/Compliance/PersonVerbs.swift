@@ -84,17 +84,20 @@ struct Erase: ParsableCommand {
     @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
     @OptionGroup var confirmation: Confirmation
+    @OptionGroup var dryRun: DryRun
 
     func run() throws {
         let doors = try target.publicDoors()
         let address = try given.one()
-        try confirmation.require(
-            "This will permanently erase the data of \(address.text), and suppress all their mail.",
-            on: target,
-            isAdmin: false
-        )
+        let effect: String =
+            "This will permanently erase the data of \(address.text), and suppress all their mail."
+        if !dryRun.isOn { try confirmation.require(effect, on: target, isAdmin: false) }
         var signed = try SignedReport(doors, about: address)
         try signed.refuseTaken(out) { !$0.erased.isEmpty && !$0.unerased.isEmpty }
+        if dryRun.isOn {
+            if !json { signed.report.write() }
+            return DryRun.report(effect, isJSON: json)
+        }
         // Once more would move the date of the request.
         if !signed.report.isErasedWhereAsked {
             _ = try doors.call { client throws(ClientError) in
@@ -166,7 +169,12 @@ private struct SignedReport {
     func finish(_ path: String?, isJSON: Bool) throws(Failure) {
         if !isJSON { report.write() }
         try save(path)
-        if let path, !isJSON { print("anybody checks it with: quell verify \(path) --key \(key)") }
+        if let path, !isJSON {
+            print(
+                "To verify the saved statements: quell verify \(path) --key \(key)",
+                piped: "anybody checks it with: quell verify \(path) --key \(key)"
+            )
+        }
         if isJSON { print(json(path)) }
     }
 
@@ -192,31 +200,70 @@ private struct SignedReport {
 extension PersonReport {
     /// Prints it for people.
     func write() {
-        print(heading)
-        for line in dates { print("\t" + line) }
-        print(marks.isEmpty ? "marks: none" : "marks:")
-        for mark in marks { print("\t" + mark) }
+        print("Data stored about \(recipient)", piped: heading)
+        for line in dates { print("  signed by \(line)", piped: "\t" + line) }
+        print("\nSuppression records:", piped: marks.isEmpty ? "marks: none" : "marks:")
+        var table: Table = Table(
+            ["Mail", "Reason", "State", "Since", "Until", "External ID"],
+            empty: "None."
+        )
+        for (record, line) in zip(records, marks) {
+            let isException: Bool = record["reason"] == "exception"
+            let isInEffect: Bool =
+                isException ? record.flag("active") : record["suppressed"] != "false"
+            let state: String = isInEffect ? "in effect" : "no longer in effect"
+            let cells: [String] = [
+                RecordWords.mail(record["stream"], record["topic"]), record.text("reason"),
+                record["reason"] == "consent" ? "recorded" : state, Table.time(record["since"]),
+                Table.time(record["until"]), record.text("ref"),
+            ]
+            table.add(cells, piped: "\t" + line)
+        }
+        table.write()
         if isAddressStored { print("the address itself is stored, encrypted") }
         if cappedMessagesCount > 0 {
             print("messages that count towards a frequency cap: \(cappedMessagesCount)")
         }
         let title: String = erased.isEmpty ? "what happened:" : "what these marks say:"
-        if !history.lines.isEmpty { print(title) }
-        for line in history.lines { print("\t" + HistoryReport.text(of: line)) }
+        if !history.lines.isEmpty {
+            print(
+                erased.isEmpty ? "\nHistory:" : "\nHistory that these records still show:",
+                piped: title
+            )
+        }
+        HistoryReport.write(history, indent: "\t")
+        if Terminal.isInteractive { print() }
         if erased.isEmpty {
             print(answer)
-            for line in history.gaps { print("\t" + line) }
+            for line in history.gaps {
+                let text: String = line.replacing("other mark", with: "other suppression")
+                print("  " + text.replacing("\t", with: " "), piped: "\t" + line)
+            }
             HistoryReport.writeExtent(of: history)
         } else {
-            print("erased on \(erased.joined(separator: ", ")): nothing is kept but these marks")
-            print("the keyed digest stays, so that no list brings this person back")
-            if !unerased.isEmpty { print("not stated by \(unerased.joined(separator: ", "))") }
+            let (done, left) = (erased.joined(separator: ", "), unerased.joined(separator: ", "))
+            print(
+                "Erased on \(done). Only the suppression records above remain.",
+                piped: "erased on \(done): nothing is kept but these marks"
+            )
+            print(
+                "Quell keeps a hash of the address, so that mail to it stays blocked.",
+                piped: "the keyed digest stays, so that no list brings this person back"
+            )
+            if !left.isEmpty {
+                print("The erasure is not confirmed by \(left).", piped: "not stated by \(left)")
+            }
         }
         if history.erasure?.stands == true, !isErasedWhereAsked {
             print("the erasure is not carried out on every node: run `quell erase`")
         }
         if hidesEvidence { print("evidence is left out: the key lacks the scope consent") }
-        if !missing.isEmpty { print("may lack what \(missing.joined(separator: ", ")) knows") }
+        guard !missing.isEmpty else { return }
+        let nodes: String = missing.joined(separator: ", ")
+        print(
+            "This report may be incomplete: it has no up-to-date statement from \(nodes).",
+            piped: "may lack what \(nodes) knows"
+        )
     }
 
     /// When they first said no, and whether any such no was taken back.
@@ -228,9 +275,14 @@ extension PersonReport {
             return "no opt-out is known" + (isWhole ? "" : "; one that has ended may be gone")
         }
         let known: String = isWhole ? "" : " that is still known"
-        let start = "the first opt-out\(known) is of \(first.at ?? "an unknown time")"
+        let time: String = first.at ?? "an unknown time"
+        let start: String = Terminal.words(
+            "The first opt-out\(known) was at \(Table.time(time))",
+            piped: "the first opt-out\(known) is of \(time)"
+        )
         let ended = stops.filter { !$0.stands }
-        guard !ended.isEmpty else { return start + "; none\(known) was lifted" }
-        return start + "; \(ended.count) of \(stops.count) were lifted or ended:"
+        guard !ended.isEmpty else { return start + "; none\(known) was \(RecordWords.removed)" }
+        let how: String = "\(RecordWords.removed) or \(RecordWords.expired)"
+        return start + "; \(ended.count) of \(stops.count) were \(how):"
     }
 }

@@ -13,6 +13,7 @@ struct ProofVerb: ParsableCommand {
               quell proof
               quell proof --head > head.txt
               quell proof rotate
+              quell proof retire 5d2f01c4aa90be17
             """,
         subcommands: [Show.self, Rotate.self, Keys.self, Retire.self],
         defaultSubcommand: Show.self
@@ -68,9 +69,14 @@ struct ProofVerb: ParsableCommand {
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
-            let rows = try options.call { client throws(ClientError) in try client.receiptKeys() }
-            options.list(rows) {
-                "\($0.id)\t\($0.state)\t\($0.publicKey)\t\($0.created ?? "first")"
+            let rows = try options.rows("receipt_keys", at: "/v1/receipt-keys")
+            let headers: [String] = ["ID", "State", "Public key", "Created"]
+            options.list(rows, headers, empty: "No signing keys.") { row, table in
+                let created: String = Terminal.words(
+                    Table.time(row["created"] ?? "with the cluster"),
+                    piped: row["created"] ?? "first"
+                )
+                table.add([row.text("id"), row.text("state"), row.text("public_key"), created])
             }
         }
     }

@@ -40,7 +40,7 @@ struct RetentionVerb: ParsableCommand {
                 on: options.register.target
             )
         }
-        let kept: Listing<RetentionRow>
+        let kept: Listing<(reason: String, days: Int)>
         do throws(Failure) {
             kept = try options.register.call { client throws(ClientError) in
                 try client.retention(tenant: tenant, changes: changes)
@@ -51,8 +51,15 @@ struct RetentionVerb: ParsableCommand {
             }
             throw error
         }
-        options.register.list(kept) { "\($0.reason)\t\($0.days) days" }
-        if !options.register.json { print("all else is kept until an erasure") }
+        let empty: String = "\(tenant) has no retention periods."
+        options.register.list(kept, ["Reason", "History kept for"], empty: empty) { row, table in
+            table.add([row.reason, "\(row.days) days"])
+        }
+        guard !options.register.json else { return }
+        print(
+            "History without a retention period is kept until the recipient is erased.",
+            piped: "all else is kept until an erasure"
+        )
     }
 
     private static func rule(_ text: String) throws(Failure) -> (reason: String, days: Int?) {

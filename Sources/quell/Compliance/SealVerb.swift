@@ -72,7 +72,12 @@ struct SealVerb: ParsableCommand {
             mismatch = "the nodes know \(theirs); \(cause)"
         }
         if !json {
-            if let mismatch { print(mismatch) }
+            if let mismatch {
+                if Terminal.isInteractive {
+                    print("The ledger's last checkpoint (seal) differs from the cluster's:")
+                }
+                print(mismatch)
+            }
             write(round, isTold: isTold)
         }
         if !unread.isEmpty {
@@ -92,7 +97,12 @@ struct SealVerb: ParsableCommand {
                 }
             }
             added = (number, head)
-            if !json { print("seal \(number) has the head \(head), and the nodes are told") }
+            if !json {
+                print(
+                    "added ledger checkpoint \(number) with the hash \(head)",
+                    piped: "seal \(number) has the head \(head), and the nodes are told"
+                )
+            }
         }
         if json {
             let members: [(String, JSONText.Value)] = [
@@ -112,13 +122,21 @@ struct SealVerb: ParsableCommand {
 
     private func write(_ round: SealRound, isTold: Bool) {
         let acceptedCount: Int = round.chain.acceptedCount
+        var table: Table = Table(["Finding", "Node", "Recipient hash", "Write ID"])
         for finding in round.findings {
             let whom = finding.person.map { "person \($0)" } ?? "an act of an admin"
             let node = finding.node ?? "every node"
-            print("\(finding.kind.rawValue)\ton \(node)\t\(whom)\twrite \(finding.id)")
+            table.add(
+                [finding.kind.rawValue, node, finding.person ?? "(admin action)", finding.id],
+                piped: "\(finding.kind.rawValue)\ton \(node)\t\(whom)\twrite \(finding.id)"
+            )
         }
+        table.write()
         print(
-            "\(round.factsCount) facts, \(round.freshCount) of them new, "
+            "compared \(round.factsCount) history entries (\(round.freshCount) new, "
+                + "\(round.erasedCount) erased); mismatches with the ledger: "
+                + "\(round.findingsCount + (isTold ? 0 : 1))",
+            piped: "\(round.factsCount) facts, \(round.freshCount) of them new, "
                 + "\(round.erasedCount) erased; findings: "
                 + "\(round.findingsCount + (isTold ? 0 : 1))"
         )

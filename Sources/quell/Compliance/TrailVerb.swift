@@ -21,13 +21,27 @@ struct TrailVerb: ParsableCommand {
         }
         // A restored or new node lacks the retired admins' settings, and cannot flag their repeats.
         var firstAuthors: [String: String] = [:]
+        var table: Table = Table(
+            ["Time", "By", "Action", "Setting", "Details"],
+            empty: "The audit log is empty."
+        )
         for var act in acts.values.sorted(by: { ($0.at ?? "", $0.id) < ($1.at ?? "", $1.id) }) {
             if act.at != nil, !act.isSignedAgain, let author = act.author {
                 act.isSignedAgain = firstAuthors[act.content, default: author] != author
                 if !act.isSignedAgain { firstAuthors[act.content] = author }
             }
-            print(options.json ? act.json : act.line)
+            if options.json {
+                print(act.json)
+                continue
+            }
+            // The line has escaped any tab within a column.
+            var cells: [String] = act.line.split(separator: "\t", omittingEmptySubsequences: false)
+                .map(String.init)
+            cells[0] = Table.time(act.at ?? "unknown")
+            if cells[2] == "ended" { cells[2] = "removed" }
+            table.add(cells, piped: act.line)
         }
+        if !options.json { table.write() }
         guard nodes.unreached.isEmpty else {
             note("not reached: \(nodes.unreached.joined(separator: ", ")); try again later")
             finish(.unknown)

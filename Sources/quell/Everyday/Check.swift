@@ -159,6 +159,18 @@ struct Check: ParsableCommand {
     }
 
     private func write(_ batch: [String], _ results: [CheckResult]) {
+        guard !Terminal.isInteractive else {
+            var table: Table = Table([
+                "Decision", "Address", "Reason", "Since", "Not before", "Rule", "Rule's reason",
+            ])
+            for (address, result) in zip(batch, results) {
+                let times: [String] = [Table.time(result.since), Table.time(result.notBefore)]
+                let rule: [String] = [result.rule ?? "", result.ruleReason ?? ""]
+                let decision: [String] = [result.word, address, result.reason ?? ""]
+                table.add(decision + times + rule)
+            }
+            return table.write()
+        }
         for (address, result) in zip(batch, results) {
             var line = "\(result.word)\t\(address)"
             if let reason = result.reason { line += "\t\(reason)" }
@@ -204,6 +216,6 @@ extension CheckResult {
         guard rule == "check", [nil, "frequency_cap", "rule_failed"].contains(ruleReason) else {
             return rule
         }
-        return isatty(1) == 1 ? rule : nil
+        return Terminal.isInteractive ? rule : nil
     }
 }

@@ -30,8 +30,13 @@ struct HistoryReport {
                 continue
             }
             if addresses.count > 1 { print("\(address.name):") }
-            if history.lines.isEmpty { print("nothing is known of \(address.name)") }
-            for line in history.lines { print(HistoryReport.text(of: line)) }
+            if history.lines.isEmpty {
+                print(
+                    "\(address.name) has no history",
+                    piped: "nothing is known of \(address.name)"
+                )
+            }
+            HistoryReport.write(history)
             HistoryReport.writeExtent(of: history)
         }
         guard nodes.unreached.isEmpty else {
@@ -46,16 +51,32 @@ struct HistoryReport {
             let time = erasure.at ?? "an unknown time"
             print("opt-outs and consents from before the erasure of \(time) may be gone")
         }
-        if let time = history.expiredBefore { print("what ended before \(time) may be gone") }
+        if let time = history.expiredBefore {
+            print(
+                "retention may have deleted entries that ended before \(Table.time(time))",
+                piped: "what ended before \(time) may be gone"
+            )
+        }
         if history.lines.contains(where: { $0.source == "import" }) {
             print("an imported row shows the date from its list; it took effect at the import")
         }
         if history.isTruncated { print("the history has reached its limit, and may lack changes") }
-        if let since = history.wholeSince { print("every change since \(since) is here") }
+        if let since = history.wholeSince {
+            print(
+                "The history is complete since \(Table.time(since)).",
+                piped: "every change since \(since) is here"
+            )
+        }
     }
 
-    /// One change for people.
-    static func text(of line: HistoryLine) -> String {
+    /// Prints the changes; `indent` precedes each line in a pipe.
+    static func write(_ history: PersonHistory, indent: String = "") {
+        var table: Table = Table(["Time", "Event", "Mail", "Reason", "Source", "State", "Nodes"])
+        for line in history.lines { add(line, to: &table, indent: indent) }
+        table.write()
+    }
+
+    private static func add(_ line: HistoryLine, to table: inout Table, indent: String) {
         let place = "\(line.stream ?? "?"):\(line.topic ?? "?")"
         let time = line.at ?? "at an unknown time"
         let nodes = "on " + line.nodes.joined(separator: ",")
@@ -66,23 +87,48 @@ struct HistoryReport {
             + [("tag", line.tag), ("provider", line.provider), ("written", line.written)]
             .compactMap { name, value in value.map { "\(name) \(Terminal.column($0))" } }
         let authors = notes.isEmpty ? "" : "\t" + notes.joined(separator: ", ")
+        func row(_ event: String, state: String, remark: String?, piped: String) {
+            let cells: [String] = [
+                Table.time(line.at ?? "unknown"), event, RecordWords.mail(line.stream, line.topic),
+                line.reason, line.source ?? "", state, line.nodes.joined(separator: ","),
+            ]
+            table.add(cells, piped: indent + piped)
+            let details: [String] = notes + (remark.map { [$0] } ?? [])
+            if !details.isEmpty { table.add(remark: details.joined(separator: ", "), piped: nil) }
+        }
         if line.isConsent {
             let evidence = line.evidence ?? ""
             let removes: Bool = !["consent", "exception"].contains(line.reason)
             let event: String = removes ? "lifted" : "agreed"
-            return "\(time)\t\(event)\t\(place)\t\(line.reason)\t\(evidence)\t\(nodes)" + authors
+            return row(
+                removes ? "resubscribed" : "consented",
+                state: "",
+                remark: line.evidence.map { "evidence: \($0)" },
+                piped: "\(time)\t\(event)\t\(place)\t\(line.reason)\t\(evidence)\t\(nodes)"
+                    + authors
+            )
         }
-        let end =
+        func at(_ time: String) -> String { Terminal.words(Table.time(time), piped: time) }
+        let end: String =
             if line.stands {
-                line.until.map { "until \($0)" } ?? "stands"
+                line.until.map { "until \(at($0))" } ?? Terminal.words("in effect", piped: "stands")
             } else if let lifted = line.lifted {
-                "lifted \(lifted)"
+                "\(RecordWords.removed) \(at(lifted))"
+            } else if !line.isLifted, let until = line.until {
+                "\(RecordWords.expired) \(at(until))"
             } else {
-                line.isLifted ? "lifted" : line.until.map { "ended \($0)" } ?? "lifted"
+                RecordWords.removed
             }
         let source = line.source.map { "by \($0)" } ?? ""
-        return "\(time)\tsuppressed\t\(place)\t\(line.reason)\t\(source)\t\(end)\t\(nodes)"
-            + authors + (line.feedback.map { "\tfeedback: " + Terminal.column($0) } ?? "")
+        let feedback: String? = line.feedback.map { "feedback: " + Terminal.column($0) }
+        let last: String = authors + (feedback.map { "\t\($0)" } ?? "")
+        row(
+            "suppressed",
+            state: end,
+            remark: feedback,
+            piped: "\(time)\tsuppressed\t\(place)\t\(line.reason)\t\(source)\t\(end)\t\(nodes)"
+                + last
+        )
     }
 }
 

@@ -105,7 +105,14 @@ struct Suppress: ParsableCommand {
             }
             let place = "\(scope.stream):\(scope.topic)"
             let end = done.until.map { " until \($0)" } ?? ""
-            let line = "suppressed \(address.name) in \(place)\(end) (\(done.durability))"
+            let mail: String = RecordWords.mail(scope.stream, scope.topic)
+            let expiry: String = done.until.map { " until \(Table.time($0))" } ?? ""
+            let durability: String =
+                done.durability == "quorum" ? "" : " (durability: \(done.durability))"
+            let line: String = Terminal.words(
+                "suppressed \(address.name) for \(mail)\(expiry)\(durability)",
+                piped: "suppressed \(address.name) in \(place)\(end) (\(done.durability))"
+            )
             if receipt {
                 note(line)
                 guard let signed = done.receipt else {
@@ -164,7 +171,10 @@ struct Show: ParsableCommand {
                 continue
             }
             if listing.rows.isEmpty {
-                print("nothing is known of \(address.name)")
+                print(
+                    "\(address.name) has no suppression records",
+                    piped: "nothing is known of \(address.name)"
+                )
             } else if addresses.count > 1 {
                 print("\(address.name):")
             }
@@ -173,8 +183,11 @@ struct Show: ParsableCommand {
     }
 
     private func write(_ marks: [ShownMark]) {
+        var table: Table = Table([
+            "Mail", "Reason", "State", "Since", "Until", "Source", "Domain", "External ID",
+        ])
         for mark in marks {
-            let past: String = mark.until == nil ? "lifted" : "ended"
+            let past: String = mark.until == nil ? RecordWords.removed : RecordWords.expired
             let state: String =
                 switch mark.reason {
                 case "consent": "recorded"
@@ -186,13 +199,27 @@ struct Show: ParsableCommand {
             let until = mark.until.map { mark.isSuppressed ? " until \($0)" : " \($0)" } ?? ""
             let source = mark.source.map { " by \($0)" } ?? ""
             let ref = (mark.domain.map { "domain \($0)" } ?? mark.ref).map { ", \($0)" } ?? ""
-            print("\(place)\t\(mark.reason)\t\(state)\(since)\(until)\(source)\(ref)")
-            for id in mark.ids { print("\tid \(id)") }
+            let cells: [String?] = [
+                RecordWords.mail(mark.stream, mark.topic), mark.reason, state,
+                Table.time(mark.since), Table.time(mark.until), mark.source, mark.domain,
+                mark.domain == nil ? mark.ref : nil,
+            ]
+            table.add(
+                cells.map { $0 ?? "" },
+                piped: "\(place)\t\(mark.reason)\t\(state)\(since)\(until)\(source)\(ref)"
+            )
+            for id in mark.ids {
+                table.add(remark: "ID for `quell consent`: \(id)", piped: "\tid \(id)")
+            }
             for consent in mark.consents {
                 let since = consent.at.map { " \($0)" } ?? ""
-                print("\tconsent\(since) \(consent.evidence)")
+                table.add(
+                    remark: "consent \(Table.time(consent.at)): \(consent.evidence)",
+                    piped: "\tconsent\(since) \(consent.evidence)"
+                )
             }
         }
+        table.write()
     }
 }
 

@@ -23,6 +23,7 @@ struct AdminKeyVerb: ParsableCommand {
             EXAMPLE
               quell admin-key add grace --recovery-key recovery.key > grace.key
               quell admin-key list
+              quell admin-key show 5d2f01c4aa90be17
               quell admin-key rm 5d2f01c4aa90be17 --recovery-key recovery.key
             """,
         subcommands: [Add.self, List.self, Show.self, Remove.self]
@@ -62,7 +63,12 @@ struct AdminKeyVerb: ParsableCommand {
 
         func run() throws {
             let keys = try options.call { client throws(ClientError) in try client.adminKeys() }
-            options.list(keys.listing) { "\($0.id)\t\($0.name)\($0.isRetired ? "\tretired" : "")" }
+            options.list(keys.listing, ["ID", "Name", "State"], empty: "No admin keys.") {
+                row,
+                table in
+                let word: String = Terminal.words("revoked", piped: "retired")
+                table.add([row.text("id"), row.text("name")], ended: word, if: row.flag("retired"))
+            }
         }
     }
 
@@ -107,7 +113,8 @@ struct AdminKeyVerb: ParsableCommand {
             }
             options.register.say(
                 done,
-                "key \(id) counts no more; \(done.signedCount) settings were signed again"
+                "revoked the admin key \(id); your key signed its \(done.signedCount) settings",
+                piped: "key \(id) counts no more; \(done.signedCount) settings were signed again"
             )
             note(signed.words)
         }
@@ -140,13 +147,22 @@ struct RosterOptions: ParsableArguments {
 
 extension RegisterOptions {
     /// Says what became of a key.
-    func say(_ changed: KeyChange, _ line: String) { print(json ? changed.json : line) }
+    func say(_ changed: KeyChange, _ line: String, piped: String? = nil) {
+        print(json ? changed.json : Terminal.words(line, piped: piped ?? line))
+    }
 
     /// Prints keys with their states, or the node's JSON.
-    func list(states listing: Listing<KeyStateRow>) {
-        list(listing) { row in
-            let lacking = row.lacking.joined(separator: ", ")
-            return "\(row.id)\t\(row.state)" + (lacking.isEmpty ? "" : "\tlacking: \(lacking)")
+    func list(states listing: Listing<ResponseRow>) {
+        let words: [String: String] = [
+            "used": "in use", "unaccepted": "not yet accepted", "waiting": "waiting for a backup",
+        ]
+        list(listing, ["ID", "State", "May be missing on"], empty: "No keys.") { row, table in
+            let (id, state) = (row.text("id"), row.text("state"))
+            let lacking: String = row.texts("lacking").joined(separator: ", ")
+            table.add(
+                [id, words[state] ?? state, lacking],
+                piped: "\(id)\t\(state)" + (lacking.isEmpty ? "" : "\tlacking: \(lacking)")
+            )
         }
     }
 }

@@ -64,8 +64,7 @@ struct ClusterKeyVerb: ParsableCommand {
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
-            let rows = try options.call { client throws(ClientError) in try client.clusterKeys() }
-            options.list(states: rows)
+            options.list(states: try options.rows("cluster_keys", at: "/v1/cluster-keys"))
         }
     }
 
@@ -114,7 +113,11 @@ struct ClusterKeyVerb: ParsableCommand {
             }
             let names = done.lacking.joined(separator: ", ")
             let rest = names.isEmpty ? "" : "; not known to have the key in use: \(names)"
-            options.say(done, "key \(id) is accepted no more" + rest)
+            options.say(
+                done,
+                "revoked the cluster key \(id)\(rest)",
+                piped: "key \(id) is accepted no more" + rest
+            )
         }
     }
 }

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Client
+import CommandSupport
 
 struct LinkKeyVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -43,11 +44,15 @@ struct LinkKeyVerb: ParsableCommand {
 
         func run() throws {
             let tenant = try options.name()
-            let rows = try options.register.call { client throws(ClientError) in
-                try client.linkKeys(tenant: tenant)
-            }
-            options.register.list(rows) {
-                "\($0.id)\t\($0.created)\($0.isRetired ? "\tretired" : "")"
+            let rows = try options.register.rows("link_keys", at: "/v1/link-keys", tenant: tenant)
+            options.register.list(rows, ["ID", "Created", "State"], empty: "No link keys.") {
+                row,
+                table in
+                table.add(
+                    [row.text("id"), row.text("created")],
+                    ended: "retired",
+                    if: row.flag("retired")
+                )
             }
         }
     }
@@ -72,7 +77,11 @@ struct LinkKeyVerb: ParsableCommand {
             let done = try options.register.call { client throws(ClientError) in
                 try client.retireLinkKey(tenant: tenant, id: id)
             }
-            options.register.say(done, "key \(id) opens links, and nothing else")
+            options.register.say(
+                done,
+                "retired the link key \(id); its links can now only unsubscribe",
+                piped: "key \(id) opens links, and nothing else"
+            )
         }
     }
 }

@@ -29,7 +29,11 @@ struct LinkSecretVerb: ParsableCommand {
 
         func run() throws {
             let done = try options.call { client throws(ClientError) in try client.addLinkSecret() }
-            options.say(done, "secret \(done.id) is used once `quell backup` has it")
+            options.say(
+                done,
+                "created the link secret \(done.id); it takes effect after the next `quell backup`",
+                piped: "secret \(done.id) is used once `quell backup` has it"
+            )
         }
     }
 
@@ -40,8 +44,7 @@ struct LinkSecretVerb: ParsableCommand {
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
-            let rows = try options.call { client throws(ClientError) in try client.linkSecrets() }
-            options.list(states: rows)
+            options.list(states: try options.rows("link_secrets", at: "/v1/link-secrets"))
         }
     }
 
@@ -64,7 +67,11 @@ struct LinkSecretVerb: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.retireLinkSecret(id: id)
             }
-            options.say(done, "keys of secret \(id) open links, and nothing else")
+            options.say(
+                done,
+                "retired the link secret \(id); its links can now only unsubscribe",
+                piped: "keys of secret \(id) open links, and nothing else"
+            )
         }
     }
 }

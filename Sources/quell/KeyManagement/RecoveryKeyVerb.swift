@@ -59,7 +59,11 @@ struct RecoveryKeyVerb: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.addRecoveryKey(publicKey: next.hex, signature: signature)
             }
-            options.say(done, "backups are sealed for \(next.id): keep \(path) away from all nodes")
+            options.say(
+                done,
+                "new backups are encrypted for the key \(next.id); keep \(path) off the nodes",
+                piped: "backups are sealed for \(next.id): keep \(path) away from all nodes"
+            )
         }
     }
 
@@ -88,7 +92,7 @@ struct RecoveryKeyVerb: ParsableCommand {
             for address in doors.addresses {
                 do throws(ClientError) {
                     let client = try QuellClient(address: address, key: doors.key, limits: limits)
-                    chains.append((address, try client.recoveryKeys().rows.map(\.id)))
+                    chains.append((address, try client.recoveryKeys().rows.map { $0.text("id") }))
                 } catch { note("quell: not compared: \(Failure(error))") }
             }
             let longest = chains.map(\.ids).max { $0.count < $1.count } ?? []
@@ -126,7 +130,11 @@ struct RecoveryKeyVerb: ParsableCommand {
                     signature: signed.signature
                 )
             }
-            options.register.say(done, "key \(id) signs no more; it opens the backups of its time")
+            options.register.say(
+                done,
+                "the recovery key \(id) can no longer sign; it still decrypts its own backups",
+                piped: "key \(id) signs no more; it opens the backups of its time"
+            )
             note(signed.words)
         }
     }

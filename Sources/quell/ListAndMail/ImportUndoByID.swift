@@ -41,8 +41,9 @@ struct ImportUndoByID {
         let done: UndoneImport = try doors.call(limits: limits) { client throws(ClientError) in
             try client.undoImport(id: id)
         }
+        let verb: String = Terminal.words("suppressions removed", piped: "lifted")
         let summary: String =
-            "\(done.removed) lifted, \(done.kept) stay suppressed by another import or source"
+            "\(done.removed) \(verb), \(done.kept) stay suppressed by another import or source"
         print(command.json ? done.json : summary)
         if done.damaged > 0 {
             note("\(done.damaged) records cannot be read; run `quell repair`, then undo again")

@@ -42,7 +42,10 @@ struct Lint: ParsableCommand {
             }
             print(JSONText.object([("findings", .list(rows))]))
         } else if findings.isEmpty {
-            print("nothing stands against a button, if the signature holds")
+            print(
+                "the message qualifies for an Unsubscribe button, if its DKIM signature is valid",
+                piped: "nothing stands against a button, if the signature holds"
+            )
         } else {
             for finding in findings { print("\(finding.field) \(finding.text)") }
         }

@@ -73,7 +73,11 @@ struct PagesVerb: ParsableCommand {
         let done = try options.register.call { client throws(ClientError) in
             try client.setPages(tenant: tenant, texts: texts, words: phrases)
         }
-        options.register.say(done, "the pages of \(tenant) are set")
+        options.register.say(
+            done,
+            "updated the unsubscribe pages of \(tenant)",
+            piped: "the pages of \(tenant) are set"
+        )
         for key in PagesVerb.strangers(in: phrases ?? []) {
             note("\(JSONText.quoted(key)) is on no unsubscribe page; see `quell pages --sentences`")
         }

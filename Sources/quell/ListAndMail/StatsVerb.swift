@@ -109,15 +109,17 @@ struct StatsVerb: ParsableCommand {
 
     private func listEvents(_ query: [(StaticString, String)], _ doors: Endpoints) throws {
         let nodes = try EveryNode(doors)
-        var byID: [String: StatsRow] = [:]
+        var byID: [String: ResponseRow] = [:]
         var wholeSince: String?
         try nodes.each { client throws(ClientError) in
             let found: NodeEvents = try client.events(query)
             for row in found.rows { byID[row["id"] ?? ""] = row }
             wholeSince = [wholeSince, found.wholeSince].compactMap { $0 }.min()
         }
-        let rows: [StatsRow] = byID.map { (order: ($0.value["at"] ?? "") + $0.key, row: $0.value) }
-            .sorted { $0.order < $1.order }.map(\.row)
+        let rows: [ResponseRow] = byID.map {
+            (order: ($0.value["at"] ?? "") + $0.key, row: $0.value)
+        }
+        .sorted { $0.order < $1.order }.map(\.row)
         if json {
             let members: [(String, JSONText.Value)] = [
                 ("events", .list(rows.map(\.json))), ("whole_since", .maybe(wholeSince)),
@@ -134,7 +136,12 @@ struct StatsVerb: ParsableCommand {
         }
     }
 
-    private func write(_ rows: [StatsRow], _ columns: [String]) {
+    private func write(_ rows: [ResponseRow], _ columns: [String]) {
+        guard csv || !Terminal.isInteractive else {
+            var table: Table = Table(columns, empty: "Nothing was recorded in this period.")
+            for row in rows { table.add(columns.map { Table.time(row[$0]) }) }
+            return table.write()
+        }
         print(columns.joined(separator: csv ? "," : "\t"))
         for row in rows {
             let cells: [String] = columns.map { name in

@@ -42,11 +42,14 @@ struct UndoVerb: ParsableCommand {
     var to: String
     @Flag(name: .long, help: "Remove the suppressions instead of only counting them.")
     var apply: Bool = false
+    @Flag(name: .long, help: "Only count the suppressions, which is the default.")
+    var dryRun: Bool = false
     @Flag(name: .long, help: "Print the result as JSON.")
     var json: Bool = false
     @OptionGroup var target: Target
 
     func validate() throws {
+        if apply, dryRun { throw ValidationError("Pass either --apply or --dry-run.") }
         guard (reason == nil) == (domain == nil), (domain == nil) != (tag == nil) else {
             throw ValidationError("Pass either --reason and --domain, or --tag.")
         }
@@ -65,11 +68,20 @@ struct UndoVerb: ParsableCommand {
         } else {
             let counts = "\(done.hardBounces) hard bounces and \(done.onProbation) on probation"
             if isNone {
-                print("no reported bounce of \(domain) stands from that time")
+                print(
+                    "no reported bounce of \(domain) from that time is still in effect",
+                    piped: "no reported bounce of \(domain) stands from that time"
+                )
             } else if let operation = done.operation {
-                print("\(counts) are taken back, operation \(operation)")
+                print(
+                    "removed \(counts), operation \(operation)",
+                    piped: "\(counts) are taken back, operation \(operation)"
+                )
             } else {
-                print("\(counts) would be taken back; nothing is changed without --apply")
+                print(
+                    "\(counts) would be removed; pass --apply to remove them",
+                    piped: "\(counts) would be taken back; nothing is changed without --apply"
+                )
             }
             if done.outside > 0 {
                 print(

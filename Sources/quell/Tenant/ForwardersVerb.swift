@@ -30,7 +30,9 @@ struct ForwardersVerb: ParsableCommand {
             try client.forwarders(tenant: name, removing: remove)
         }
         if options.json { return print(list.json) }
-        for row in list.rows { print(row.joined(separator: "\t")) }
+        var table: Table = Table(["Provider", "Stream", "Topic", "Class"])
+        for row in list.rows { table.add(row) }
+        table.write()
         if list.isAssumed { return note(ForwardersVerb.advice(for: name)) }
         if list.rows.isEmpty { note("\(name) has no forwarders") }
     }

@@ -41,20 +41,23 @@ struct KeyLimitOptions: ParsableArguments {
     }
 }
 
-extension KeyRow {
-    /// The row of `quell key list`.
-    var line: String {
-        let columns: [String?] =
-            isRevoked
-            ? ["revoked"]
-            : [
-                lastUsed.map { "last used \($0.prefix("2031-01-31T00:00".count))Z" }
-                    ?? "no use recorded",
-                expires.map { (isExpired ? "expired " : "expires ") + $0 },
-                rateLimit.map { "limit " + $0 },
-            ]
-        return ([name, scopes.joined(separator: ",")] + columns.compactMap { $0 })
-            .joined(separator: "\t")
+extension Table {
+    /// Adds a row of `quell key list`.
+    mutating func add(apiKey row: ResponseRow) {
+        let first: [String] = [row.text("name"), row.texts("scopes").joined(separator: ",")]
+        guard !row.flag("revoked") else { return add(first + ["revoked"]) }
+        let isExpired: Bool = row.flag("expired")
+        let unused: String = "no use recorded"
+        let piped: [String?] = [
+            row["last_used"].map { "last used \($0.prefix("2031-01-31T00:00".count))Z" } ?? unused,
+            row["expires"].map { "\(isExpired ? "expired" : "expires") \($0)" },
+            row["rate_limit"].map { "limit \($0)" },
+        ]
+        let cells: [String] = [
+            isExpired ? "expired" : "active", Table.time(row["last_used"] ?? unused),
+            Table.time(row["expires"]), row.text("rate_limit"),
+        ]
+        add(first + cells, piped: (first + piped.compactMap { $0 }).joined(separator: "\t"))
     }
 }
 
@@ -124,8 +127,14 @@ extension TenantVerb {
                 )
             }
             guard !options.json else { return print(now.json) }
-            print("public_url\t\(now.publicURL ?? "(the node's)")")
-            print("mail_domain\t\(now.mailDomain ?? "(the node's)")")
+            let unset: String = Terminal.words(
+                "not set; the node's configuration applies",
+                piped: "(the node's)"
+            )
+            var table: Table = Table(["Setting", "Value"])
+            table.add(["public_url", now.publicURL ?? unset])
+            table.add(["mail_domain", now.mailDomain ?? unset])
+            table.write()
         }
     }
 }

@@ -24,13 +24,40 @@ struct RegisterOptions: ParsableArguments {
             : "This will permanently delete \(subject). Checks that name it will fail."
     }
 
-    /// Says what was done.
-    func say(_ changed: Changed, _ line: String) { print(json ? changed.json : line) }
+    /// Says what was done; `piped` is the released wording, if that differs.
+    func say(_ changed: Changed, _ line: String, piped: String? = nil) {
+        print(json ? changed.json : Terminal.words(line, piped: piped ?? line))
+    }
 
-    /// Prints rows, or the node's JSON.
-    func list<Row>(_ listing: Listing<Row>, _ line: (Row) -> String) {
+    /// Reads a list from an admin listener.
+    func rows(_ member: StaticString, at path: String, tenant: String? = nil) throws(Failure)
+        -> Listing<ResponseRow>
+    {
+        try call { client throws(ClientError) in try client.rows(member, at: path, tenant: tenant) }
+    }
+
+    /// Prints a table, or the node's JSON.
+    func list<Row>(
+        _ listing: Listing<Row>,
+        _ headers: [String],
+        empty: String,
+        _ add: (Row, inout Table) -> Void
+    ) {
         if json { return print(listing.json) }
-        for row in listing.rows { print(line(row)) }
+        var table: Table = Table(headers, empty: empty)
+        for row in listing.rows { add(row, &table) }
+        table.write()
+    }
+}
+
+extension Table {
+    /// Adds a row with a last column for its state, which a pipe gets only once the item has ended.
+    mutating func add(_ cells: [String], ended word: String, if hasEnded: Bool) {
+        let piped: [String] = (cells + (hasEnded ? [word] : [])).map(Terminal.column)
+        add(
+            cells.map { Table.time($0) } + [hasEnded ? word : "active"],
+            piped: piped.joined(separator: "\t")
+        )
     }
 }
 
@@ -48,14 +75,31 @@ struct TenantOptions: ParsableArguments {
         if let tenant = try register.target.adminDoors().tenant { return tenant }
         throw Failure(.usage, "no tenant named; pass --tenant NAME")
     }
+
+    /// Throws unless the tenant has this stream.
+    func require(stream: String, orDeleted: Bool = true) throws(Failure) {
+        let rows: [ResponseRow] = try register.rows(
+            "streams",
+            at: "/v1/streams",
+            tenant: try name()
+        ).rows
+        guard let row = rows.first(where: { $0["name"] == stream }),
+            orDeleted || !row.flag("deleted")
+        else {
+            throw Failure.unknown("stream", named: stream)
+        }
+    }
 }
 
 extension Changed {
     /// What has become of a stream or topic that was added.
-    var outcomeOfAdding: String { isRestored ? "restored with its records and links" : "there" }
-}
+    var outcomeOfAdding: String {
+        isRestored ? "restored with its records and links" : Changed.ready
+    }
 
-private func mark(_ isDeleted: Bool) -> String { isDeleted ? "\tdeleted" : "" }
+    /// Also true of an item that existed before.
+    static var ready: String { Terminal.words("ready to use", piped: "there") }
+}
 
 struct TenantVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -81,7 +125,7 @@ struct TenantVerb: ParsableCommand {
                 try client.addTenant(name)
             }
             let restored: String = "restored with its records, links, API keys and secrets"
-            options.say(done, "tenant \(name) is \(done.isRestored ? restored : "there")")
+            options.say(done, "tenant \(name) is \(done.isRestored ? restored : Changed.ready)")
         }
     }
 
@@ -91,8 +135,13 @@ struct TenantVerb: ParsableCommand {
 
         func run() throws {
             let rows = try options.call { client throws(ClientError) in try client.tenants() }
-            options.list(rows) {
-                "\($0.name)\t\($0.id)\(mark($0.isDeleted))" + ($0.isErased ? "\terased" : "")
+            options.list(rows, ["Tenant", "ID", "State"], empty: "No tenants.") { row, table in
+                let erased: String = Terminal.words("erased", piped: "deleted\terased")
+                let state: String = row.isErased ? erased : row.isDeleted ? "deleted" : "active"
+                table.add(
+                    [row.name, row.id, state],
+                    piped: "\(row.name)\t\(row.id)" + (row.isDeleted ? "\t\(state)" : "")
+                )
             }
         }
     }
@@ -100,7 +149,8 @@ struct TenantVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Delete a tenant; its suppressions and links remain."
+            abstract: "Delete a tenant; its suppressions and links remain.",
+            discussion: "EXAMPLE\n  quell tenant rm acme --dry-run"
         )
         @Argument(help: "Name of the tenant.")
         var name: String
@@ -114,23 +164,35 @@ struct TenantVerb: ParsableCommand {
         var erase: Bool = false
         @OptionGroup var options: RegisterOptions
         @OptionGroup var confirmation: Confirmation
+        @OptionGroup var dryRun: DryRun
 
         func run() throws {
             let erasure: String =
                 "This will permanently delete the tenant \(name), and erase its recipients' "
                 + "consent evidence, external IDs and history."
-            try confirmation.require(
-                try erase ? erasure : options.deletion(of: "the tenant \(name)"),
-                on: options.target,
-                typing: name
-            )
+            func effect() throws -> String {
+                try erase ? erasure : options.deletion(of: "the tenant \(name)")
+            }
+            if dryRun.isOn {
+                let rows: [ResponseRow] = try options.rows("tenants", at: "/v1/tenants").rows
+                guard rows.contains(where: { $0["name"] == name }) else {
+                    throw Failure.unknown("tenant", named: name)
+                }
+                return DryRun.report(try effect(), isJSON: options.json)
+            }
+            try confirmation.require(try effect(), on: options.target, typing: name)
             let done = try options.call { client throws(ClientError) in
                 try erase ? client.eraseTenant(name) : client.removeTenant(name)
             }
             let erasing: String =
                 "tenant \(name) is deleted and the nodes are erasing its data; "
                 + "`quell tenant list` shows `erased` when a node has finished"
-            options.say(done, erase ? erasing : "tenant \(name) is ended; nothing was lifted")
+            if erase { return options.say(done, erasing) }
+            options.say(
+                done,
+                "deleted the tenant \(name); its suppression records are kept",
+                piped: "tenant \(name) is ended; nothing was lifted"
+            )
         }
     }
 }
@@ -184,8 +246,9 @@ struct StreamVerb: ParsableCommand {
             let rows = try options.register.call { client throws(ClientError) in
                 try client.streams(tenant: tenant)
             }
-            options.register.list(rows) {
-                "\($0.name)\t\($0.streamClass)\t\($0.id)\(mark($0.isDeleted))"
+            let headers: [String] = ["Stream", "Class", "ID", "State"]
+            options.register.list(rows, headers, empty: "\(tenant) has no streams.") { row, table in
+                table.add([row.name, row.streamClass, row.id], ended: "deleted", if: row.isDeleted)
             }
         }
     }
@@ -193,24 +256,33 @@ struct StreamVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Delete a stream; its suppressions and links remain."
+            abstract: "Delete a stream; its suppressions and links remain.",
+            discussion: "EXAMPLE\n  quell stream rm surveys --dry-run"
         )
         @Argument(help: "Name of the stream.")
         var name: String
         @OptionGroup var options: TenantOptions
         @OptionGroup var confirmation: Confirmation
+        @OptionGroup var dryRun: DryRun
 
         func run() throws {
             let tenant = try options.name()
-            try confirmation.require(
-                try options.register.deletion(of: "the stream \(tenant)/\(name)"),
-                on: options.register.target,
-                typing: name
-            )
+            func effect() throws -> String {
+                try options.register.deletion(of: "the stream \(tenant)/\(name)")
+            }
+            if dryRun.isOn {
+                try options.require(stream: name)
+                return DryRun.report(try effect(), isJSON: options.register.json)
+            }
+            try confirmation.require(try effect(), on: options.register.target, typing: name)
             let done = try options.register.call { client throws(ClientError) in
                 try client.removeStream(tenant: tenant, name: name)
             }
-            options.register.say(done, "stream \(name) is ended; nothing was lifted")
+            options.register.say(
+                done,
+                "deleted the stream \(name); its suppression records are kept",
+                piped: "stream \(name) is ended; nothing was lifted"
+            )
         }
     }
 }

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Client
+import CommandSupport
 import Foundation
 
 struct TopicVerb: ParsableCommand {
@@ -42,9 +43,12 @@ struct TopicVerb: ParsableCommand {
             let rows = try options.register.call { client throws(ClientError) in
                 try client.topics(tenant: tenant)
             }
-            if options.register.json { return print(rows.json) }
-            for row in rows.rows where stream == nil || row.stream == stream {
-                print("\(row.stream)\t\(row.name)\t\(row.id)\(row.isDeleted ? "\tdeleted" : "")")
+            if let stream { try options.require(stream: stream) }
+            let headers: [String] = ["Stream", "Topic", "ID", "State"]
+            let empty: String = "\(stream ?? tenant) has no topics."
+            options.register.list(rows, headers, empty: empty) { row, table in
+                guard stream == nil || row.stream == stream else { return }
+                table.add([row.stream, row.name, row.id], ended: "deleted", if: row.isDeleted)
             }
         }
     }
@@ -52,7 +56,8 @@ struct TopicVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Delete a topic; its suppressions and links remain."
+            abstract: "Delete a topic; its suppressions and links remain.",
+            discussion: "EXAMPLE\n  quell topic rm events --stream marketing"
         )
         @Argument(help: "Name of the topic.")
         var name: String
@@ -60,18 +65,31 @@ struct TopicVerb: ParsableCommand {
         var stream: String
         @OptionGroup var options: TenantOptions
         @OptionGroup var confirmation: Confirmation
+        @OptionGroup var dryRun: DryRun
 
         func run() throws {
             let tenant = try options.name()
-            try confirmation.require(
-                try options.register.deletion(of: "the topic \(tenant)/\(stream)/\(name)"),
-                on: options.register.target,
-                typing: name
-            )
+            func effect() throws -> String {
+                try options.register.deletion(of: "the topic \(tenant)/\(stream)/\(name)")
+            }
+            if dryRun.isOn {
+                try options.require(stream: stream, orDeleted: false)
+                let rows = try options.register.rows("topics", at: "/v1/topics", tenant: tenant)
+                    .rows
+                guard rows.contains(where: { $0["name"] == name && $0["stream"] == stream }) else {
+                    throw Failure.unknown("topic", named: name)
+                }
+                return DryRun.report(try effect(), isJSON: options.register.json)
+            }
+            try confirmation.require(try effect(), on: options.register.target, typing: name)
             let done = try options.register.call { client throws(ClientError) in
                 try client.removeTopic(tenant: tenant, stream: stream, name: name)
             }
-            options.register.say(done, "topic \(name) is ended; nothing was lifted")
+            options.register.say(
+                done,
+                "deleted the topic \(name); its suppression records are kept",
+                piped: "topic \(name) is ended; nothing was lifted"
+            )
         }
     }
 }
@@ -134,6 +152,9 @@ struct KeyVerb: ParsableCommand {
                 )
             }
             print(options.register.json ? made.json : made.key)
+            if Terminal.isInteractive {
+                note("Store this API key now; Quell cannot show it again.")
+            }
         }
     }
 
@@ -145,29 +166,41 @@ struct KeyVerb: ParsableCommand {
 
         func run() throws {
             let tenant = try options.name()
-            let rows = try options.register.call { client throws(ClientError) in
-                try client.keys(tenant: tenant)
+            let rows = try options.register.rows("keys", at: "/v1/keys", tenant: tenant)
+            let headers: [String] = [
+                "Key", "Scopes", "State", "Last used", "Expires", "Rate limit",
+            ]
+            options.register.list(rows, headers, empty: "\(tenant) has no API keys.") {
+                row,
+                table in
+                table.add(apiKey: row)
             }
-            options.register.list(rows, \.line)
         }
     }
 
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Revoke an API key permanently."
+            abstract: "Revoke an API key permanently.",
+            discussion: "EXAMPLE\n  quell key rm worker"
         )
         @Argument(help: "Name of the key.")
         var name: String
         @OptionGroup var options: TenantOptions
         @OptionGroup var confirmation: Confirmation
+        @OptionGroup var dryRun: DryRun
 
         func run() throws {
             let tenant = try options.name()
-            try confirmation.require(
-                "This will permanently revoke the key \(name) of \(tenant).",
-                on: options.register.target
-            )
+            let effect: String = "This will permanently revoke the key \(name) of \(tenant)."
+            if dryRun.isOn {
+                let rows = try options.register.rows("keys", at: "/v1/keys", tenant: tenant).rows
+                guard rows.contains(where: { $0["name"] == name }) else {
+                    throw Failure.unknown("key", named: name)
+                }
+                return DryRun.report(effect, isJSON: options.register.json)
+            }
+            try confirmation.require(effect, on: options.register.target)
             let done = try options.register.call { client throws(ClientError) in
                 try client.removeKey(tenant: tenant, name: name)
             }

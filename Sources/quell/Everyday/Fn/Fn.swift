@@ -279,7 +279,11 @@ struct FnBuild: ParsableCommand {
                 ])
             )
         } else {
-            print("\(path)\t\(built.wasm.count) bytes of \(built.format)\t\(packed.digest)")
+            print(
+                "built \(path) with \(built.wasm.count) bytes of \(built.format), "
+                    + "version \(packed.digest)",
+                piped: "\(path)\t\(built.wasm.count) bytes of \(built.format)\t\(packed.digest)"
+            )
         }
     }
 }
@@ -329,12 +333,23 @@ struct FnTest: ParsableCommand {
 extension BuiltFunction {
     /// A line a fixture, and one about the module.
     func report(_ reports: [FixtureReport]) {
+        var table: Table = Table(["Test", "Result", "Time", "Response", "Memory"])
         for report in reports {
             let time = String(format: "%.1f us", report.micros)
-            let outcome = problem(report).map { "FAILED: \($0)" } ?? "passed"
-            let peak = report.peakBytes.map { "\t\(BuiltFunction.kibibytes($0)) KiB" } ?? ""
-            print("\(report.name)\t\(outcome)\t\(time)\t\(report.responseBytes) bytes\(peak)")
+            let failure: String? = problem(report)
+            let outcome = failure.map { "FAILED: \($0)" } ?? "passed"
+            let peak: [String] =
+                report.peakBytes.map { ["\(BuiltFunction.kibibytes($0)) KiB"] } ?? []
+            let costs: [String] = [time, "\(report.responseBytes) bytes"] + peak
+            table.add(
+                [report.name, failure == nil ? "passed" : "FAILED"] + costs,
+                piped: ([report.name, outcome] + costs).joined(separator: "\t")
+            )
+            for line in (failure ?? "").split(separator: "\n") {
+                table.add(remark: String(line), piped: nil)
+            }
         }
+        table.write()
         let took = String(format: "%.1f s", seconds)
         let peak = reports.compactMap(\.peakBytes).max().map {
             "peak \(BuiltFunction.kibibytes($0)) of "

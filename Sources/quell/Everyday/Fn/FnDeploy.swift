@@ -97,7 +97,15 @@ struct Deployment {
         if isJSON {
             print(json)
         } else {
-            for place in places { print("\(place.node)\t\(place.state)") }
+            var table: Table = Table(["Node", "State"])
+            for place in places {
+                let isRemoved: Bool = activated.digest == nil && place.state == "active"
+                table.add([
+                    place.node,
+                    isRemoved ? Terminal.words("updated", piped: "active") : place.state,
+                ])
+            }
+            table.write()
             let first =
                 ["check", "preferences", "unsubscribe"].contains(activated.name)
                 ? "built-in" : "serves no more"
@@ -105,9 +113,13 @@ struct Deployment {
             let trial = activated.trial.map { trial in
                 ", \(trial.kind) \(trial.digest.prefix(12)) for \(trial.percent) %"
             }
+            let state: String =
+                digest == "serves no more" ? "is deactivated" : "now runs version \(digest)"
             print(
-                "\(activated.name) \(digest)\(trial ?? ""), generation \(activated.generation), "
-                    + "in \(millis) ms"
+                "\(activated.name) \(state)\(trial ?? ""), after \(millis) ms",
+                piped:
+                    "\(activated.name) \(digest)\(trial ?? ""), "
+                    + "generation \(activated.generation), in \(millis) ms"
             )
         }
         if activated.name == "check", activated.digest == nil, activated.trial == nil {
@@ -293,6 +305,8 @@ struct FnDeploy: ParsableCommand {
         help: "Deploy as a shadow that also runs on this percentage of requests, for comparison."
     )
     var shadow: Int?
+    @Flag(name: .long, help: "Build, test and sign the version, but do not upload it.")
+    var dryRun: Bool = false
 
     func validate() throws {
         guard (folder == nil) != (shipped == nil) else {
@@ -321,6 +335,11 @@ struct FnDeploy: ParsableCommand {
             } else {
                 try FnFolder.parse(["--", folder ?? ""]).packed(options, note)
             }
+        guard !dryRun else {
+            let effect: String =
+                "This will upload and deploy the version \(packed.digest.prefix(12))."
+            return DryRun.report(effect, isJSON: json)
+        }
         let trial =
             canary.map { (kind: FunctionTrial.canary, percent: $0) }
             ?? shadow.map { (kind: FunctionTrial.shadow, percent: $0) }
@@ -433,7 +452,7 @@ struct FnBan: ParsableCommand {
             )
         }
         let successor = done.successor.map { String($0.prefix(12)) } ?? "what the nodes came with"
-        print("\(done.name) \(successor) serves")
+        print("\(done.name) now runs \(successor)", piped: "\(done.name) \(successor) serves")
     }
 }
 

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Client
+import CommandSupport
 
 struct FnPrefix: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -34,21 +35,23 @@ struct FnPrefix: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the allowed URL prefixes.",
-            aliases: ["ls"]
+            abstract: "List the allowed URL prefixes."
         )
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
-            let rows = try options.call { client throws(ClientError) in try client.prefixes() }
-            options.list(rows) { $0.prefix }
+            let rows = try options.rows("prefixes", at: "/v1/functions/prefixes")
+            options.list(rows, ["Prefix"], empty: "No URL prefixes.") { row, table in
+                table.add([row.text("prefix")])
+            }
         }
     }
 
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Remove a URL prefix; routes under it return 404 immediately."
+            abstract: "Remove a URL prefix; routes under it return 404 immediately.",
+            discussion: "EXAMPLE\n  quell fn prefix rm /pages"
         )
         @Argument(help: "URL prefix, such as /pages.")
         var prefix: String

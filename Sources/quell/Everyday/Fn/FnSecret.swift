@@ -98,17 +98,20 @@ struct FnSecret: ParsableCommand {
 
         func run() throws {
             let tenant = try options.name()
-            let rows = try options.register.call { client throws(ClientError) in
-                try client.secrets(tenant: tenant)
+            let rows = try options.register.rows("secrets", at: "/v1/secrets", tenant: tenant)
+            options.register.list(rows, ["Secret"], empty: "\(tenant) has no secrets.") {
+                row,
+                table in
+                table.add([row.text("name")])
             }
-            options.register.list(rows) { $0.name }
         }
     }
 
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Delete a secret; its name can be used again."
+            abstract: "Delete a secret; its name can be used again.",
+            discussion: "EXAMPLE\n  quell fn secret rm SHOP_KEY"
         )
         @Argument(help: "Name of the secret.")
         var name: String
@@ -124,7 +127,7 @@ struct FnSecret: ParsableCommand {
             let done = try options.register.call { client throws(ClientError) in
                 try client.removeSecret(tenant: tenant, name: name)
             }
-            options.register.say(done, "\(name) is forgotten")
+            options.register.say(done, "deleted the secret \(name)", piped: "\(name) is forgotten")
         }
     }
 }

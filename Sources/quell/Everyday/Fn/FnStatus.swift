@@ -40,14 +40,17 @@ struct FnList: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List functions with their active versions, routes and banned versions.",
-        discussion: "EXAMPLE\n  quell fn list",
-        aliases: ["ls"]
+        discussion: "EXAMPLE\n  quell fn list"
     )
     @OptionGroup var look: FnLook
 
     func run() throws {
         let listing = try look.listing()
         if look.json { return print(listing.json) }
+        var table: Table = Table(
+            ["Function", "Source", "Version", "Routes", "Message"],
+            empty: "No functions."
+        )
         for row in listing.functions {
             let message = listing.versions.first { $0.digest == row.digest }?.message ?? ""
             var words = [row.name, row.source, "generation \(row.generation)", row.digest]
@@ -55,9 +58,20 @@ struct FnList: ParsableCommand {
                 words.append(row.routes.joined(separator: " "))
             }
             if !message.isEmpty { words.append(FnVersions.line(message)) }
-            print(words.joined(separator: "\t"))
+            let version: String =
+                row.digest.allSatisfy(\.isHexDigit) ? String(row.digest.prefix(12)) : row.digest
+            table.add(
+                [row.name, row.source, version, row.routes.joined(separator: " "), message],
+                piped: words.joined(separator: "\t")
+            )
         }
-        for row in listing.banned { print("\(row.name)\tbanned\t\t\(row.digest)") }
+        for row in listing.banned {
+            table.add(
+                [row.name, "banned", String(row.digest.prefix(12))],
+                piped: "\(row.name)\tbanned\t\t\(row.digest)"
+            )
+        }
+        table.write()
     }
 }
 
@@ -86,13 +100,19 @@ struct FnVersions: ParsableCommand {
             }
             return print(JSONText.object([("versions", .list(texts))]))
         }
+        var table: Table = Table(
+            ["Function", "Version", "State", "Label", "Published", "Signed by", "Message"],
+            empty: "No published versions."
+        )
         for row in rows {
+            let published: String = Terminal.words(Table.time(row.published), piped: row.published)
             let words = [
                 row.name, String(row.digest.prefix(12)), state(row, listing), row.version,
-                row.published, row.signers.joined(separator: ", "), FnVersions.line(row.message),
+                published, row.signers.joined(separator: ", "), FnVersions.line(row.message),
             ]
-            print(words.map(Terminal.column).joined(separator: "\t"))
+            table.add(words)
         }
+        table.write()
     }
 
     /// What becomes of it, as the registers say.
@@ -129,19 +149,32 @@ struct FnStatus: ParsableCommand {
         let listing = try look.listingWithCaches()
         if let name { try listing.check(name) }
         if look.json { return print(listing.json) }
+        var table: Table = Table(["Function", "Source", "Calls", "Last error"])
         for row in listing.functions where name ?? row.name == row.name {
             let calls = row.isCounted ? "\t\(row.calls) calls on \(listing.node)" : ""
             let error = row.error.map { "\tlast error: \($0)" } ?? ""
-            print("\(row.name)\t\(row.source)\(calls)\(error)")
+            let count: String = row.isCounted ? "\(row.calls) on \(listing.node)" : ""
+            table.add(
+                [row.name, row.source, count, row.error ?? "none"],
+                piped: "\(row.name)\t\(row.source)\(calls)\(error)"
+            )
         }
+        table.write()
         for row in listing.activations where name ?? row.name == row.name { show(row, listing) }
         for row in listing.versions where name ?? row.name == row.name {
             let signed = row.signers.isEmpty ? "" : " by \(row.signers.joined(separator: ", "))"
             let said = row.message.isEmpty ? "" : "\t\(FnVersions.line(row.message))"
             let words = "\(row.version)\tpublished \(row.published)\(signed)\(said)"
-            print("\(row.name)\t\(row.digest.prefix(12))\t\(words)")
-            for place in row.places { show(place, as: place.node) }
-            for place in row.caches { show(place, as: "\(place.node) (cache)") }
+            let message: String = row.message.isEmpty ? "" : ": \(FnVersions.line(row.message))"
+            print(
+                "\n\(row.name), version \(row.digest.prefix(12)), published "
+                    + "\(Table.time(row.published))\(signed)\(message)",
+                piped: "\(row.name)\t\(row.digest.prefix(12))\t\(words)"
+            )
+            var nodes: Table = Table(["Node", "State", "Cause"])
+            for place in row.places { add(place, as: place.node, to: &nodes) }
+            for place in row.caches { add(place, as: "\(place.node) (cache)", to: &nodes) }
+            nodes.write()
         }
     }
 }
@@ -172,18 +205,33 @@ extension Failure {
 }
 
 extension FnStatus {
-    private func show(_ place: VersionPlace, as name: String) {
-        print("  \(name)\t\(place.state)\(place.why.map { "\t\($0)" } ?? "")")
+    private func add(_ place: VersionPlace, as name: String, to table: inout Table) {
+        table.add(
+            [name, place.state, place.why ?? ""],
+            piped: "  \(name)\t\(place.state)\(place.why.map { "\t\($0)" } ?? "")"
+        )
     }
 
     /// What is tried, what voters took back and why, and what nodes have seen.
     private func show(_ row: ActivationRow, _ listing: FunctionListing) {
         if let trial = row.trial {
-            print("\(row.name)\t\(trial.kind) \(trial.digest.prefix(12)) for \(trial.percent) %")
+            print(
+                "\n\(row.name): \(trial.digest.prefix(12)) is a \(trial.kind) (\(trial.percent) %)",
+                piped:
+                    "\(row.name)\t\(trial.kind) \(trial.digest.prefix(12)) for \(trial.percent) %"
+            )
         }
         if let reverted = row.reverted {
-            print("\(row.name)\tvoters took back \(reverted.prefix(12))")
+            print(
+                "\n\(row.name): version \(reverted.prefix(12)) was rolled back automatically",
+                piped: "\(row.name)\tvoters took back \(reverted.prefix(12))"
+            )
             for vote in row.votes { print("  \(vote)") }
+        }
+        var table: Table = Table(["Node", "Version", "Results"])
+        func result(_ node: String, _ digest: String, _ text: String) {
+            let version: String = String(digest.prefix(12))
+            table.add([node, version, text], piped: "  \(node)\t\(version)\t\(text)")
         }
         for report in row.reports {
             var words = ["\(report.failed) of \(report.calls) calls failed"]
@@ -193,15 +241,17 @@ extension FnStatus {
                 words.append("\(report.differing) differ")
                 words.append("\(report.loosened) would allow more")
             }
-            print("  \(report.node)\t\(report.digest.prefix(12))\t\(words.joined(separator: ", "))")
+            result(report.node, report.digest, words.joined(separator: ", "))
         }
         // A node that has just started, or cannot be reached, has no counts.
         for version in listing.versions {
             let heard: [String] = row.reports.filter { $0.digest == version.digest }.map(\.node)
             for place in version.places where !heard.isEmpty && !heard.contains(place.node) {
-                print("  \(place.node)\t\(version.digest.prefix(12))\tno report")
+                result(place.node, version.digest, "no report")
             }
         }
+        if Terminal.isInteractive, !row.reports.isEmpty { print("\nCalls of \(row.name):") }
+        table.write()
     }
 }
 
@@ -268,7 +318,14 @@ struct FnLogs: ParsableCommand {
             if look.json {
                 print(JSONText.object([("name", .text(name)), ("lines", .list(all.map(json)))]))
             } else {
-                for line in all { print(text(line)) }
+                var table: Table = Table(
+                    ["Node", "Time", "Message"],
+                    empty: "\(name) has no recent log lines."
+                )
+                for line in all {
+                    table.add([line.node, Table.time(line.at), line.text], piped: text(line))
+                }
+                table.write()
             }
             return
         }
@@ -447,8 +504,10 @@ struct DeployerVerb: ParsableCommand {
 
         func run() throws {
             let rows = try options.call { client throws(ClientError) in try client.deployers() }
-            options.list(rows) {
-                "\(Terminal.column($0.name))\t\($0.key)\($0.isRevoked ? "\trevoked" : "")"
+            options.list(rows, ["Name", "Public key", "State"], empty: "No deployer keys.") {
+                row,
+                table in
+                table.add([row.name, row.key], ended: "revoked", if: row.isRevoked)
             }
             guard !options.json else { return }
             for row in rows.rows where row.isRevoked { for line in row.stillRuns { note(line) } }
@@ -458,7 +517,8 @@ struct DeployerVerb: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Revoke a deployer key permanently; its active versions keep running."
+            abstract: "Revoke a deployer key permanently; its active versions keep running.",
+            discussion: "EXAMPLE\n  quell deployer rm PUBLIC_KEY"
         )
         @Argument(help: "The public key, as 64 hexadecimal digits.")
         var key: String
@@ -473,7 +533,7 @@ struct DeployerVerb: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.removeDeployer(key: key)
             }
-            options.say(done, "\(key) may deploy no more")
+            options.say(done, "revoked the deployer key \(key)", piped: "\(key) may deploy no more")
             guard !options.json else { return }
             let rows = try options.call { client throws(ClientError) in try client.deployers() }
             for line in rows.rows.first(where: { $0.key == key.lowercased() })?.stillRuns ?? [] {

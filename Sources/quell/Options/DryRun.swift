@@ -1,0 +1,23 @@
+// `--dry-run` for commands whose effect fits in a sentence.
+
+import ArgumentParser
+import CommandSupport
+
+struct DryRun: ParsableArguments {
+    @Flag(name: .customLong("dry-run"), help: "Print the effect, and change nothing.")
+    var isOn: Bool = false
+
+    /// Prints the effect, which is worded as for `Confirmation`.
+    static func report(_ effect: String, isJSON: Bool) {
+        let text: String = effect.replacing(" will ", with: " would ")
+        let json: String = JSONText.object([("dry_run", .flag(true)), ("effect", .text(text))])
+        print(isJSON ? json : "\(text)\nNothing was changed (dry run).")
+    }
+}
+
+extension Failure {
+    /// The failure for a name that `quell NOUN list` does not show.
+    static func unknown(_ noun: String, named name: String) -> Failure {
+        Failure(.usage, "Unknown \(noun) `\(name)`; `quell \(noun) list` shows them.")
+    }
+}
