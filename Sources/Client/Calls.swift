@@ -157,7 +157,7 @@ extension QuellClient {
         if answer.status == 409, let ids = try json(answer)["ids"]?.array {
             return .idsNeeded(ids.compactMap(\.string))
         }
-        guard answer.status == 200 else { throw refusal(answer) }
+        guard answer.status == 200 else { throw refusal(answer, of: request) }
         let json = try json(answer)
         guard let covered = json["covered"]?.integer else { throw unexpected("covered count") }
         let left = json["left"]?.array?.compactMap(\.string) ?? []

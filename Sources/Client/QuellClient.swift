@@ -148,7 +148,7 @@ extension QuellClient {
     /// Asks and reads a JSON answer; every other status than 2xx becomes an error.
     func ask(_ request: Request) throws(ClientError) -> JSONValue {
         let answer = try exchange(request)
-        guard (200...299).contains(answer.status) else { throw refusal(answer) }
+        guard (200...299).contains(answer.status) else { throw refusal(answer, of: request) }
         return try json(answer)
     }
 
@@ -217,11 +217,12 @@ extension QuellClient {
     }
 
     /// The error for a status that is no success, in the node's own words (RFC 9457).
-    func refusal(_ answer: Answer) -> ClientError {
+    func refusal(_ answer: Answer, of request: Request? = nil) -> ClientError {
         let problem: JSONValue
         do { problem = try json(answer) } catch { problem = .null }
         let title = oneLine(problem["title"]?.string ?? "")
-        let detail = oneLine(problem["detail"]?.string ?? "")
+        let said: String = problem["detail"]?.string ?? ""
+        let detail = oneLine(answer.status == 404 ? request?.naming(in: said) ?? said : said)
         switch answer.status {
         case 401, 403:
             let words = detail.isEmpty ? "the node refused this key" : detail

@@ -10,6 +10,9 @@ extension Failure {
         case .unreachable(let why): self.init(.unreachable, "\(why); is the node running?")
         case .notPermitted(let why): self.init(.notPermitted, why)
         case .malformedAnswer(let why): self.init(.internal, why)
+        case .refused(let status, _, let why)
+        where [400, 404, 409].contains(status) && !why.isEmpty:
+            self.init(.usage, why)
         case .refused(let status, _, _):
             self.init(status >= 500 || status == 429 ? .unreachable : .usage, error.description)
         }

@@ -14,6 +14,11 @@ import NodeConfig
         discussion: """
             Quell stores who has opted out of your mail and tells senders whether they may send. \
             To try it, start a local cluster with `quell dev`.
+
+            EXAMPLE
+              quell dev --detach
+              quell suppress ada@example.com --stream marketing
+              quell check ada@example.com --stream marketing --topic news
             """,
         version: Build.words,
         // Hidden: a node runs these itself.
@@ -72,8 +77,9 @@ import NodeConfig
 
     static func main() {
         Crash.tellNothing()
+        let tree: CommandTree = CommandTree(Array(CommandLine.arguments.dropFirst()))
         do {
-            var command = try parseAsRoot()
+            var command = try parseAsRoot(tree.arguments)
             if !(command is Doctor) { noteMisspelled() }
             try command.run()
         } catch let failure as Failure {
@@ -81,7 +87,12 @@ import NodeConfig
         } catch {
             let code = exitCode(for: error)
             // Help and version are no failures, and go to standard output.
-            if code.isSuccess { exit(withError: error) }
+            if code.isSuccess {
+                let text: String = CommandTree.addingExamples(to: fullMessage(for: error))
+                if !text.isEmpty { Swift.print(text) }
+                Glibc.exit(0)
+            }
+            if let complaint = tree.complaint { end(code.rawValue, "quell: \(complaint)") }
             end(code.rawValue, fullMessage(for: error))
         }
     }

@@ -334,6 +334,9 @@ extension AdminService {
         let text = call.parameter("key").map { String(decoding: $0, as: UTF8.self) } ?? ""
         let key = try deployerKey(text)
         let setting = Setting.deployer(publicKey: key, name: "")
+        guard catalog.registers[setting.registerName] != nil else {
+            throw Refused(.notFound, "Unknown deployer key; `quell deployer list` shows them.")
+        }
         return try finish(setting.registerName, by: admin, exchange, .deployer(key, ""))
     }
 

@@ -58,7 +58,7 @@ extension AdminService {
         let name = try named(parameter(call, "name"))
         let setting = Setting.secret(place.id, name: name, sealed: [])
         guard catalog.registers[setting.registerName] != nil else {
-            throw Refused(.notFound, "There is no such secret; `quell fn secret list` shows them.")
+            throw Refused(.notFound, "Unknown secret; `quell fn secret list` shows them.")
         }
         return try set(
             [(setting, final: false)],

@@ -161,7 +161,7 @@ extension AdminService {
         let stream = try stream(named: parameter(request.call, "stream"), of: tenant)
         let name = try parameter(request.call, "topic")
         guard let topic = stream.topics.find(Array(name.utf8).span) else {
-            throw Refused(.notFound, "Unknown topic of this stream.")
+            throw Refused(.notFound, "Unknown topic of this stream; `quell topic list` shows them.")
         }
         return try delete(.topic(tenant.id, stream.id, topic.id, name: name), named: name, request)
     }
@@ -191,6 +191,9 @@ extension AdminService {
         let tenant = try tenant(named: parameter(call, "tenant"), orDeleted: true)
         let name = try parameter(call, "name")
         let setting = Setting.key(tenant.id, name: name, hash: [], scopes: [])
+        guard catalog.registers[setting.registerName] != nil else {
+            throw Refused(.notFound, "Unknown key; `quell key list` shows them.")
+        }
         return try finish(setting.registerName, by: admin, exchange, deleted(name))
     }
 

@@ -73,7 +73,7 @@ extension QuellClient {
     private func askIfKnown(_ request: Request) throws(ClientError) -> JSONValue? {
         let answer: Answer = try exchange(request)
         if answer.status == 200 { return try json(answer) }
-        let error: ClientError = refusal(answer)
+        let error: ClientError = refusal(answer, of: request)
         if case .refused(404, _, let detail) = error, detail.hasPrefix("No such path") {
             return nil
         }

@@ -55,7 +55,7 @@ extension QuellClient {
         request.body = body
         request.contentType = "text/plain"
         let answer = try exchange(request)
-        if answer.status == 429 || answer.status >= 500 { throw refusal(answer) }
+        if answer.status == 429 || answer.status >= 500 { throw refusal(answer, of: request) }
         // The order only saves time: whatever else is wrong, the import itself says.
         guard answer.status == 200 else { return nil }
         let digits = Array((try json(answer)["buckets"]?.string ?? "").utf8)
