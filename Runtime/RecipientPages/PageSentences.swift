@@ -16,7 +16,7 @@ package enum PageSentences {
     package static let askForLink: String = "Ask the sender for a new link."
     package static let tryAgain: String = "Please try again"
     package static let notCertain: String = """
-        It is not certain yet that your choice is kept. Please go back and press the button again \
+        We could not confirm that your choice is saved. Please go back and press the button again \
         in a moment.
         """
     package static let receipt: String = "Your receipt, to keep as proof:"
@@ -37,47 +37,47 @@ package enum PageSentences {
 
     private static let earlier: String = """
         Unsubscribe
-        This link belongs to mail from {sender} about {list}.
-        This link belongs to mail from {sender}.
+        This link is for mail from {sender} about {list}.
+        This link is for mail from {sender}.
         Nothing has changed yet. Choose what should stop:
         Unsubscribe from {list}
         Other choices: single topics, or a pause of 30 days
         You are unsubscribed
         No more mail will be sent to you about {list} by {sender}.
-        It may have been cut or changed when it was copied. Please open the link in the original \
+        Part of it may have been lost when it was copied. Please open the link in the original \
         mail once more. Nothing has changed.
-        If that does not help, answer the mail and ask its sender to stop writing to you.
+        If that does not help, reply to the email and ask the sender to unsubscribe you.
         Need help?
         No more mail of this kind will be sent to you by {sender}.
-        Your unsubscription is taken back
-        As before, mail may be sent to you by {sender}.
-        Undoing works for 15 minutes and only on the page that reported the unsubscription. \
+        Your opt-out has been undone
+        You may again receive mail from {sender}.
+        You can undo an opt-out only on its confirmation page, and within 15 minutes. \
         Nothing has changed. To receive this mail again, sign up with the sender.
-        Unsubscribe from all mail by {sender}
-        If somebody forwarded this mail to you, the link is theirs: the buttons stop mail to \
-        them, not to you.
+        Unsubscribe from all mail from {sender}
+        If this email was forwarded to you, these buttons stop mail to the original recipient, \
+        not to you.
         A message that is already on its way may still arrive. There is nothing else to do.
-        Pressed the wrong button? You can take this back for 15 minutes.
+        Pressed the wrong button? You have 15 minutes to undo this.
         Undo
-        Any other unsubscription, pause or block still applies, so you may not get mail from \
+        Any other opt-out, pause or block still applies, so you may not get mail from \
         {sender}.
-        This can no longer be taken back here
+        This can no longer be undone here
         This link does not work
         Choose which mail you get
         This page shows at most 32 topics.
         Take a break
-        No mail from {sender} about {list} for 30 days. After that it may come again.
-        No mail from {sender} for 30 days. After that it may come again.
+        No mail from {sender} about {list} for 30 days. It may resume after that.
+        No mail from {sender} for 30 days. It may resume after that.
         Pause for 30 days
         Stop everything
         Your choice is saved
-        {sender} will send you no more mail about:
-        {sender} will send you no mail about {list} for 30 days.
-        {sender} will send you no mail for 30 days.
-        {sender} will send you no more mail of this kind.
-        Your choice is taken back
+        {sender} will stop sending you mail about:
+        {sender} will not send you mail about {list} for 30 days.
+        {sender} will not send you mail for 30 days.
+        {sender} will stop sending you mail of this kind.
+        Your change has been undone
         As before, {sender} may send you mail.
-        Undoing works for 15 minutes and only on the page that reported the change. Nothing has \
+        You can undo a change only on its confirmation page, and within 15 minutes. Nothing has \
         changed. To receive this mail again, sign up with the sender.
         Back to the choices
         """
@@ -91,14 +91,14 @@ package enum PageSentences {
         Sign up again
         This page cannot show your choices right now. What you have stopped stays stopped.
         You are already unsubscribed from {list}.
-        You are already unsubscribed from all mail by {sender}.
+        You are already unsubscribed from all mail from {sender}.
         {sender} cannot deliver this mail to you at the moment.
         Mail is paused until {date}.
         End the pause now
         This link has expired
         Ask the sender for a new link.
         Please try again
-        It is not certain yet that your choice is kept. Please go back and press the button \
+        We could not confirm that your choice is saved. Please go back and press the button \
         again in a moment.
         Your receipt, to keep as proof:
         Your answer was not saved

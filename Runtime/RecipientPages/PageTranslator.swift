@@ -8,6 +8,8 @@
 //     3. the built-in translation
 //     4. English, marked as such
 //
+// Steps 1 and 2 also try the sentence's former wording (FormerWording.swift).
+//
 // Names stand in <b> or <bdi> and are never translated, so no word of a tenant reaches the label
 // of a checkbox.
 
@@ -150,6 +152,9 @@ package struct PageTranslator {
             best = found
         }
         for (line, key) in PageSentences.english.enumerated() { consider(key, line: line) }
+        for case (let line, let key?) in PageSentences.former.enumerated() {
+            consider(key, line: line)
+        }
         for phrase in own { consider(phrase.english, line: nil) }
         if let best { return best }
         var rest: Text = text
@@ -184,16 +189,26 @@ package struct PageTranslator {
 
     /// Nil for a sentence that has words, and no translation.
     private func translation(of found: Found) -> [UInt8]? {
-        if let phrase = own.first(where: { $0.english == found.key }) {
-            return filled(phrase.own, found)
+        let former: [UInt8]? = found.line.flatMap { PageSentences.former[$0] }
+        let keys: [[UInt8]?] = [found.key, former, found.line.map { PageSentences.english[$0] }]
+        for key in keys {
+            if let phrase = own.first(where: { $0.english == key }) {
+                return filled(phrase.own, found)
+            }
         }
         let isNewer: Bool = found.line.map { $0 >= PageSentences.earlierCount } ?? false
+        if !isNewer, let former {
+            let before: [UInt8] = filled(former, found, isolatesNames: false)
+            if let text = pieced(before[...]), text != before { return text }
+        }
         if !isNewer, let text = pieced(found.text) { return text }
         return found.line.flatMap { builtIn?[$0] }.map { filled($0, found) }
     }
 
     /// A translation as HTML, with the names of the sentence in its places.
-    private func filled(_ translation: [UInt8], _ found: Found) -> [UInt8] {
+    private func filled(_ translation: [UInt8], _ found: Found, isolatesNames: Bool = true)
+        -> [UInt8]
+    {
         var out: [UInt8] = []
         var rest: Text = translation[...]
         while let byte = rest.first {
@@ -203,7 +218,7 @@ package struct PageTranslator {
                 rest = rest.dropFirst()
                 continue
             }
-            let isIsolated: Bool = !language.isRightToLeft || element(html) != nil
+            let isIsolated: Bool = !isolatesNames || !language.isRightToLeft || element(html) != nil
             out += isIsolated ? Array(html) : Array("<bdi>".utf8) + html + "</bdi>".utf8
             rest = rest.dropFirst(place.count)
         }

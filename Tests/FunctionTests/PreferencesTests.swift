@@ -113,7 +113,7 @@ import Testing
         let some = text(.chosen, "choice=topics&topic=00000003&topic=00000009")
         #expect(some.contains("<ul><li><bdi>topic &lt;1&gt;</bdi></li></ul>"))
         let pause = text(.chosen, "choice=pause")
-        #expect(pause.contains("will send you no mail about <b dir=\"auto\">marketing</b> for 30"))
+        #expect(pause.contains("will not send you mail about <b dir=\"auto\">marketing</b> for 30"))
         let all = text(.chosen, "choice=all")
         #expect(all.contains("no more mail of this kind"))
         for page in [some, pause, all] {

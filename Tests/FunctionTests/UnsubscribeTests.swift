@@ -56,7 +56,7 @@ import UnsubscribeFunction
     func question() {
         let text = answer(.page, claims()).text
         #expect(text.contains(">Unsubscribe from news</button>"))
-        #expect(text.contains(">Unsubscribe from all mail by demo</button>"))
+        #expect(text.contains(">Unsubscribe from all mail from demo</button>"))
         #expect(text.contains("name=\"confirm\" value=\"1\""))
         #expect(text.contains("name=\"scope\" value=\"all\""))
         #expect(text.components(of: "<form method=\"post\">") == 2)
@@ -70,7 +70,7 @@ import UnsubscribeFunction
         #expect(stream.contains(">Unsubscribe from marketing</button>"))
         let whole = answer(.page, claims(stream: "", topic: "")).text
         #expect(whole.components(of: "<button") == 1)
-        #expect(whole.contains("class=\"first\">Unsubscribe from all mail by demo</button>"))
+        #expect(whole.contains("class=\"first\">Unsubscribe from all mail from demo</button>"))
     }
 
     @Test("results say so in a status and can be undone; other pages have no room for an undo")

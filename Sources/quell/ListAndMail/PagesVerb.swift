@@ -89,7 +89,7 @@ struct PagesVerb: ParsableCommand {
         do {
             words = try JSONDecoder().decode([String: [String: String]].self, from: Data(file))
         } catch { return [] }
-        let known: [String] = pageSentences
+        let known: [String] = pageSentences + formerPageSentences
         return Set(words.values.flatMap(\.keys)).sorted().filter { key in
             !known.contains { sentence in
                 // An earlier release split sentences at a placeholder; such parts still apply.

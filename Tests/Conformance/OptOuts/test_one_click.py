@@ -222,7 +222,7 @@ def test_a_damaged_undo(api, node, body):
     one_click(node, api.token(other))
     for person, decision in ((reader, "allow"), (other, "deny")):
         answer = visit(node, "POST", api.token(person), body, FORM)
-        assert answer.status == 200 and "can no longer be taken back" in answer.text, answer
+        assert answer.status == 200 and "can no longer be undone" in answer.text, answer
         assert answer.header("quell-durability") is None
         assert api.decision(person) == decision
 

@@ -120,6 +120,24 @@ def test_what_would_not_show(fresh, tmp_path):
     assert len(done.stderr.splitlines()) == 1 and '"Unsubscibe" is on no' in done.stderr
 
 
+def test_words_for_the_former_english(fresh, tmp_path):
+    """Whole sentences and pieces, as earlier releases keyed them, translate the reworded page."""
+    cluster = fresh()
+    (tmp_path / "words.json").write_text(json.dumps({
+        "he": HEBREW, "de": {"Unsubscribe from all mail by {sender}": "Nie mehr {sender}"},
+        "en": {"This link belongs to mail from": "Sent by"}}))
+    done = quell("pages", "--words", tmp_path / "words.json", "--cluster", cluster.file)
+    assert (done.returncode, done.stderr) == (0, "")
+    path = "/u/" + Api(cluster.node).token(address())
+
+    def page(language):
+        return call(cluster.node.http, "GET", path, headers={"Accept-Language": language}).text
+    eventually(lambda: "Nie mehr demo" in page("de"), "the tenant's words")
+    assert HEBREW["Unsubscribe from all mail by"] + " demo" in page("he")
+    assert HEBREW["This link belongs to mail from"] in page("he")
+    assert "Sent by <b" in page("en") and "Unsubscribe from all mail from demo" in page("en")
+
+
 def test_a_setting_ends(acme):
     """An empty one; the others stay."""
     assert quell("pages", "--logo", "", "--words", "", "--cluster", acme.file).returncode == 0

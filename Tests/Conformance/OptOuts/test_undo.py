@@ -147,4 +147,5 @@ def test_the_page_after_an_undo_agrees_with_the_check(api, node, query, other):
         api.suppress(reader, reason=other)
     text = submit(node, undo, f"/u/{token}{query}").text
     assert api.decision(reader) == ("deny" if other else "allow")
-    assert ("As before" in text, "still applies" in text) == (not other, bool(other))
+    promise = "may send you mail" if query else "may again receive mail"
+    assert (promise in text, "still applies" in text) == (not other, bool(other))
