@@ -36,7 +36,8 @@ async function attempt(action, source = null) {
 
 /** Shows the page that the address names. */
 async function turn() {
-  const name = location.hash.slice(1) in pages ? location.hash.slice(1) : "health";
+  const first = isAdmin() ? "health" : "person";
+  const name = location.hash.slice(1) in pages ? location.hash.slice(1) : first;
   const number = ++turnNumber;
   clearTimeout(refresh);
   say();

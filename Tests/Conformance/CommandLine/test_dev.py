@@ -221,6 +221,12 @@ def test_foreground(tmp_path):
             command = re.search(rf"^\W*({re.escape(str(BINARY))} \w.*)$", text, re.MULTILINE)
             return link and command and (link.group(), command.group(1))
         link, command = eventually(printed, "a link and a command in the output", 60)
+        console, key = eventually(lambda: re.search(
+            r"console at http://(\S+)/\nLog in with the admin key from (\S+)\n", log.read_text()),
+            "how to log in").groups()
+        with open(key, encoding="ascii") as file:
+            headers = {"Authorization": f"Bearer {file.read().strip()}"}
+        assert call(console, "POST", "/v1/session", headers=headers).status == 200
         path = link.removeprefix(f"http://127.0.0.1:{base}")
         assert call(f"127.0.0.1:{base}", "GET", path).status == 200
         done = subprocess.run(

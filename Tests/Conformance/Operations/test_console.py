@@ -293,6 +293,7 @@ def test_team_finds_no_button_that_changes(browser, three):
     reader = address()
     Api(three.node).suppress(reader)
     enter(browser, three.node, three.add_key("view"))
+    eventually(lambda: browser.driver.title == "Recipient - Quell", "the tenant's first page")
     for page in PAGES:
         go(browser, page)
         if page == "Recipient":

@@ -314,7 +314,12 @@ struct DevCluster {
             print("(no link could be made: \(error))\n")
         }
         let options = "--stream marketing --topic news --cluster \(clusterPath)"
-        print("Ask whether news may be sent to her, before and after:")
+        print(
+            Terminal.words(
+                "Check her address before and after she unsubscribes:",
+                piped: "Ask whether news may be sent to her, before and after:"
+            )
+        )
         print("  \(quell) check ada@example.com \(options)\n")
         if let authority = file.caFile {
             print("Other clients must trust \(authority):")
@@ -326,6 +331,9 @@ struct DevCluster {
             )
         }
         fflush(nil)
+        let console: String = file.url(node.admin)
+        note("\nOpen the web console at \(console.contains("://") ? "" : "http://")\(console)/")
+        note("Log in with the admin key from \(directory)/keys/admin.key")
     }
 
     /// Stays in the foreground until Ctrl-C, then ends the nodes.
