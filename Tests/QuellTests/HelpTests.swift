@@ -1,6 +1,7 @@
 // The command line as a whole: how `--help` groups it, and which commands print JSON.
 
 import ArgumentParser
+import CommandSupport
 import Testing
 
 @testable import quell
@@ -24,6 +25,32 @@ struct HelpTests {
         let without = all.filter { !$0.command.helpMessage().contains("\n  --json ") }
         // These set up or run nodes, and print only instructions and logs.
         #expect(Set(without.map(\.name)) == ["init", "serve", "dev start", "dev stop"])
+    }
+
+    @Test("every command's help has an example that the command accepts")
+    func examples() throws {
+        for (name, command) in leaves(of: Quell.self) {
+            let own: String = Quell.helpMessage(for: command, columns: 200)
+            let help: String = CommandTree.addingExamples(to: own)
+            #expect(help.contains("EXAMPLE") && help.contains("quell \(name)"), "\(name)")
+            // Without any written example, the bare command is shown.
+            guard help != own, help.contains("EXAMPLE\n  quell \(name)\n") else { continue }
+            _ = try Quell.parseAsRoot(name.split(separator: " ").map(String.init))
+        }
+    }
+
+    @Test("a table aligns its columns, drops empty ones and escapes its cells")
+    func table() {
+        var table: Table = Table(["Name", "Unused", "State"], empty: "None.")
+        #expect(table.alignedLines == ["None."] && table.pipedLines.isEmpty)
+        table.add(["a\nb\u{1b}", "", "on"], piped: "old")
+        table.add(remark: "x\ny", piped: nil)
+        table.add(["c\td"])
+        let lines: [String] = [
+            "NAME        STATE", #"a\nb\u001b  on"#, #"  x\ny"#, #"c\td        -"#,
+        ]
+        #expect(table.alignedLines == lines)
+        #expect(table.pipedLines == ["old", #"c\td"#])
     }
 
     @Test("every visible command is in a group, and the everyday commands come first")
