@@ -1,12 +1,6 @@
-"""Differences between nodes, planted in stopped ones with a tool that is not ours, and repaired.
-
-`planted.py DIR COUNT` deletes so many marks of the stopped node whose data lies in DIR; the tour
-does that before it shows `quell repair`.
-"""
+"""Differences between nodes, planted in stopped ones with a tool that is not ours, and repaired."""
 
 import json
-import sys
-from pathlib import Path
 
 import lmdb
 
@@ -180,9 +174,3 @@ def is_linked(node):
                 and node.metric("quell_peer_linked_nodes") == len(peers))
     except OSError:
         return False
-
-
-if __name__ == "__main__":
-    if len(sys.argv) != 3 or not sys.argv[2].isdigit():
-        sys.exit("planted.py DIR COUNT: the data directory of a stopped node, and how many marks")
-    print(delete_in(Path(sys.argv[1]), count=int(sys.argv[2])), "marks deleted")

@@ -1,18 +1,20 @@
 """The commands in README.md and Docs/getting-started run as printed, with the output shown there.
 
-All `console` blocks of a page are typed in order into one shell, in a folder that looks like the
-repository. What differs from one run to the next (times, links, ids, pids, what a repair measured)
+All `console` blocks of a page are typed in order into one shell at a terminal, in a folder that
+looks like the repository without its tests.
+What differs from one run to the next (times, links, ids, pids, what a repair measured)
 is compared by its form, everything else word by word; ports are mapped to those of the page.
 Commands that would install a system service are not run here. They must be the same lines that
 Tests/Live/debian.py runs from the deployment guide.
 """
 
 import os
+import pty
 import re
+import select
 import shlex
 import signal
 import subprocess
-import threading
 import time
 
 import pytest
@@ -22,16 +24,17 @@ from fn import CACHE
 from planted import marks_in
 from ports import free_block
 from scripts import ENGINE, needs_engine
+from terminal import visible
 
 PAGE_PORT, PORTS = 8100, 30
 HOME = "/home/you/quell"
 # A page's token, which a later command of the page may repeat.
 TOKEN = r"[A-Za-z0-9_-]{60,}"
 VARIES = [
-    (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z", "TIME"), (TOKEN, "TOKEN"),
-    (r"\b[0-9a-f]{16}\b", "ID"), (r"\(pid \d+\)", "(pid N)"), (r"\d+ ms old", "N ms old"),
+    (r"(?<=\S) {2,}", "\t"), (r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC", "TIME"), (TOKEN, "TOKEN"),
+    (r"\b[0-9a-f]{16}\b", "ID"), (r"\(pid \d+\)", "(pid N)"),
     (r"\d+ behind", "N behind"),
-    (r"\b[0-9a-f]{12}\b", "VERSION"), (r"in \d+ ms", "in N ms"), (r"[\d.]+ us\t", "N us\t"),
+    (r"\b[0-9a-f]{12}\b", "VERSION"), (r"\d+ ms", "N ms"), (r"[\d.]+ us\t", "N us\t"),
     (r"\d+ bytes of JavaScript", "N bytes of JavaScript"), (r"built in [\d.]+ s", "built in N s"),
     (r"[\d.]+( of 2048)? KiB", r"N\1 KiB"),
     (r"[\d.]+ s \(\d+ rows/s\)", "N s (N rows/s)"),
@@ -39,8 +42,11 @@ VARIES = [
 # A person types slower than a shell: these only ask, and are asked again until all has settled.
 QUESTIONS = ("quell check", "quell status", "quell stats", "quell repair --dry-run")
 SECONDS = 30
-PAGES = ["README.md", "Docs/sending/move-to-quell.md", *sorted(
+PAGES = ["Docs/sending/move-to-quell.md", *sorted(
     str(page.relative_to(ROOT)) for page in (ROOT / "Docs" / "getting-started").glob("*.md"))]
+# Each page works alone, and the tutorials also work after the README.
+TOURS = [[page] for page in PAGES] + [["README.md", *(
+    f"Docs/getting-started/{name}.md" for name in ("quick-start", "first-function"))]]
 DEPLOYMENT_GUIDE = "Docs/operating/deploy.md"
 
 
@@ -82,7 +88,7 @@ class Reader:
         self.folder, self.base, self.tokens, self.background = folder, free_block(3), {}, []
         # Not ours: below `make test`, make would say that it is called by another one.
         self.environment = {"PATH": os.environ["PATH"], "HOME": str(folder), **CACHE}
-        for name in ("Makefile", "Scripts", "Tests"):
+        for name in ("Makefile", "Scripts"):
             (folder / name).symlink_to(ROOT / name)
         (folder / ".build" / "release").mkdir(parents=True)
         (folder / ".build" / "release" / "quell").symlink_to(BINARY)
@@ -92,11 +98,14 @@ class Reader:
         for arguments in (["--detach", "--base-port", self.base], ["stop"]):
             done = quell("dev", *arguments, cwd=folder)
             assert done.returncode == 0, done
+        self.screen, terminal = pty.openpty()
         self.shell = subprocess.Popen(
-            ["bash", "--norc"], cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            ["bash", "--norc"], cwd=folder, stdin=subprocess.PIPE, stdout=terminal,
             stderr=subprocess.STDOUT, text=True, start_new_session=True,
             env=self.environment)
-        self.shell.stdin.write("shopt -s expand_aliases\n")
+        os.close(terminal)
+        # With -S, Python finds no installed package.
+        self.shell.stdin.write("shopt -s expand_aliases; alias python3='/usr/bin/python3 -S'\n")
 
     def as_on_the_page(self, text):
         """Ports and folders as the page has them."""
@@ -108,20 +117,18 @@ class Reader:
             if 0 <= int(found[2]) - self.base < PORTS else found[0], text)
 
     def type(self, command):
-        """What the shell prints for a command; the shell is ended when that takes too long."""
+        """What the shell prints for a command."""
         for shown, real in self.tokens.items():
             command = command.replace(shown, real)
         command = command.replace(f"127.0.0.1:{PAGE_PORT}", f"127.0.0.1:{self.base}")
-        script, output = self.folder / ".typed", self.folder / ".printed"
-        script.write_text(command + "\n")
-        self.shell.stdin.write("source ./.typed </dev/null >.printed 2>&1; echo typed\n")
+        (self.folder / ".typed").write_text(command + "\n")
+        self.shell.stdin.write("source ./.typed </dev/null; printf '\\0'\n")
         self.shell.stdin.flush()
-        watchdog = threading.Timer(90, self.shell.kill)
-        watchdog.start()
-        said = self.shell.stdout.readline()
-        watchdog.cancel()
-        assert said == "typed\n", f"the shell ended at: {command}\n{output.read_text()}"
-        return self.as_on_the_page(output.read_text())
+        shown = b""
+        while b"\0" not in shown:
+            assert select.select([self.screen], [], [], 90)[0], f"{command} hangs after {shown}"
+            shown += os.read(self.screen, 4096)
+        return self.as_on_the_page(visible(shown.decode().replace("\0", "")))
 
     def leave_running(self, command):
         """Starts what stays in the foreground of another terminal; returns how to read it."""
@@ -162,7 +169,7 @@ class Reader:
 
     def rest(self):
         """Until the list that was imported is in the state of the node that is killed next."""
-        exported = self.folder / "marks.ndjson"
+        exported = self.folder / "records.ndjson"
         if not exported.exists():
             return
         count = len(exported.read_text().splitlines())
@@ -191,16 +198,17 @@ class Reader:
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
-        self.shell.stdout.close()
+        os.close(self.screen)
 
 
-@pytest.mark.parametrize("page", PAGES)
-def test_page(page, tmp_path):
+@pytest.mark.parametrize("pages", TOURS, ids=" ".join)
+def test_page(pages, tmp_path):
     """Every command of the page does what the page shows."""
     reader = Reader(tmp_path)
     try:
-        for command, expected in commands(page):
-            reader.follow(command, expected)
+        for page in pages:
+            for command, expected in commands(page):
+                reader.follow(command, expected)
     finally:
         reader.leave()
 
