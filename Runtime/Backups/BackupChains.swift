@@ -59,8 +59,19 @@ public struct BackupChains {
     /// The newest full backup.
     var newestFull: Link? { links.last { $0.head.parent == nil } }
 
-    /// The newest backup without a gap before it, on which the next increment builds.
+    /// The newest backup without a gap before it.
     public var newestWhole: Link? { links.indices.last { roots[$0] != nil }.map { links[$0] } }
+
+    /// The last backup in the chain of the given full backup, or else of the newest one.
+    ///
+    /// It need not be the newest file: the chain before continues while a full backup is made.
+    func tip(ofFull identity: [UInt8]? = nil) -> Link? {
+        let fulls: [Int] = links.indices.filter { links[$0].head.parent == nil }
+        guard
+            let root: Int = fulls.last(where: { links[$0].head.identity == identity }) ?? fulls.last
+        else { return nil }
+        return roots.lastIndex(of: root).map { links[$0] }
+    }
 
     /// The backups without a gap before them.
     var wholeLinks: [Link] { links.indices.filter { roots[$0] != nil }.map { links[$0] } }
@@ -103,12 +114,25 @@ public struct BackupChains {
 
     /// The backups that a restore needs: the full backup of the most complete chain, all later
     /// files, and the chains of those files.
+    ///
+    /// The increments that an older chain got during that full backup are left out once the newer
+    /// chain has passed them. Otherwise every restore would read two full backups.
     public var latest: BackupChains {
-        let since = bestRoot.map { links[$0].head.madeMillis } ?? 0
-        let later = links.indices.filter { links[$0].head.madeMillis >= since }
+        let (best, reachMillis): (Int?, UInt64) = (bestRoot, wholeMillis)
+        let since: UInt64 = best.map { links[$0].head.madeMillis } ?? 0
+        func isPassed(_ at: Int) -> Bool {
+            guard let best, let root: Int = roots[at], root < best else { return false }
+            let head: BackupHead = links[at].head
+            // A node without a recent lease may have had writes that no other node has.
+            return head.madeMillis < head.wholeMillis + Limits.backupLeaseAgeMillis
+                && head.madeMillis + Limits.backupAheadMillis < reachMillis
+        }
+        let later: Set<Int> = Set(
+            links.indices.filter { links[$0].head.madeMillis >= since && !isPassed($0) }
+        )
         let needed = Set(later.compactMap { roots[$0] })
         let taken = links.indices.filter { at in
-            links[at].head.madeMillis >= since || roots[at].map(needed.contains) ?? false
+            later.contains(at) || roots[at].map(needed.contains) ?? false
         }
         return BackupChains(taken.map { links[$0] })
     }

@@ -98,6 +98,11 @@ package final class BackupRun: Sendable {
     /// below its initial value, as it would be after an abandoned backup.
     private let room = DispatchSemaphore(value: 0)
     private let isAbandoned = Atomic(false)
+    private let isMakingFull: Atomic<Bool> = Atomic(false)
+
+    /// Whether the thread has found that it must make a full backup.
+    package var isFull: Bool { isMakingFull.load(ordering: .relaxed) }
+    private var isInterim: Bool { order.place?.isInterim == true }
 
     /// Starts the thread; `post` sends news to the node loop, and returns false if it cannot.
     package init(_ order: BackupOrder, post: @escaping @Sendable (BackupRun, BackupNews) -> Bool) {
@@ -122,10 +127,15 @@ package final class BackupRun: Sendable {
     }
 
     /// Returns the directory for the test restore.
-    package static func proofPath(_ directory: String) -> String { directory + "/backup-proof" }
+    package static func proofPath(_ directory: String, isInterim: Bool = false) -> String {
+        directory + (isInterim ? "/backup-proof-interim" : "/backup-proof")
+    }
 
     private func run() {
-        let proof = BackupRun.proofPath(order.directory)
+        let proof = BackupRun.proofPath(order.directory, isInterim: isInterim)
+        let chainInUse: NSLock? = isInterim ? order.place?.memory.chainInUse : nil
+        chainInUse?.lock()
+        defer { chainInUse?.unlock() }
         let news: BackupNews
         do {
             let now = Clock.wallMilliseconds()
@@ -136,7 +146,8 @@ package final class BackupRun: Sendable {
             switch due {
             case .young(let millis)?: return tell(.young(millis: millis))
             case .increment(let head)?: parent = head
-            case .full?, nil: break
+            case .full?: try beginFull()
+            case nil: break
             }
             try BackupRun.remove(proof)
             if let place = order.place {
@@ -153,6 +164,11 @@ package final class BackupRun: Sendable {
         // If the directory cannot be deleted now, the next backup reports that.
         do { try BackupRun.remove(proof) } catch { return tell(news) }
         tell(news)
+    }
+
+    private func beginFull() throws {
+        if isInterim { throw StorageError.unsupported("an increment needs a new full backup") }
+        isMakingFull.store(true, ordering: .relaxed)
     }
 
     /// Sends a message to the node loop, which fails only if that loop has stopped.
@@ -218,6 +234,7 @@ package final class BackupRun: Sendable {
             // Includes the day before the parent, whose counts may still have been replicating.
             addition?.firstCountDay = max(CountKey.day(ofMillis: parent?.madeMillis ?? 0), 1) - 1
         }
+        if addition == nil { try beginFull() }
         try leaveRoom(for: addition)
         let allCount = try reader.marksCount()
         let marksCount = UInt64(addition?.marksCount ?? allCount)

@@ -6,6 +6,8 @@
 // stopped. HASH is that of the command: a new destination gets every file again, since increments
 // are of no use there without their full backup. For the same reason a file counts toward the age
 // of the last backup only when all files that it builds on are uploaded too.
+//
+// While a full backup is uploaded, a second thread uploads the increments of uploaded chains.
 
 import EventLoop
 import Foundation
@@ -23,18 +25,23 @@ package final class BackupUploader: Sendable {
         package var madeMillis: UInt64?
         package var pendingCount: Int = 0
         package var failuresCount: UInt64 = 0
+        /// The last attempt has failed.
+        package var isFailing: Bool = false
+        package var isUploadingFull: Bool = false
     }
 
     private struct State {
         var progress = Progress()
         var isWoken: Bool = false
         var isClosed: Bool = false
-        /// The process group of the running command.
-        var group: Int32?
+        /// The process groups of the running commands, by file.
+        var groups: [String: Int32] = [:]
     }
 
     private let state: Mutex<State> = Mutex(State())
     private let work = DispatchSemaphore(value: 0)
+    /// Held while increments are uploaded beside a full backup.
+    private let interim: NSLock = NSLock()
     private let place: BackupPlace
     private let command: UploadCommand
     private let markers: String
@@ -69,13 +76,20 @@ package final class BackupUploader: Sendable {
             return state.isWoken
         }
         if !wasWoken { work.signal() }
+        guard progress.isUploadingFull else { return }
+        Thread { [self] in
+            nameThread("upload")
+            guard interim.try() else { return }
+            defer { interim.unlock() }
+            do { try uploadInterim() } catch { failed(error) }
+        }.start()
     }
 
     /// Stops the thread and the running command; the next start uploads that file again.
     package func close() {
         state.withLock { state in
             state.isClosed = true
-            if let group: Int32 = state.group { kill(-group, SIGKILL) }
+            for group in state.groups.values { kill(-group, SIGKILL) }
         }
         work.signal()
     }
@@ -87,16 +101,59 @@ package final class BackupUploader: Sendable {
             var pauseMillis: Int = Limits.uploadIdleMillis
             do {
                 try uploadPending()
+                state.withLock { $0.progress.isFailing = false }
                 retryMillis = Limits.uploadRetryMillis.lowerBound
             } catch {
-                guard !state.withLock({ $0.isClosed }) else { return }
-                state.withLock { $0.progress.failuresCount += 1 }
-                log.warning("a backup upload failed and will be retried", ["cause": "\(error)"])
+                failed(error)
                 pauseMillis = retryMillis
                 retryMillis = min(2 * retryMillis, Limits.uploadRetryMillis.upperBound)
             }
             _ = work.wait(timeout: .now() + .milliseconds(pauseMillis))
         }
+    }
+
+    private func failed(_ error: any Error) {
+        guard !state.withLock({ $0.isClosed }) else { return }
+        state.withLock { state in
+            state.progress.failuresCount += 1
+            state.progress.isFailing = true
+        }
+        log.warning("a backup upload failed and will be retried", ["cause": "\(error)"])
+    }
+
+    private func marker(of path: String) -> String { markers + "/" + BackupFolder.fileName(path) }
+
+    private func isUploaded(_ path: String) -> Bool {
+        FileManager.default.fileExists(atPath: marker(of: path))
+    }
+
+    /// Uploads the increments that can be restored without the full backup that is on its way.
+    private func uploadInterim() throws {
+        let links: [BackupChains.Link] = BackupChains(try place.backups(of: clusterID).found).links
+        let sent: BackupChains = BackupChains(links.filter { isUploaded($0.path) })
+        var restorable: Set<[UInt8]> = Set(sent.wholeLinks.map(\.head.identity))
+        var beside: UploadCommand = command
+        beside.outputPath += ".interim"
+        for link in links where progress.isUploadingFull {
+            guard let parent = link.head.parent, restorable.contains(parent.identity),
+                restorable.insert(link.head.identity).inserted
+            else { continue }
+            try upload(link.path, with: beside)
+            let made: UInt64? = link.head.wholeMillis == 0 ? nil : link.head.madeMillis
+            publish(madeMillis: made, pendingCount: progress.pendingCount)
+        }
+    }
+
+    /// Uploads a file on the first thread, and lets the second one work if it is a full backup.
+    private func upload(_ link: BackupChains.Link) throws(UploadFailure) {
+        state.withLock { $0.progress.isUploadingFull = link.head.parent == nil }
+        defer {
+            state.withLock { $0.progress.isUploadingFull = false }
+            // Waits for the second thread, so that no file is uploaded twice.
+            interim.lock()
+            interim.unlock()
+        }
+        try upload(link.path, with: command)
     }
 
     /// Uploads files until none is left, the command fails, or a newer one should go first.
@@ -110,6 +167,8 @@ package final class BackupUploader: Sendable {
         }
         let (sent, pending) = (chains.links.filter(isDone), chains.links.filter { !isDone($0) })
         var restorable: Set<[UInt8]> = Set(BackupChains(sent).wholeLinks.map(\.head.identity))
+        var full: BackupHead? = sent.last { $0.head.parent == nil }?.head
+        place.memory.uploadedFull.withLock { [full] in $0 = full?.identity }
         // An incomplete backup, which a damaged node makes, is uploaded but has no age.
         let newest: BackupChains.Link? = sent.last {
             restorable.contains($0.head.identity) && $0.head.wholeMillis != 0
@@ -125,10 +184,14 @@ package final class BackupUploader: Sendable {
         for (index, link) in order.enumerated() {
             let hasSent: Bool = index > skipped.count
             if state.withLock({ $0.isClosed || $0.isWoken && hasSent }) { break }
-            do throws(UploadFailure) { try upload(link.path) } catch {
+            do throws(UploadFailure) { try upload(link) } catch {
                 guard error.isAboutFile else { throw error }
                 skipped.append(error)
                 continue
+            }
+            if link.head.parent == nil, link.head.madeMillis > (full?.madeMillis ?? 0) {
+                full = link.head
+                place.memory.uploadedFull.withLock { $0 = link.head.identity }
             }
             let counts: Bool = link.head.parent.map { restorable.contains($0.identity) } ?? true
             if counts { restorable.insert(link.head.identity) }
@@ -161,7 +224,8 @@ package final class BackupUploader: Sendable {
         return names
     }
 
-    private func upload(_ path: String) throws(UploadFailure) {
+    private func upload(_ path: String, with command: UploadCommand) throws(UploadFailure) {
+        guard !isUploaded(path) else { return }
         do throws(BackupFault) { _ = try BackupFile.check(path) } catch {
             // Without this file, the next scheduled backup builds on the one before it.
             let isAside: Bool = unsafe error == .damaged && rename(path, path + ".damaged") == 0
@@ -171,18 +235,18 @@ package final class BackupUploader: Sendable {
                 isAboutFile: true
             )
         }
-        defer { state.withLock { $0.group = nil } }
+        defer { state.withLock { $0.groups[path] = nil } }
         do throws(UploadFailure) {
             try command.run(path: path) { (group: Int32) in
                 state.withLock { state in
-                    state.group = group
+                    state.groups[path] = group
                     if state.isClosed { kill(-group, SIGKILL) }
                 }
             }
         } catch {
             throw UploadFailure(description: "\(path): \(error)", isAboutFile: error.isAboutFile)
         }
-        let marker: String = markers + "/" + BackupFolder.fileName(path)
+        let marker: String = self.marker(of: path)
         let descriptor: Int32 = unsafe open(marker, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else {
             throw UploadFailure(description: "\(marker) cannot be written; check the directory")

@@ -13,6 +13,8 @@ enum Limits {
     static let backupRetryMillis: UInt64 = 600_000
     /// Milliseconds by which a backup may be dated in the future, because clocks of nodes differ.
     static let backupAheadMillis: UInt64 = 600_000
+    /// Milliseconds from a backup's lease to its snapshot within which the node was not cut off.
+    static let backupLeaseAgeMillis: UInt64 = 10_000
     /// The year 10000 in milliseconds since 1970; a header with a later time is damaged.
     static let backupMillisEnd: UInt64 = 253_402_300_800_000
     /// The most records in an increment, which need 200 MB of memory; more cause a full backup.

@@ -8,6 +8,9 @@
 //
 // The directory says when the last one was made, so restarts make none too many, and nodes that
 // share one take turns. A node that has no majority makes none: it would push out better ones.
+//
+// While a full backup is made or uploaded, or keeps failing, a second thread adds *interim*
+// increments to the chain before it, so that the newest restorable backup stays recent.
 
 import Disk
 import Foundation
@@ -44,6 +47,9 @@ package struct BackupSchedule {
         revoked.shown += 1
     }
 
+    /// Looks at the directory again at once.
+    package mutating func lookAgain() { dueMillis = 0 }
+
     /// Whether a revocation is in no backup yet.
     package var isHurried: Bool { revoked.shown > revoked.kept }
 
@@ -72,6 +78,10 @@ package struct BackupSchedule {
 final class BackupMemory: Sendable {
     let heads = HeadCache()
     let repeated: Mutex<RepeatedRows?> = Mutex(nil)
+    /// The identity of the newest full backup that was uploaded.
+    let uploadedFull: Mutex<[UInt8]?> = Mutex(nil)
+    /// Held while an interim increment is made, so that its chain is not deleted meanwhile.
+    let chainInUse: NSLock = NSLock()
 }
 
 /// Where a node's own backups go, and how many stay.
@@ -93,6 +103,8 @@ package struct BackupPlace: Sendable {
     package var isUrgent = false
     /// The files are uploaded, so the directory need not be a mounted volume and may be created.
     var isUploaded: Bool = false
+    /// Only increments are made, beside a full backup.
+    package var isInterim: Bool = false
     let memory = BackupMemory()
 
     /// The directory's backups; their heads have no witness.
@@ -115,15 +127,21 @@ package struct BackupPlace: Sendable {
         let chains = BackupChains(found)
         let next: Due = due(after: chains, nowMillis: nowMillis)
         // An incomplete backup is no reason to wait, and nothing can be added to it.
-        if chains.newestWhole?.head.wholeMillis == 0 { return .full }
-        guard case .increment = next, let path = chains.newestWhole?.path else { return next }
+        let last: BackupChains.Link? = tip(of: chains)
+        if last?.head.wholeMillis == 0 { return .full }
+        guard case .increment = next, let path = last?.path else { return next }
         return .increment(try BackupFile(path).head)
+    }
+
+    /// The backup that the next increment builds on.
+    private func tip(of chains: BackupChains) -> BackupChains.Link? {
+        chains.tip(ofFull: isInterim ? memory.uploadedFull.withLock { $0 } : nil)
     }
 
     /// What follows these.
     func due(after chains: BackupChains, nowMillis: UInt64) -> Due {
-        guard let full = chains.newestFull?.head, full.madeMillis + everyMillis > nowMillis,
-            let last = chains.newestWhole?.head
+        guard let full = chains.newestFull?.head,
+            isInterim || full.madeMillis + everyMillis > nowMillis, let last = tip(of: chains)?.head
         else { return .full }
         let isOld = last.madeMillis + incrementMillis <= nowMillis
         if isOld || isUrgent { return .increment(last) }
@@ -140,15 +158,25 @@ package struct BackupPlace: Sendable {
         let head: BackupHead
         do {
             (head, _) = try BackupFile.store(
-                draft: "\(folder)/quell-\(nodeName).part",
+                draft: "\(folder)/quell-\(nodeName)\(isInterim ? ".interim" : "").part",
                 name: { "\(folder)/\(BackupFolder.name(of: $0, in: folder, node: node))" },
                 make: make
             )
         } catch let error as DiskError {
             throw StorageError.unsupported("\(error): check `backup` and its directory")
         }
-        let all = try backups(of: head.clusterID).found
-        for old in BackupChains(all).expired(keeping: keepCount) {
+        guard !isInterim else { return }
+        memory.chainInUse.lock()
+        defer { memory.chainInUse.unlock() }
+        let chains: BackupChains = BackupChains(try backups(of: head.clusterID).found)
+        // Interim increments need the uploaded chain, until a newer full backup is uploaded.
+        let base: BackupChains.Link? = chains.tip(ofFull: memory.uploadedFull.withLock { $0 })
+        let expired: [String] = chains.expired(keeping: keepCount)
+        var spared: Set<String> = []
+        if let base, expired.contains(base.path) {
+            spared = Set(chains.chain(to: base).links.map(\.path))
+        }
+        for old in expired where !spared.contains(old) {
             try FileManager.default.removeItem(atPath: old)
         }
     }

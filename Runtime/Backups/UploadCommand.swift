@@ -21,7 +21,7 @@ struct UploadCommand: Sendable {
     /// The time allowed for an empty file.
     let timeoutNanos: UInt64
     /// Receives the command's output.
-    let outputPath: String
+    var outputPath: String
 
     /// The command for one file; other `%` sequences stay, as those of `date` must.
     func text(path: String, name: String) -> String {

@@ -229,6 +229,7 @@ public enum Node {
         do {
             // Of a backup that was cut off by the end of this node.
             try BackupRun.remove(BackupRun.proofPath(config.dataDirectory))
+            try BackupRun.remove(BackupRun.proofPath(config.dataDirectory, isInterim: true))
             if config.isCache, !opened.isJoining || opened.marksCount > 0 {
                 throw NodeFailure.configuration(
                     "\(config.dataDirectory): contains the data of a full node; give a cache node "

@@ -60,6 +60,22 @@ private func backup(
         #expect(mended.latest.links.map(\.path) == ["9"] && mended.expired(keeping: 1).count == 8)
     }
 
+    @Test("an increment made during a full backup is restored until the new chain has passed it")
+    func interim() {
+        func proved(_ day: UInt64, after parent: BackupChains.Link? = nil) -> BackupChains.Link {
+            backup(day, after: parent, whole: day * 86_400_000)
+        }
+        let (old, new) = (proved(1), proved(2))
+        let during: [BackupChains.Link] = [old, new, proved(3, after: old)]
+        #expect(BackupChains(during).tip()?.path == "2")
+        #expect(BackupChains(during).tip(ofFull: old.head.identity)?.path == "3")
+        #expect(BackupChains(during).latest.links.map(\.path) == ["1", "2", "3"])
+        let next: BackupChains.Link = proved(4, after: new)
+        #expect(BackupChains(during + [next]).latest.links.map(\.path) == ["2", "4"])
+        let cutOff: BackupChains.Link = backup(3, after: old, whole: 86_400_000)
+        #expect(BackupChains([old, new, cutOff, next]).latest.links.count == 4)
+    }
+
     @Test("a head with a moment that no clock shows is damaged", arguments: [15, 23, 71])
     func bounded(at: Int) {
         var bytes = week[1].head.encoded

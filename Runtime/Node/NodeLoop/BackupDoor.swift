@@ -24,7 +24,7 @@ import Suppression
 import Token
 import Wire
 
-/// The one backup that a node makes at a time.
+/// Makes one backup at a time; a second instance makes the interim increments (OwnBackups.swift).
 final class BackupDoor: BackupControl {
     private enum Phase {
         case idle
@@ -61,16 +61,35 @@ final class BackupDoor: BackupControl {
     private var isIncomplete = false
     /// When the node last finished such a backup of its own.
     private var incompleteNanos: UInt64?
+    /// Why the last scheduled backup has failed; nil if it has not.
+    private(set) var lastFailure: String?
+    private var hasFullFailed: Bool = false
+    /// When the state of this node last prevented a scheduled backup; nil once it is retried.
+    private var preventedNanos: UInt64?
+    /// Nil without scheduled increments, and in that second instance.
+    private var interim: BackupDoor?
+    /// Since when a full backup has held up the regular increments.
+    private var delayedNanos: UInt64?
 
-    init(on node: NodeLoop) {
+    init(on node: NodeLoop, interimPlace: BackupPlace? = nil) {
         self.node = node
-        place = node.config.backupPlace
+        place = interimPlace ?? node.config.backupPlace
         guard !node.config.backupFolder.isEmpty, !node.config.isCache else { return }
         schedule = BackupSchedule(
             everyNanos: min(node.config.backupEveryNanos, node.config.backupIncrementNanos),
             nowMillis: Clock.wallMilliseconds()
         )
+        if interimPlace == nil, node.config.backupIncrementNanos < node.config.backupEveryNanos {
+            var beside: BackupPlace = place
+            beside.isInterim = true
+            interim = BackupDoor(on: node, interimPlace: beside)
+        }
     }
+
+    /// When the newest complete backup in the directory was made.
+    var madeMillis: UInt64? { [schedule?.madeMillis, interim?.madeMillis].compactMap { $0 }.max() }
+
+    private var isIdle: Bool { if case .idle = phase { true } else { false } }
 
     /// Whether only uploaded files count as backups.
     var uploads: Bool { schedule != nil && !node.config.backupUploadCommand.isEmpty }
@@ -93,7 +112,10 @@ final class BackupDoor: BackupControl {
     }
 
     /// A setting has ended for ever, as a key does that is revoked, or other keys sign.
-    func revoked() { schedule?.hurry() }
+    func revoked() {
+        schedule?.hurry()
+        if delayedNanos != nil { interim?.revoked() }
+    }
 
     /// What is against a backup from here.
     private var obstacle: String? {
@@ -128,12 +150,28 @@ final class BackupDoor: BackupControl {
             let cluster: UInt64 = node.catalog.clusterID
             uploader = BackupUploader(node.config, place: place, clusterID: cluster, log: node.log)
         }
+        advance(now: now, mayBegin: interim?.isIdle ?? true)
+        guard let interim else { return }
+        // A client can stretch even an increment for as long as it likes.
+        var isLong: Bool = false
+        if case .running(let run, _) = phase { isLong = run.isFull || !isOwn }
+        let isDelayed: Bool = isLong || hasFullFailed || uploader?.progress.isUploadingFull == true
+        let isOverdue: Bool = delayedNanos.map { now >= $0 + Limits.interimBackupNanos } ?? false
+        // The new full backup is as old as its snapshot, so its first increment may be due.
+        if isOverdue, !isDelayed { schedule?.lookAgain() }
+        delayedNanos = isDelayed ? delayedNanos ?? now : nil
+        interim.uploader = uploader
+        interim.advance(now: now, mayBegin: isDelayed && isOverdue && (isLong || isIdle))
+    }
+
+    private func advance(now: UInt64, mayBegin: Bool) {
         switch phase {
-        case .idle: beginOwn(now: now)
+        case .idle: if mayBegin { beginOwn(now: now) }
         case .asked(let exchange, let nanos):
             let isProved = node.proof.asOfNanos.map { $0 >= nanos } ?? false
             guard isProved || now >= nanos + Limits.backupLeaseNanos else { return }
             if exchange == nil, !isProved {
+                preventedNanos = now
                 return ownFailed("no majority of voters has confirmed that this node is up to date")
             }
             phase = .settling(
@@ -168,12 +206,17 @@ final class BackupDoor: BackupControl {
 
     /// The log refused something that was shown: what is settled may lack it.
     func refused() {
+        interim?.refused()
         guard case .settling(let exchange, _, _, _) = phase else { return }
         phase = .asked(exchange, nanos: Clock.bootNanoseconds())
     }
 
     /// Once a tick, while none is made.
     private func beginOwn(now: UInt64) {
+        if let since = preventedNanos, (node.proof.asOfNanos ?? 0) > since, obstacle == nil {
+            preventedNanos = nil
+            self.schedule?.lookAgain()
+        }
         guard let schedule, schedule.isDue(nowMillis: Clock.wallMilliseconds()) else { return }
         // Every backup of a damaged node is a full one, too large for the pace of increments.
         if node.desk.isDamaged, !schedule.isHurried, let last = incompleteNanos,
@@ -181,7 +224,10 @@ final class BackupDoor: BackupControl {
         {
             return
         }
-        if let why = obstacle { return ownFailed(why) }
+        if let why = obstacle {
+            preventedNanos = now
+            return ownFailed(why)
+        }
         isUrgent = self.schedule?.begin() ?? false
         parent = nil
         heardNanos = now
@@ -191,6 +237,11 @@ final class BackupDoor: BackupControl {
     private func ownFailed(_ why: String) {
         phase = .idle
         schedule?.failed(nowMillis: Clock.wallMilliseconds())
+        defer { lastFailure = why }
+        guard !place.isInterim else {
+            if why == lastFailure { return }
+            return node.log.warning("increments wait for the full backup", ["cause": why])
+        }
         node.log.warning("a scheduled backup failed and will be retried", ["cause": why])
     }
 
@@ -210,6 +261,7 @@ final class BackupDoor: BackupControl {
         case .young(let millis): schedule?.made(atMillis: millis)
         case .failed(let why): ownFailed(why)
         }
+        if schedule?.failuresCount == 0 { (lastFailure, hasFullFailed) = (nil, false) }
         uploader?.wake()
         phase = .idle
     }
@@ -276,7 +328,9 @@ final class BackupDoor: BackupControl {
 
     /// What came from a thread; one that was given up may still say something.
     func heard(_ run: BackupRun, _ news: BackupNews) {
+        interim?.heard(run, news)
         guard case .running(let current, _) = phase, current === run else { return }
+        if case .failed = news, isOwn { hasFullFailed = run.isFull }
         guard !isOwn else { return heardOwn(news) }
         switch news {
         case .young, .strange: return
@@ -375,6 +429,7 @@ final class BackupDoor: BackupControl {
     /// The node ends.
     func close() {
         if case .running(let run, _) = phase { run.abandon() }
+        interim?.close()
         uploader?.close()
     }
 }

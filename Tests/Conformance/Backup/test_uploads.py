@@ -11,7 +11,8 @@ import pytest
 
 from api import Api
 from backups import RECOVERY, restored
-from cluster import address, eventually, is_running, quell
+from clock import shim
+from cluster import address, call, eventually, is_running, quell
 from dark import admin, alive
 from fn import deploy, greet, greets
 from increments import AGE, NONE, PENDING, backed_up, increment, uploading
@@ -74,6 +75,39 @@ def test_an_increment_without_its_full_backup_does_not_count(fresh, tmp_path: Pa
     assert "quell-orphan.qbk" in one.node.log.read_text() and one.node.metric(AGE) == NONE
     assert one.node.stop() == 0
     eventually(lambda: not any(map(is_running, pid.read_text().split())), "no program is left")
+
+
+@pytest.mark.parametrize("delay", ["download", "upload", "failure"])
+def test_increments_continue_during_a_full_backup(fresh, tmp_path: Path, delay: str) -> None:
+    """An opt-out reaches the other site while a full backup does not finish."""
+    one, folder, remote = fresh(), tmp_path / "spool", tmp_path / "remote"
+    node, hold, held = one.node, tmp_path / "hold", tmp_path / "held"
+    remote.mkdir()
+    command = (f"case %f in *increment*) ;; *) test -e {hold} && touch {held} && sleep 90 ;; esac; "
+               f'cp "%p" {tmp_path}/%f && mv {tmp_path}/%f {remote}')
+    uploading(one, folder, command)
+    eventually(lambda: node.metric(AGE) < NONE, "the first full backup")
+    hold.touch()
+    if delay == "failure":
+        (folder / "quell-n1.part").mkdir()
+    uploading(one, folder, command, **shim(tmp_path), QUELL_BACKUP_KEEP="1",
+              QUELL_BACKUP_EVERY="2m", CLOCKSHIM_AHEAD="0" if delay == "download" else "130")
+    if delay == "download":
+        key = {"Authorization": f"Bearer {one.admin_key}", "Content-Type": "application/json"}
+        eventually(lambda: call(node.admin, "POST", "/v1/backup", "{}", key).status == 200, "begun")
+    else:
+        eventually(lambda: len(names(remote)) == 2, "the increment that is due")
+    before = len(names(remote))
+    Api(node).suppress(reader := address())
+    increment(one, folder)
+    eventually(lambda: len(names(remote)) > before, "an increment with the opt-out")
+    assert held.exists() == (delay == "upload")
+    assert (node.metric("quell_backup_failures_count") > 0) == (delay == "failure")
+    node.stop()
+    shutil.rmtree(node.data)
+    restored(one, node, remote, tmp_path / "keys")
+    alive(node)
+    assert Api(node).decision(reader) == "deny"
 
 
 def test_a_badly_named_file_does_not_block_the_others(fresh, tmp_path: Path) -> None:
