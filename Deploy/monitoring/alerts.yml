@@ -33,6 +33,20 @@ groups:
             `quell recover accept`. The tickets that fire with this alert name the cause. First:
             `quell doctor`.
 
+      - alert: QuellFinding
+        # The causes that are left out have alerts of their own.
+        expr: |
+          max by (cause) (quell_health_findings_count{
+            cause!~"backup_.*|certificate|clock|disk_space|function.*|joining|key_expiry",
+            cause!~"local_writes|node_down|not_ready|not_writable|probation|reload"}) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: 'quell doctor reports a problem: {{ $labels.cause }}'
+          description: >-
+            The nodes have reported this finding for 15 minutes. For example, `tolerance` means that
+            the cluster survives fewer failures than its size promises. First: `quell doctor`.
+
       - alert: QuellLeaseStale
         expr: quell_lease_staleness_seconds > 5
         for: 5m

@@ -206,6 +206,18 @@ tests:
         eval_time: 28m
         exp_samples: [{labels: '{alertname="QuellBackupFails", instance="n1"}', value: 1}]
 
+  - name: a lasting finding raises one ticket, unless it has an alert of its own
+    interval: 1m
+    input_series:
+      - {series: 'quell_health_findings_count{instance="n1", cause="new_disk"}', values: '1x30'}
+      - {series: 'quell_health_findings_count{instance="n2", cause="new_disk"}', values: '1x30'}
+      - {series: 'quell_health_findings_count{instance="n1", cause="joining"}', values: '1x30'}
+      - {series: 'quell_health_findings_count{instance="n1", cause="tolerance"}', values: '0x12 1x9'}
+    promql_expr_test:
+      - expr: count by (cause) (ALERTS{alertname="QuellFinding", alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{cause="new_disk"}', value: 1}]
+
   - name: values read with a wrong checksum
     interval: 1m
     input_series:

@@ -43,5 +43,5 @@ package enum Limits {
     /// Receipt keys in a cluster's life: one a month for 20 years; `quell verify` tries each.
     static let receiptKeysCount = 256
     /// Milliseconds before an API key's expiry from which `quell doctor` warns: two weeks.
-    static let expiryWarningMillis: UInt64 = 14 * 86_400_000
+    package static let expiryWarningMillis: UInt64 = 14 * 86_400_000
 }

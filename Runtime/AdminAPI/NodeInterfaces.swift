@@ -107,6 +107,8 @@ package protocol NodeMonitor: AnyObject {
     var role: String { get }
     /// Why the node cannot answer checks; nil if it can.
     var unready: Unready? { get }
+    /// The findings about the whole cluster.
+    var health: HealthReport { get }
     /// The checksum of the suppression records at the last checkpoint.
     var digest: MarkDigest? { get }
     /// When the cluster's last backup was made.

@@ -29,6 +29,24 @@ extension Config {
         return backups == Config.disk(of: dataDirectory)
     }
 
+    /// Whether the data directory is on a file system that a reboot empties.
+    package var isDataInMemory: Bool {
+        ["tmpfs", "ramfs"].contains(Config.kind(of: dataDirectory))
+    }
+
+    /// The kind of file system, by the mount that is nearest above.
+    private static func kind(of directory: String) -> String? {
+        let above = KernelFile.text("/proc/self/mounts").split(separator: "\n").compactMap {
+            line -> (point: Substring, kind: Substring)? in
+            let words = line.split(separator: " ")
+            guard words.count > 2 else { return nil }
+            let point = words[1] == "/" ? "/" : words[1] + "/"
+            return (directory + "/").hasPrefix(point) ? (words[1], words[2]) : nil
+        }
+        // The last one of equal length lies on top.
+        return above.reversed().max { $0.point.count < $1.point.count }.map { String($0.kind) }
+    }
+
     /// Names the device of a path, or of its nearest parent that exists; a partition's whole disk.
     private static func disk(of path: String) -> String? {
         var about = stat()

@@ -264,6 +264,10 @@ public struct NodeStatus: Sendable {
     public let joining: JoinStatus?
     /// The others, as it sees them.
     public let peers: [PeerStatus]
+    /// The problems that it sees in the cluster; nil before release 0.4.0.
+    package let findings: [HealthRow]?
+    /// How many more voters may fail; nil if the node cannot tell.
+    package let toleratedFailures: Int64?
     /// The node's answer as one line of JSON.
     public let json: String
 
@@ -287,6 +291,8 @@ public struct NodeStatus: Sendable {
         owed = json["owed"]?.integer
         probationsCount = json["probations"]?.integer ?? 0
         joining = JoinStatus(json["joining"])
+        findings = json["findings"]?.array?.map(HealthRow.init)
+        toleratedFailures = json["tolerated_failures"]?.integer
         peers = (json["peers"]?.array ?? []).compactMap(PeerStatus.init)
         self.json = json.text
     }

@@ -38,6 +38,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case failureOptions = "failure_options"
     case functionCallers = "function_callers"
     case cacheLogs = "cache_logs"
+    case healthReports = "health_reports"
     case largePages = "large_pages"
     case membershipOverTCP = "membership_over_tcp"
     case forwarders
@@ -93,6 +94,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .failureOptions: (5, "`classes` and `use_previous` in function.yaml")
         case .functionCallers: (5, "`proof: function`, hashes and `classifyBounce` in functions")
         case .cacheLogs: (5, "function logs of cache nodes")
+        case .healthReports: (5, "health reports between nodes")
         case .largePages: (5, "custom pages above 16 KiB")
         case .membershipOverTCP: (5, "membership over TCP")
         case .forwarders: (5, "forwarder announcements")

@@ -262,6 +262,7 @@ extension FakeNode: RecoveryState, NodeMonitor, HistoryReader {
     var role: String { "voter" }
     var digest: MarkDigest? { nil }
     var backupMillis: UInt64? { nil }
+    var health: HealthReport { HealthReport() }
     var diskFormat: UInt64 { UInt64(config.release.format) }
     var refusedPeers: [String: ClosedRange<UInt16>] { [:] }
     var joining: Joining { Joining(isJoining: false) }

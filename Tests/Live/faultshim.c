@@ -7,7 +7,7 @@
  *
  *   FAULTSHIM_PATH     endings of the paths that count, e.g. "log.mdb" or "/1.log:/2.log"
  *   FAULTSHIM_N        which matched call fails, from 1
- *   FAULTSHIM_ERRNO    EIO (default) or ENOSPC
+ *   FAULTSHIM_ERRNO    EIO (default) or ENOSPC; HANG: the call waits until the trigger is gone
  *   FAULTSHIM_STICKY   "1": that call and every later one fails
  *   FAULTSHIM_META     "1": only writes through a descriptor with O_DSYNC count: meta pages
  *   FAULTSHIM_TRIGGER  calls count while this file exists (default: always)
@@ -89,6 +89,11 @@ static int fault(int fd, const char *call) {
     errno = saved;
     if (number != wanted && !(number > wanted && sticky && *sticky == '1')) return 0;
     record(number, call, path);
+    if (name && strcmp(name, "HANG") == 0) {
+        while (is_armed()) usleep(10000);
+        errno = saved;
+        return 0;
+    }
     errno = saved;
     return name && strcmp(name, "ENOSPC") == 0 ? ENOSPC : EIO;
 }

@@ -8,6 +8,19 @@ import Suppression
 import Wire
 
 extension AdminService {
+    /// The API keys that expire between this time and two weeks from now.
+    package func keysExpiring(after: UInt64) -> [(tenant: String, name: String, millis: UInt64)] {
+        let end: UInt64 = now().wallMillis + Limits.expiryWarningMillis
+        var found: [(tenant: String, name: String, millis: UInt64)] = []
+        for key in catalog.keys(where: { !$0.isRevoked && $0.limits.expiresMillis != nil }) {
+            guard let expiry = key.limits.expiresMillis, expiry > after, expiry < end,
+                let tenant = catalog.tenant(key.tenant), !tenant.isDeleted
+            else { continue }
+            found.append((String(decoding: tenant.name, as: UTF8.self), key.name, expiry))
+        }
+        return found
+    }
+
     func checkup(into answer: inout HTTPAnswer) {
         let tenants: [KnownTenant] = catalog.tenants(.active)
         let millis: UInt64 = now().wallMillis
@@ -21,8 +34,6 @@ extension AdminService {
                 json.field("public_url", profile.publicURL)
                 json.field("admin_exposed", profile.isAdminExposed)
                 json.field("backups_on_data_disk", profile.hasBackupsOnDataDisk)
-                json.field("may_found_again", profile.mayFoundAgain)
-                json.field("udp_blocked", profile.isUDPBlocked)
                 json.endObject()
             }
             json.endArray()
@@ -47,15 +58,11 @@ extension AdminService {
             json.endArray()
             json.key("expiring_keys")
             json.beginArray()
-            for key in catalog.keys(where: { !$0.isRevoked && $0.limits.expiresMillis != nil }) {
-                guard let expiry = key.limits.expiresMillis, expiry > millis,
-                    expiry - millis < Limits.expiryWarningMillis,
-                    let tenant = catalog.tenant(key.tenant), !tenant.isDeleted
-                else { continue }
+            for key in keysExpiring(after: millis) {
                 json.beginObject()
-                json.field("tenant", String(decoding: tenant.name, as: UTF8.self))
+                json.field("tenant", key.tenant)
                 json.field("name", key.name)
-                json.moment("expires", expiry)
+                json.moment("expires", key.millis)
                 json.endObject()
             }
             json.endArray()

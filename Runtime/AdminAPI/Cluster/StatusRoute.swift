@@ -80,6 +80,7 @@ extension AdminService {
             json.era(catalog.eras)
             json.key("off")
             json.absence(monitor.offlinePeriod)
+            json.health(monitor.health, isForTenant: isForTenant)
             json.key("peers")
             json.beginArray()
             for peer in cluster.knownPeers { json.peer(peer) }
@@ -97,6 +98,31 @@ extension AdminService {
 }
 
 extension JSONWriter {
+    /// The causes whose text names no path, and no key or function of any tenant.
+    private static let causesForTenants: Set<String> = [
+        "node_down", "new_disk", "voters_apart", "voter_change", "tolerance", "joining",
+        "not_ready", "local_writes", "backup_old",
+    ]
+
+    fileprivate mutating func health(_ report: HealthReport, isForTenant: Bool) {
+        key("tolerated_failures")
+        if let count: Int = report.toleratedFailures { integer(count) } else { null() }
+        key("findings")
+        beginArray()
+        for finding in report.findings
+        where !isForTenant || JSONWriter.causesForTenants.contains(finding.cause) {
+            let name: String? = finding.node.isEmpty ? nil : finding.node
+            beginObject()
+            field("kind", String(describing: finding.kind))
+            field("cause", finding.cause)
+            field("node", name)
+            field("problem", finding.problem)
+            field("next", finding.next)
+            endObject()
+        }
+        endArray()
+    }
+
     fileprivate mutating func peer(_ peer: KnownPeer) {
         beginObject()
         field("name", peer.name)

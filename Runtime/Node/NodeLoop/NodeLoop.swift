@@ -139,6 +139,7 @@ final class NodeLoop: Turn {
     private(set) lazy var handover = HandoverSender(on: self)
     private(set) lazy var leaves: LeaveCoordinator = LeaveCoordinator(on: self)
     private(set) lazy var notices: NoticeDriver = NoticeDriver(on: self)
+    private(set) lazy var healthWatch: HealthWatch = HealthWatch(on: self)
     var progress: PeerProgress
     private let beganJoining: Bool
     private(set) lazy var joiner: JoinDriver = JoinDriver(on: self, isJoining: beganJoining)
@@ -734,6 +735,7 @@ final class NodeLoop: Turn {
         tickPeers()
         handover.tick()
         leaves.tick(now: now)
+        healthWatch.watchLog(committed: lastCommitted, now: now)
         notices.tick(now: now, over: holders?.server ?? peers.server)
         let staleness = stalenessNanos(now: now)
         metrics.stalenessMillis.set(staleness.map { Int($0 / 1_000_000) } ?? -1)

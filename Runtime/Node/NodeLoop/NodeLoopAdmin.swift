@@ -80,6 +80,7 @@ extension NodeLoop: RecoveryState {
 }
 
 extension NodeLoop: NodeMonitor {
+    var health: HealthReport { healthWatch.clusterReport }
     var joining: Joining { joiner.joining }
     var diskFormat: UInt64 { upgrade.format }
     var refusedPeers: [String: ClosedRange<UInt16>] { peers.refused }

@@ -14,7 +14,7 @@ extension NodeLoop {
     /// When the last backup of the cluster was made; nil for never.
     var backupMillis: UInt64? {
         guard !backups.uploads else { return backups.uploader?.progress.madeMillis }
-        return [catalog.backupMillis, backups.schedule?.madeMillis].compactMap { $0 }.max()
+        return [catalog.backupMillis, backups.madeMillis].compactMap { $0 }.max()
     }
 
     /// The numbers that are worked out when somebody asks.
@@ -29,6 +29,9 @@ extension NodeLoop {
             metrics.diskSize.set(Int(clamping: disk.f_blocks * disk.f_frsize))
         }
         metrics.closed.set(isClosed ? 1 : 0)
+        let causes: [String] = health.findings.filter { $0.kind == .bad || $0.kind == .warning }
+            .map(\.cause)
+        metrics.findingCauses.withLock { $0 = causes }
         let wall = now().wallMillis
         let age = backupMillis.map { Int((wall - min(wall, $0)) / 1_000) }
         metrics.backupSeconds.set(age ?? -1)

@@ -32,8 +32,9 @@ final class NoticeDriver {
     private var keysCount: Int = 0
     private var isStored: Bool = true
     private var informed: Set<PeerLinkID> = []
-    private var ownProfile: NodeProfile?
+    private var sentProfiles: [PeerLinkID: NodeProfile] = [:]
     private var profiles: [PeerLinkID: NodeProfile] = [:]
+    private var wasReady: Bool = false
     private var nextRoundNanos: UInt64 = 0
     private var nextStoreNanos: UInt64 = 0
 
@@ -73,25 +74,30 @@ final class NoticeDriver {
         }
     }
 
+    /// The latest health report that came over a connection.
+    func health(over link: PeerLinkID) -> HealthReport? { profiles[link]?.health }
+
     /// Once a tick; `server` has the connections to members, or to a cache node's upstream nodes.
     func tick(now: UInt64, over server: PeerServer?) {
         cacheLogs.tick(now: now)
-        guard now >= nextRoundNanos else { return }
+        guard now >= nextRoundNanos || node.isReady != wasReady else { return }
+        wasReady = node.isReady
         nextRoundNanos = now + Limits.noticeRoundNanos
         readMeters()
         var profile: NodeProfile = node.config.profile
         profile.hasBackupsOnDataDisk = disks.hasBackupsOnDataDisk.load(ordering: .relaxed)
         let links: [PeerLinkState] = server?.links ?? []
-        profile.mayFoundAgain = node.founder.mayFoundAgain
-        profile.isUDPBlocked = links.contains { $0.isUDPBlocked }
         let ids: Set<PeerLinkID> = Set(links.map(\.id))
         informed.formIntersection(ids)
         profiles = profiles.filter { ids.contains($0.key) }
         node.adminService.profiles = [profile] + profiles.values.sorted { $0.name < $1.name }
-        if !node.catalog.has(.membershipOverTCP) { profile.mayFoundAgain = false }
-        if profile != ownProfile { informed = [] }
-        ownProfile = profile
+        sentProfiles = sentProfiles.filter { ids.contains($0.key) }
         guard isFinalized, let server else { return }
+        var forCaches: NodeProfile = profile
+        if node.catalog.has(.healthReports), !links.isEmpty {
+            profile.health = node.healthWatch.ownReport
+            if links.contains(where: { !$0.peer.holdsAll }) { forCaches.health = node.health }
+        }
         let changes: [[UInt8]] = frames(of: news)
         news = [:]
         var everything: [[UInt8]]?
@@ -99,11 +105,16 @@ final class NoticeDriver {
         where Feature.notices.isAvailable(in: link.protocolVersion) && !link.peer.isHandingOver {
             var owed: [[UInt8]] = changes
             if informed.insert(link.id).inserted {
-                owed = everything ?? [PeerNotice.profile(profile).encoded] + frames(of: minutes)
+                owed = everything ?? frames(of: minutes)
                 everything = owed
+            }
+            let current: NodeProfile = link.peer.holdsAll ? profile : forCaches
+            if sentProfiles.updateValue(current, forKey: link.id) != current {
+                owed.insert(PeerNotice.profile(current).encoded, at: 0)
             }
             for frame in owed where !(server.hasRoom(link.id) && server.send(link.id, frame.span)) {
                 informed.remove(link.id)
+                sentProfiles[link.id] = nil
             }
         }
         if now >= nextStoreNanos, !isStored {

@@ -629,6 +629,10 @@ extension Shape {
             ])
         ),
     ]).named("Voters")
+    private static let finding: Shape = object([
+        "kind": words(["bad", "warning", "unseen", "advice"]), "cause": text, "node": text.orNull,
+        "problem": text, "next": text,
+    ])
     fileprivate static let status = object([
         "name": text, "node_id": id, "epoch": id, "zone": text, "region": text,
         "role": words(["voter", "learner", "edge"]), "holds": text, "ready": flag,
@@ -637,6 +641,7 @@ extension Shape {
         "lease": object(["valid": flag, "staleness_ms": count.orNull]),
         "marks": object(["count": count.orNull, "digest": text.orNull]), "owed": count,
         "probations": count.orNull, "backup": time.orNull,
+        "tolerated_failures": count.orNull, "findings": list(finding),
         "format": object([
             "runs": count, "disk": count,
             "refused": list(object(["address": text, "speaks": text])),

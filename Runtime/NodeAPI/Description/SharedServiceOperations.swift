@@ -51,7 +51,7 @@ extension Operation {
             "nodes": .list(
                 .object([
                     "name": .text, "public_url": .text, "admin_exposed": .flag,
-                    "backups_on_data_disk": .flag, "may_found_again": .flag, "udp_blocked": .flag,
+                    "backups_on_data_disk": .flag,
                 ])
             ),
             "tenants": .list(.object(["name": .text, "public_url": .text])),

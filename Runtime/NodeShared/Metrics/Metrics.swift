@@ -81,6 +81,7 @@ package final class NodeMetrics: Sendable {
     package let adminOpen = Gauge()
     package let listeners: ListenerMetrics
     package let closed = Gauge()
+    package let findingCauses: Mutex<[String]> = Mutex([])
     package let offSeconds = Gauge()
     /// Since 1970.
     package let startSeconds = Gauge()
@@ -221,6 +222,13 @@ extension MetricsPage {
         page.sample(.writable, node.writability.isReady ? "1" : "0")
         page.gauge(.adminOpen, node.adminOpen)
         page.gauge(.closed, node.closed)
+        page.head(.findings, "gauge")
+        let causes: [String] = node.findingCauses.withLock { $0 }.map(\.asLabel)
+        // One cause is always there, so that a healthy cluster shows as 0.
+        for cause in Set(causes + ["tolerance"]).sorted() {
+            let count: Int = causes.count { $0 == cause }
+            page.sample(.findings, labels: "cause=\"\(cause)\"", "\(count)")
+        }
         page.head(.off, "gauge")
         // For ever, so that the shortest time of all is that of a node which has been here before.
         let off = node.offSeconds.now

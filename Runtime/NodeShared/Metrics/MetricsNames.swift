@@ -110,6 +110,7 @@ enum MetricName: String, CaseIterable {
     case anonymous = "quell_process_anonymous_bytes"
     case ready = "quell_node_ready_state"
     case writable = "quell_node_writable_state"
+    case findings = "quell_health_findings_count"
     case adminOpen = "quell_node_admin_open_state"
     case closed = "quell_recovery_closed_state"
     case off = "quell_node_off_seconds"
@@ -307,6 +308,7 @@ enum MetricName: String, CaseIterable {
         case .anonymous: "Resident memory of the process that is not backed by a file."
         case .ready: "Whether /readyz returns 200 (1 or 0)."
         case .writable: "Whether /readyz?for=unsubscribe returns 200 (1 or 0)."
+        case .findings: "Problems that this node sees in the whole cluster, by cause."
         case .adminOpen:
             "Whether the admin port listens beyond loopback without TLS (1 or 0)."
         case .closed: "Whether a restored or held cluster waits for quell recover accept (1 or 0)."

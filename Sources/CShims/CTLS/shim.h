@@ -22,14 +22,17 @@ static inline SSL *quell_tls_session(SSL_CTX *context, const char *host) {
     return NULL;
 }
 
-/* Days for which the other side's certificate is still good; -1 where it has shown none. */
+/* Days for which every certificate of the other side's chain is still good; -1 without one. */
 static inline int quell_tls_days(const SSL *session) {
-    X509 *shown = SSL_get1_peer_certificate(session);
-    int days = -1, seconds = 0;
-    if (!shown) return -1;
-    if (ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(shown)) != 1) days = -1;
-    X509_free(shown);
-    return days;
+    STACK_OF(X509) *chain = SSL_get0_verified_chain(session);
+    int fewest = -1;
+    for (int at = 0; chain && at < sk_X509_num(chain); at++) {
+        int days = 0, seconds = 0;
+        const ASN1_TIME *end = X509_get0_notAfter(sk_X509_value(chain, at));
+        if (ASN1_TIME_diff(&days, &seconds, NULL, end) != 1) return -1;
+        if (at == 0 || days < fewest) fewest = days;
+    }
+    return fewest;
 }
 
 /* A context for at least TLS 1.2 that trusts nobody yet. */

@@ -18,13 +18,6 @@ extension QuellClient {
         try sample(of: "quell_backup_age_seconds")
     }
 
-    /// Whether an upload has failed since the node started, and backups still wait for theirs.
-    package func hasFailingUploads() throws(ClientError) -> Bool {
-        let failures: Double = try sample(of: "quell_backup_upload_failures_total") ?? 0
-        let pending: Double = try sample(of: "quell_backup_upload_pending_files") ?? 0
-        return failures > 0 && pending > 0
-    }
-
     /// The ID of the node's cluster; nil while it has none, and before release 0.4.0.
     package func clusterID() throws(ClientError) -> String? {
         let id: [UInt8] = try exchange(Request(.get, "/readyz")).cluster

@@ -5,8 +5,7 @@ internal import Wire
 /// What one node knows of its own and its peers' configuration, and of the tenants.
 package struct Checkup: Sendable {
     package typealias Node = (
-        name: String, publicURL: String, isAdminExposed: Bool, hasBackupsOnDataDisk: Bool,
-        mayFoundAgain: Bool, isUDPBlocked: Bool
+        name: String, publicURL: String, isAdminExposed: Bool, hasBackupsOnDataDisk: Bool
     )
 
     package let nodes: [Node]
@@ -14,7 +13,6 @@ package struct Checkup: Sendable {
     package let tenants: [(name: String, publicURL: String)]
     /// The tenants that may have a forwarder which has not announced itself.
     package let assumedForwarders: [String]
-    package let expiringKeys: [(tenant: String, name: String, expires: String)]
 }
 
 extension QuellClient {
@@ -78,16 +76,13 @@ extension QuellClient {
                 func flag(_ name: String) -> Bool { row[name]?.bool == true }
                 return (
                     text(row, "name"), text(row, "public_url"), flag("admin_exposed"),
-                    flag("backups_on_data_disk"), flag("may_found_again"), flag("udp_blocked")
+                    flag("backups_on_data_disk")
                 )
             },
             tenants: (json["tenants"]?.array ?? []).map {
                 (text($0, "name"), text($0, "public_url"))
             },
-            assumedForwarders: (json["assumed_forwarders"]?.array ?? []).compactMap(\.string),
-            expiringKeys: (json["expiring_keys"]?.array ?? []).map {
-                (text($0, "tenant"), text($0, "name"), text($0, "expires"))
-            }
+            assumedForwarders: (json["assumed_forwarders"]?.array ?? []).compactMap(\.string)
         )
     }
 

@@ -15,10 +15,8 @@ public struct NodeProfile: Equatable, Sendable {
     public var isAdminExposed: Bool
     /// The node's only backups are on the disk of its data directory.
     public var hasBackupsOnDataDisk: Bool
-    /// With an empty disk and no contact from a peer, the node would create a second cluster.
-    public var mayFoundAgain: Bool = false
-    /// The node's UDP packets do not reach one of its connected peers.
-    public var isUDPBlocked: Bool = false
+    /// The node's findings; nil before format 5.
+    public var health: HealthReport?
 
     /// Puts a profile together.
     public init(name: String, publicURL: String, isAdminExposed: Bool, hasBackupsOnDataDisk: Bool) {
@@ -61,9 +59,8 @@ public enum PeerNotice: Equatable, Sendable {
             out.append(field: Array(profile.publicURL.utf8))
             var flags: UInt8 = profile.isAdminExposed ? 1 : 0
             if profile.hasBackupsOnDataDisk { flags |= 2 }
-            if profile.mayFoundAgain { flags |= 4 }
-            if profile.isUDPBlocked { flags |= 8 }
             out.append(flags)
+            profile.health?.encode(into: &out)
         case .wantLog(let number, let function):
             out.append(90)
             out.append(bigEndian: number)
@@ -112,8 +109,7 @@ public enum PeerNotice: Equatable, Sendable {
             isAdminExposed: flags & 1 != 0,
             hasBackupsOnDataDisk: flags & 2 != 0
         )
-        profile.mayFoundAgain = flags & 4 != 0
-        profile.isUDPBlocked = flags & 8 != 0
+        if cursor.offset < bytes.count { profile.health = try HealthReport(bytes, at: &cursor) }
         self = .profile(profile)
     }
 }

@@ -2,8 +2,7 @@
 //
 //     this machine    configuration, keys that others can read, data on a disk that forgets or is
 //                     full, a clock that nobody keeps right, descriptors, misspelled variables
-//     the cluster     nodes that are not there or not ready, voters that fail together, writes that
-//                     are owed, two releases, an old backup
+//     the cluster     the findings that the nodes report, voters that fail together, two releases
 //     exposure        link URLs, admin listeners, backups on the data disk (DoctorExposure.swift)
 //     certificates    of links and of admin addresses, before they end
 //
@@ -18,25 +17,14 @@ import Glibc
 import Node
 import NodeConfig
 
-/// One thing that was looked at.
-struct Finding {
-    enum Kind: String { case good, warning, bad, unseen }
-
-    let kind: Kind
-    let text: String
-
-    static func good(_ text: String) -> Finding { Finding(kind: .good, text: text) }
-    static func warning(_ text: String) -> Finding { Finding(kind: .warning, text: text) }
-    static func bad(_ text: String) -> Finding { Finding(kind: .bad, text: text) }
-    static func unseen(_ text: String) -> Finding { Finding(kind: .unseen, text: text) }
-}
-
 struct Doctor: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Diagnose problems on this machine and in the cluster.",
         discussion: """
-            Checks key file permissions, the disk, the clock, QUELL_ variables, node health, voter \
-            placement, backups, certificates, link URLs, admin listeners and expiring API keys.
+            Examines every node through any one of them: connections between voters, how many \
+            failures the cluster tolerates, clocks, disks, backups, certificates, link URLs and \
+            expiring API keys. Each finding names the next step. On a node's machine, it also \
+            checks the configuration file and the permissions of key files.
 
             Exit code 0: no problem was found. 1: a problem was found. 2: a check could not be \
             run.
@@ -64,18 +52,23 @@ struct Doctor: ParsableCommand {
         if config != nil || FileManager.default.fileExists(atPath: path) {
             found += MachineCheck.findings(configuration: path)
         } else if !json {
-            note("note: pass --config FILE to also check a node's keys, disk and clock")
+            note("note: pass --config FILE to also check a node's configuration and key files")
         }
         found += MachineCheck.variables() + MachineCheck.engine()
-        do { found += try ClusterCheck.findings(try nodes.get()) } catch {
+        var seen: Survey?
+        do { try ClusterCheck.examine(try nodes.get(), &seen, into: &found) } catch {
             guard let failure = error as? Failure else { throw error }
             found.append(.unseen("the cluster: \(failure.description)"))
         }
         if json {
-            let rows = found.map {
-                JSONText.object([("kind", .text($0.kind.rawValue)), ("text", .text($0.text))])
-            }
-            print(JSONText.object([("findings", .list(rows))]))
+            let members: [(String, JSONText.Value)] = [
+                ("findings", .list(found.map(\.json))),
+                ("tolerated_failures", .number(seen?.toleratedFailures)),
+            ]
+            print(JSONText.object(members))
+        } else if Terminal.isInteractive {
+            Finding.show(found)
+            if let text: String = seen?.toleranceText { print("\n" + text) }
         } else {
             for one in found { print("\(one.kind.rawValue)\t\(one.text)") }
         }
@@ -99,7 +92,7 @@ enum MachineCheck {
         } catch { found = [.bad(error.description)] }
         let folder = (config.clusterKeyFile as NSString).deletingLastPathComponent
         found += keys(in: folder)
-        found.append(disk(of: config.dataDirectory))
+        found.append(disk(of: config))
         if !KernelClock.isKept {
             found.append(
                 .warning("the clock is not synchronized: install chrony, or check the host")
@@ -132,12 +125,13 @@ enum MachineCheck {
         return found
     }
 
-    private static func disk(of directory: String) -> Finding {
+    private static func disk(of config: Config) -> Finding {
+        let directory: String = config.dataDirectory
         var facts = statvfs()
         guard unsafe statvfs(directory, &facts) == 0 else {
             return .unseen("\(directory): cannot be looked at; ask as its owner")
         }
-        if ["tmpfs", "ramfs"].contains(kind(of: directory)) {
+        if config.isDataInMemory {
             return .bad(
                 "\(directory) lies in memory and is gone with the next start: move it to a "
                     + "disk"
@@ -152,19 +146,6 @@ enum MachineCheck {
             )
         }
         return .good("\(directory): \(percent) % of its disk is free")
-    }
-
-    /// The kind of file system, by the mount that is nearest above.
-    private static func kind(of directory: String) -> String? {
-        let above = KernelFile.text("/proc/self/mounts").split(separator: "\n").compactMap {
-            line -> (point: Substring, kind: Substring)? in
-            let words = line.split(separator: " ")
-            guard words.count > 2 else { return nil }
-            let point = words[1] == "/" ? "/" : words[1] + "/"
-            return (directory + "/").hasPrefix(point) ? (words[1], words[2]) : nil
-        }
-        // The last one of equal length lies on top.
-        return above.reversed().max { $0.point.count < $1.point.count }.map { String($0.kind) }
     }
 
     /// A node raises its own limit as far as it may; a login has a lower one than the unit.
@@ -220,56 +201,46 @@ enum CertificateCheck {
 
 /// What the nodes say of themselves and each other.
 enum ClusterCheck {
-    static func findings(_ all: Endpoints) throws -> [Finding] {
+    /// Adds findings as it goes, so that a failed call does not hide the earlier ones.
+    static func examine(
+        _ all: Endpoints,
+        _ survey: inout Survey?,
+        into found: inout [Finding]
+    ) throws {
         do throws(Failure) { try all.requireOneCluster() } catch {
-            return [.bad(error.description)]
+            return found.append(.bad(error.description))
         }
-        let seen = try Survey(all)
-        // A refused certificate is reported once, and must not end the other checks.
-        let trusted: [String] = all.addresses.filter { !seen.untrusted.contains($0) }
-        let doors: Endpoints = Endpoints(addresses: trusted, key: all.key, tenant: all.tenant)
-        var found = seen.missed.map { Finding.bad("not reached: \($0)") }
-        found += seen.lostVoters.map {
-            .bad("voter \($0.name) is \($0.state): see `quell members`")
-        }
-        found += seen.replacements.map(Finding.bad)
-        for node in seen.nodes {
-            if !node.isReady {
-                found.append(.bad("\(node.name) is not ready: \(node.why ?? "see its /readyz")"))
-            }
-            if let owed = node.owed, owed > 0 {
-                found.append(
-                    .warning("\(node.name) owes \(owed) writes to the voters: keep its disk")
-                )
-            }
-        }
+        let seen: Survey = try Survey(all, skipsRefusals: true)
+        survey = seen
+        let before: Int = found.count
+        found += seen.missed.map { Finding.bad("not reached: \($0)") }
+        found += seen.findings.map { Finding($0) } + earlierReleases(seen)
         found += seen.gone.map {
             .warning("\($0.name) was evicted and still runs: \(Survey.advice(on: $0))")
         }
-        if let probation = seen.probation { found.append(.warning(probation)) }
-        found += try together(doors) + backup(doors) + ExposureCheck.findings(doors)
-        found += doors.addresses.flatMap(CertificateCheck.findings)
-        if found.isEmpty { found.append(.good("all nodes are ready")) }
-        return found
+        let answering: [String] = seen.nodes.compactMap { seen.addresses[$0.nodeID] }
+        found += answering.flatMap(CertificateCheck.findings)
+        guard seen.nodes.contains(where: { !$0.isCache }) else {
+            let text: String = "zones, releases and link URLs: add the admin address of a voter"
+            return found.append(.unseen(text))
+        }
+        let doors: Endpoints = Endpoints(addresses: answering, key: all.key, tenant: all.tenant)
+        found += try together(doors) + ExposureCheck.findings(doors)
+        if found.count == before { found.append(.good("all nodes are ready")) }
     }
 
-    /// How old the last backup is, on every node the same.
-    private static func backup(_ doors: Endpoints) throws -> [Finding] {
-        let seconds = try doors.call { client throws(ClientError) in try client.backupSeconds() }
-        // As the alert QuellBackupOld has it.
-        guard let seconds, seconds > 129_600 else { return [] }
-        let failing: [String] = doors.addresses.filter {
-            (try? QuellClient(address: $0, key: doors.key).hasFailingUploads()) == true
+    /// What the status of nodes before 0.4.0 shows; they report no findings.
+    private static func earlierReleases(_ seen: Survey) -> [Finding] {
+        let earlier: [NodeStatus] = seen.nodes.filter { $0.findings == nil }
+        var found: [Finding] = earlier.map { (node: NodeStatus) -> Finding in
+            node.isReady
+                ? .unseen("\(node.name) runs an earlier release: run its own `quell doctor`")
+                : .bad("\(node.name) is not ready: \(node.why ?? "see its /readyz")")
         }
-        guard failing.isEmpty else {
-            return failing.map {
-                Finding.warning("the node at \($0) cannot upload its backups: see its log")
-            }
+        for voter in seen.lostVoters where earlier.count == seen.nodes.count {
+            found.append(.bad("voter \(voter.name) is \(voter.state): see `quell members`"))
         }
-        guard seconds.isFinite else {
-            return [.warning("there is no backup: `quell backup` makes one")]
-        }
-        return [.warning("the last backup is \(Int(seconds / 3_600)) hours old: `quell backup`")]
+        return found
     }
 
     /// What fails together: voters in one zone, and nodes of two releases for long.

@@ -1,4 +1,4 @@
-// The findings of `quell doctor` about link URLs, admin listeners, backups and expiring API keys.
+// The findings of `quell doctor` about link URLs, admin listeners and the place of backups.
 //
 // A node reports its own configuration and that of its connected peers, so one admin address is
 // enough to compare a cluster.
@@ -12,7 +12,7 @@ enum ExposureCheck {
     /// The findings about a configuration file, whose node need not run.
     static func findings(of config: Config, at path: String) -> [Finding] {
         let node: Checkup.Node = (
-            path, config.publicURL, config.isAdminOpen, config.hasBackupsOnDataDisk(), false, false
+            path, config.publicURL, config.isAdminOpen, config.hasBackupsOnDataDisk()
         )
         return findings(about: [node])
     }
@@ -33,7 +33,7 @@ enum ExposureCheck {
         }
         var seen: Set<String> = []
         let nodes: [Checkup.Node] = all.filter { seen.insert("\($0)").inserted }
-        var found: [Finding] = findings(about: nodes) + MemberCheck.findings(about: nodes)
+        var found: [Finding] = findings(about: nodes)
         let unseen: [String] = members.filter { $0.state == "alive" }.map(\.name)
             .filter { name in !nodes.contains { $0.name == name } }
         if !unseen.isEmpty {
@@ -48,12 +48,6 @@ enum ExposureCheck {
             found.append(notHTTPS(tenant.publicURL, of: "tenant " + tenant.name))
         }
         return found
-            + checkup.expiringKeys.map { key in
-                .warning(
-                    "API key \(key.name) of \(key.tenant) expires at \(key.expires): replace it, "
-                        + "or extend it with `quell key set`"
-                )
-            }
     }
 
     private static func findings(about nodes: [Checkup.Node]) -> [Finding] {

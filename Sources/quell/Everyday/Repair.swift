@@ -53,9 +53,11 @@ struct Repair: ParsableCommand {
                 )
                 _ = try client.complaint("/livez")
                 meter.watch(address, doors.key)
+                let joiners: [String] = ((try? client.status())?.findings ?? [])
+                    .filter { $0.cause == "joining" }.compactMap(\.node)
                 let outcome = try client.repair(peer: peer, isDry: isDry, isDeep: isDeep)
                 meter.end()
-                return report(outcome)
+                return report(outcome, joiners: joiners)
             } catch {
                 guard case .unreachable(let why) = error else { throw Failure(error) }
                 last = why
@@ -64,13 +66,23 @@ struct Repair: ParsableCommand {
         throw Failure(.unreachable, "\(last); is the node running?")
     }
 
-    private func report(_ outcome: RepairOutcome) {
+    private func report(_ outcome: RepairOutcome, joiners: [String]) {
         if json {
             print(outcome.json)
         } else {
-            for row in outcome.peers { print(line(row) + history(row)) }
+            var table: Table = Table(["Peer", "Records that differed", "Sent", "Received", "Note"])
+            for row in outcome.peers {
+                let others: String = history(row)
+                let counts: [String] = [row.differences, row.pushed, row.pulled].map {
+                    row.failure == nil ? "\($0)" : ""
+                }
+                let more: String = others.split(separator: "\t").joined(separator: ", ")
+                let remark: String = joiners.contains(row.peer) ? "joining" : row.failure ?? more
+                table.add([row.peer] + counts + [remark], piped: line(row) + others)
+            }
+            table.write()
             if let damaged = outcome.damagedCount {
-                print("\(damaged) marks with a wrong checksum")
+                print("\(damaged) \(Terminal.words("rows", piped: "marks")) with a wrong checksum")
             }
             if outcome.isMemoryEqual == false { print("records on disk were missing or changed") }
             for row in outcome.peers where deep && row.isDiskIntact != true {
@@ -84,7 +96,7 @@ struct Repair: ParsableCommand {
             if outcome.peers.isEmpty {
                 print("this node has no peers; there is nothing to compare")
             }
-            print(outcome.isEqual && !outcome.isDamaged ? "all equal" : "NOT EQUAL")
+            print(verdict(outcome, joiners: joiners))
         }
         if outcome.peers.contains(where: { $0.failure != nil }) { finish(.unknown) }
         let isWell = outcome.damagedCount ?? 0 == 0 && outcome.isMemoryEqual ?? true
@@ -96,6 +108,20 @@ struct Repair: ParsableCommand {
         let conflicts: String =
             row.historyConflicts > 0 ? ", \(row.historyConflicts) in conflict" : ""
         return "\t\(row.historyDifferences) history differences\(conflicts)"
+    }
+
+    private func verdict(_ outcome: RepairOutcome, joiners: [String]) -> String {
+        if outcome.isEqual, !outcome.isDamaged { return "all equal" }
+        let differing: [String] = outcome.peers.filter {
+            $0.failure != nil || $0.isUntrusted || $0.differences > 0 || !history($0).isEmpty
+        }.map(\.peer)
+        if !outcome.isDamaged, !differing.isEmpty, Set(differing).isSubset(of: joiners) {
+            return differing.joined(separator: ", ") + " still joining; repeat this afterwards"
+        }
+        let isComplete: Bool = outcome.peers.allSatisfy { $0.failure == nil }
+        let next: String = dryRun && isComplete ? "quell repair" : "quell doctor"
+        let words: String = isComplete ? "NOT EQUAL" : "Not all nodes could be compared"
+        return Terminal.words("\(words). Next: run `\(next)`.", piped: "NOT EQUAL")
     }
 
     private func line(_ row: RepairRow) -> String {

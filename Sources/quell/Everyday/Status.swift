@@ -10,8 +10,9 @@ struct Status: ParsableCommand {
         abstract: "Show whether each node is ready and has the same data.",
         discussion: """
             Exit code 0: all queried nodes and all voters are ready, and their suppression records \
-            are equal. 1: a node is not ready, or the records differ. 2: a node was not reached. \
-            Nodes that have left or were evicted are ignored.
+            are equal. 1: a node is not ready, the records differ, or the voters tolerate fewer \
+            failures than they should. 2: a node was not reached. Nodes that have left or were \
+            evicted are ignored. `quell doctor` checks more.
 
             EXAMPLE
               quell status --json
@@ -25,11 +26,17 @@ struct Status: ParsableCommand {
     func run() throws {
         let doors = try target.adminDoors()
         var seen = try Survey(doors)
+        // Just after a start, the voters' reports are still on their way.
+        for _ in 0..<Survey.reportPausesCount
+        where seen.isReached && seen.isReady && !seen.isRedundant {
+            Thread.sleep(forTimeInterval: Survey.pauseSeconds)
+            seen = try Survey(doors)
+        }
         // Under traffic the digests always differ, and a dry run of repair decides. Where that has
         // no verdict, nodes count as different if their digests stay so for a second.
         var isCompared = false
         while seen.isReached, !seen.isEqual {
-            if seen.isReady, !isCompared {
+            if seen.isComparable, !isCompared {
                 isCompared = true
                 seen.compare(doors)
             }
@@ -40,17 +47,21 @@ struct Status: ParsableCommand {
         if json {
             let rows: JSONText.Value = .list(seen.nodes.map(\.json))
             let members: [(String, JSONText.Value)] = [
-                ("equal", .flag(seen.isReached && seen.isEqual)),
-                ("ready", .flag(seen.isReached && seen.isReady)),
+                ("equal", .flag(seen.isReached && seen.isEqual && seen.joiners.isEmpty)),
+                ("ready", .flag(seen.isReached && seen.isReady && seen.isRedundant)),
                 ("asked", .number(seen.times)), ("nodes", rows),
                 ("gone", .list(seen.gone.map { JSONText.quoted($0.name) })),
             ]
             print(JSONText.object(members))
         } else {
-            write(seen)
+            if Terminal.isInteractive { show(seen) } else { write(seen) }
+            if seen.isReached, !seen.unasked.isEmpty {
+                let names: String = seen.unasked.joined(separator: ", ")
+                note("not queried, because no admin address was given: \(names)")
+            }
         }
         if !seen.isReached { finish(.unknown) }
-        if !seen.isEqual || !seen.isReady { finish(.no) }
+        if !seen.isEqual || !seen.isReady || !seen.isRedundant { finish(.no) }
     }
 
     private func write(_ seen: Survey) {
@@ -81,17 +92,54 @@ struct Status: ParsableCommand {
         for voter in seen.lostVoters where seen.isReached {
             print("\(voter.name)\tNOT READY\t\(voter.state) voter")
         }
-        if seen.isReached, seen.nodes.count > 1 {
+        if let line: String = comparison(seen) { print(line) }
+        for row in seen.findings where row.kind == "bad" || row.cause == "voter_change" {
+            note(Finding(row).text)
+        }
+    }
+
+    /// The form for a terminal.
+    private func show(_ seen: Survey) {
+        var table: Table = Table(["Node", "State", "Role", "Zone", "Records", "Replication"])
+        for node in seen.nodes {
+            let state: String =
+                node.joining.map { "joining (\($0.percent) %)" }
+                ?? (node.isReady ? "ready" : "NOT READY")
+            let role: String = node.isCache ? "cache" : node.role == "edge" ? "replica" : node.role
+            let records: String = node.isCache ? "" : node.marksCount.map { "\($0)" } ?? ""
+            var lags: [String] = node.peers.filter { ($0.behind ?? 0) > 0 }
+                .map { "\($0.name) is \($0.behind ?? 0) behind" }
+            if let owed = node.owed, owed > 0 { lags.append("\(owed) not on a majority") }
+            let lag: String = lags.isEmpty ? "nothing to send" : lags.joined(separator: ", ")
+            table.add([node.name, state, role, node.zone, records, lag])
+            if node.findings == nil { table.add(remark: node.why, piped: nil) }
+        }
+        for voter in seen.lostVoters where !seen.nodes.contains(where: { $0.name == voter.name }) {
+            table.add([voter.name, voter.state, "voter", voter.zone])
+        }
+        for node in seen.gone {
+            table.add([node.name, "EVICTED"])
+            table.add(remark: "still runs: " + Survey.advice(on: node), piped: nil)
+        }
+        table.write()
+        print("")
+        let rows: [HealthRow] = seen.findings.filter { $0.kind != "advice" }
+        let missed: [Finding] = seen.missed.map { Finding.bad("not reached: \($0)") }
+        Finding.show(missed + rows.map { Finding($0) })
+        if let line: String = comparison(seen) { print("Suppression records: \(line).") }
+        if let text: String = seen.toleranceText { print(text) }
+    }
+
+    private func comparison(_ seen: Survey) -> String? {
+        guard seen.isReached, seen.nodes.count > 1 else { return nil }
+        guard seen.isEqual else {
             let why =
                 seen.verdict.map { "at least \($0) records differ; run `quell repair`" }
                 ?? "asked \(seen.times) times in a second; run `quell repair --dry-run` for details"
-            print(seen.isEqual ? "all equal" : "NOT EQUAL, \(why)")
+            return "NOT EQUAL, \(why)"
         }
-        for advice in seen.replacements { note(advice) }
-        if seen.isReached, !seen.unasked.isEmpty {
-            let names: String = seen.unasked.joined(separator: ", ")
-            note("not queried, because no admin address was given: \(names)")
-        }
+        let names: String = seen.joiners.joined(separator: ", ")
+        return names.isEmpty ? "all equal" : "\(names) still joining; no other node differs"
     }
 
     /// What the node still has to bring to others.
@@ -108,27 +156,30 @@ struct Survey {
     /// Six times, five pauses: a second.
     static let timesMost: Int64 = 6
     static let pauseSeconds = 0.2
+    /// Three seconds: a voter reconnects within two, and reports twice a second.
+    static let reportPausesCount: Int = 15
 
     private(set) var nodes: [NodeStatus] = []
     private(set) var missed: [String] = []
-    /// Admin addresses whose certificate was refused; they count as missed.
-    private(set) var untrusted: [String] = []
     /// Those that answered and are no members any more; they count in nothing.
     private(set) var gone: [NodeStatus] = []
     /// Voters that did not answer their peers, whether they were asked here or not.
     private(set) var lostVoters: [MemberRow] = []
-    /// What to do about each voter that has returned with an empty disk.
-    private(set) var replacements: [String] = []
     /// The names of members that gave no status.
     private(set) var unasked: [String] = []
     private(set) var times: Int64 = 0
     /// The most records by which a node differs from the first; nil where no repair has counted.
     private(set) var verdict: Int64?
-    /// Admin addresses by node name.
-    private var addresses: [String: String] = [:]
+    /// Admin addresses by node ID.
+    private(set) var addresses: [String: String] = [:]
+    /// A node that refuses the key, as one without settings does, counts as not reached.
+    private let skipsRefusals: Bool
 
     /// Asks for the first time.
-    init(_ doors: Endpoints) throws { try ask(doors) }
+    init(_ doors: Endpoints, skipsRefusals: Bool = false) throws {
+        self.skipsRefusals = skipsRefusals
+        try ask(doors)
+    }
 
     /// Every node answered.
     var isReached: Bool { missed.isEmpty }
@@ -141,12 +192,18 @@ struct Survey {
         verdict == 0 || Set(stores.map { "\($0.marksCount ?? 0) \($0.digest ?? "")" }).count <= 1
     }
 
-    /// Cache nodes store no records, so there is nothing to compare them with.
-    private var stores: [NodeStatus] { nodes.filter { !$0.isCache } }
+    /// The names of the nodes that still copy their first records.
+    var joiners: [String] { nodes.filter { !$0.isCache && $0.joining != nil }.map(\.name) }
+
+    /// Whether a dry run of repair can give a verdict.
+    var isComparable: Bool { stores.allSatisfy(\.isReady) && lostVoters.isEmpty }
+
+    /// The nodes that should have all records, which cache nodes and joining nodes do not.
+    private var stores: [NodeStatus] { nodes.filter { !$0.isCache && $0.joining == nil } }
 
     /// Lets the first node compare its records with those of each other one, and change nothing.
     mutating func compare(_ doors: Endpoints) {
-        guard let first = stores.first, let address = addresses[first.name],
+        guard let first = stores.first, let address = addresses[first.nodeID],
             let client = try? QuellClient(address: address, key: doors.key)
         else { return }
         var differences: Int64 = 0
@@ -177,7 +234,6 @@ struct Survey {
     mutating func ask(_ doors: Endpoints) throws {
         nodes = []
         missed = []
-        untrusted = []
         var refusal: ClientError?
         times += 1
         var members: [MemberRow] = []
@@ -187,7 +243,7 @@ struct Survey {
                 let client = try QuellClient(address: address, key: doors.key)
                 let node = try client.status()
                 nodes.append(node)
-                addresses[node.name] = address
+                addresses[node.nodeID] = address
                 // Who was ruled out hears of nobody any more, and a cache node is no member.
                 if members.isEmpty, !node.isEvicted, !node.isCache {
                     members = try client.members().rows
@@ -197,7 +253,11 @@ struct Survey {
                 case .unreachable(let why): silent.append((address, why))
                 case .invalidAddress(let why) where why.contains("its certificate is refused"):
                     silent.append((address, why))
-                    untrusted.append(address)
+                    refusal = refusal ?? error
+                case .notPermitted where skipsRefusals:
+                    let client: QuellClient? = try? QuellClient(address: address, key: "")
+                    let state: String = (try? client?.complaint("/readyz")) ?? "ready"
+                    silent.append((address, "\(address) refuses the admin key (\(state))"))
                     refusal = refusal ?? error
                 default: throw Failure(error)
                 }
@@ -208,10 +268,6 @@ struct Survey {
             throw Failure(.unreachable, "\(silent.first?.why ?? "no node"); is the node running?")
         }
         lostVoters = members.filter { $0.role == "voter" && $0.state != "alive" }
-        let learners: [MemberRow] = members.filter { $0.role == "learner" && $0.state == "alive" }
-        replacements = lostVoters.map(\.name).filter { name in
-            learners.contains { $0.name == name }
-        }.map { "\($0) has a new disk and does not vote: run `quell voters replace \($0)`" }
         missed = silent.filter { !Survey.isGone($0.address, members) }.map(\.why)
         let answered: Set<String> = Set(nodes.map(\.nodeID))
         unasked = members.filter { !$0.isGone && !answered.contains($0.nodeID) }.map(\.name)
@@ -253,12 +309,19 @@ struct Members: ParsableCommand {
             try client.members()
         }
         if json { return print(members.json) }
+        var table: Table = Table(["Node", "State", "Role", "Zone", "Address", "Round trip", "ID"])
         for member in members.rows {
             let trip = member.roundTripMillis.map { "\($0) ms" } ?? "-"
-            print(
-                "\(member.name)\t\(member.state)\t\(member.role)\t\(member.zone)\t"
+            let role: String = member.role == "edge" ? "replica" : member.role
+            table.add(
+                [
+                    member.name, member.state, role, member.zone, member.address, trip,
+                    member.nodeID,
+                ],
+                piped: "\(member.name)\t\(member.state)\t\(member.role)\t\(member.zone)\t"
                     + "\(member.address)\t\(trip)\tid \(member.nodeID)"
             )
         }
+        table.write()
     }
 }

@@ -135,3 +135,18 @@ def test_two_joiners_at_once(filled):
     for node in nodes:
         node.wait_ready()
         assert dark.decisions(node, readers) == {"deny"}
+
+
+def test_a_joiner_is_not_called_unequal(filled):
+    """By `status`, `repair` or `doctor`; none of them reports success either."""
+    cluster, _ = filled
+    node = joiner(cluster, "n4", "z4", *peers(cluster), flags=(("--pull-rate", "1KiB"),), run=False)
+    node.run(wait=False)
+    env = {"QUELL_ADMIN_URL": f"{cluster.node.admin},{node.admin}",
+           "QUELL_ADMIN_KEY": cluster.admin_key}
+    eventually(lambda: any(one["cause"] == "joining" for one in cluster.node.status()["findings"]),
+               "the joiner's report", every=0.1)
+    for words, said in ((["doctor"], "n4 is joining"), (["status"], "n4 still joining"),
+                        (["repair", "--dry-run"], "n4 still joining")):
+        done = quell(*words, env=env)
+        assert done.returncode and said in done.stdout and "NOT EQUAL" not in done.stdout, done

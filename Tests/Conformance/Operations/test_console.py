@@ -213,14 +213,14 @@ def test_health_names_what_is_wrong(browser, three):
     """Who is missing is said at the top, within seconds and by itself."""
     browser.resize(390)
     enter(browser, three.node, three.admin_key)
-    browser.reads("There is no backup.", "n1", "n2", "n3")
+    browser.reads("there is no backup", "n1", "n2", "n3")
     eventually(lambda: "unreachable" not in browser.text(), "all are reached")
     three.nodes[1].stop()
     try:
-        browser.reads("Voter n2 is not connected.")
+        browser.reads("bring back n2", "the cluster tolerates: 0")
     finally:
         three.nodes[1].run()
-    eventually(lambda: "not connected" not in browser.text(), "well again, and the page says so")
+    eventually(lambda: "tolerates: 1" in browser.text(), "well again, and the page says so")
 
 
 @pytest.mark.integration

@@ -1,0 +1,272 @@
+// Finds this node's problems, and combines them with the reports of its peers.
+//
+// `quell doctor`, `quell status`, the console and the alert QuellFinding all show the result. A
+// member reports for itself and for its cache nodes. A cache node knows no members, so its upstream
+// nodes send it their result. Figures in a finding are rounded, because each change is sent again.
+
+import AdminAPI
+import Backups
+import Cluster
+import FunctionHost
+import Glibc
+import NodeAPI
+import NodeCatalog
+import NodeConfig
+import NodeShared
+import Servers
+import Storage
+import Suppression
+import Synchronization
+import Wire
+
+/// The health of one node, and of the cluster as that node sees it.
+final class HealthWatch {
+    private unowned let node: NodeLoop
+    private let isDataInMemory: Bool
+    /// The last commit of the log, and when it last moved or had nothing to write.
+    private var commit: (sequence: UInt64, nanos: UInt64) = (0, 0)
+    private var isDiskStalled: Bool = false
+
+    init(on node: NodeLoop) {
+        self.node = node
+        isDataInMemory = node.config.isDataInMemory && !node.config.isCache
+    }
+
+    private var name: String { node.config.name }
+
+    private var links: [PeerLinkState] { (node.holders?.server ?? node.peers.server)?.links ?? [] }
+
+    /// Notices a disk that neither finishes nor fails a write.
+    func watchLog(committed: UInt64, now: UInt64) {
+        if committed != commit.sequence || committed >= node.lastPersisted || commit.nanos == 0 {
+            commit = (committed, now)
+        }
+        isDiskStalled = now - min(now, commit.nanos) > Limits.stalledDiskNanos
+    }
+
+    /// The report for other members.
+    var ownReport: HealthReport {
+        var report: HealthReport = HealthReport()
+        let caches: [HealthFinding] = links.filter { !$0.peer.holdsAll }
+            .flatMap { node.notices.health(over: $0.id)?.findings ?? [] }
+        report.findings = HealthWatch.ordered(ownFindings + caches)
+        // A new cluster has no tenant yet, and its voters work all the same.
+        let isWritable: Bool = node.unwritable == nil || node.unwritable == .noCatalog
+        if node.isSeated, isWritable, !isDiskStalled {
+            report.votingGeneration = node.voters.generation
+        }
+        let linked: Set<NodeID> = Set(node.linkedPeers.map(\.node))
+        report.connectedVoters = node.voters.slots.map(\.node).filter { linked.contains($0) }
+        report.backupMillis = node.backupMillis ?? 0
+        return report
+    }
+
+    /// The findings about all nodes.
+    var clusterReport: HealthReport {
+        if node.isEvicted { return ownReport }
+        var reports: [NodeID: HealthReport] = [:]
+        for link in links where link.peer.holdsAll {
+            reports[link.peer.node] = node.notices.health(over: link.id)
+        }
+        var whole: HealthReport
+        if node.config.isCache {
+            whole = reports.min { $0.key < $1.key }?.value ?? HealthReport()
+            whole.findings = whole.findings.filter { $0.node != name } + ownFindings
+        } else {
+            whole = ClusterHealth(voters: node.voters, members: members(with: reports))
+                .report(nowMillis: node.now().wallMillis)
+            whole.findings += settingsFindings
+        }
+        whole.findings = HealthWatch.ordered(whole.findings)
+        return whole
+    }
+
+    private func members(with reports: [NodeID: HealthReport]) -> [ClusterHealth.Member] {
+        var own = ClusterHealth.Member(id: node.identity.nodeID, name: name, state: .alive)
+        own.report = ownReport
+        var all: [ClusterHealth.Member] = [own]
+        for peer in node.knownPeers where !peer.state.isGone {
+            var member = ClusterHealth.Member(id: peer.node, name: peer.name, state: peer.state)
+            member.isConnected = peer.isLinked
+            member.report = reports[peer.node]
+            if let slot: Int = node.voters.slot(of: peer.node) {
+                member.hasConfirmed = node.hasConfirmed(slot: slot)
+            }
+            all.append(member)
+        }
+        return all
+    }
+
+    /// The worst first and each once: a cache node reports through two members.
+    private static func ordered(_ findings: [HealthFinding]) -> [HealthFinding] {
+        var seen: Set<HealthFinding> = []
+        return findings.filter { seen.insert($0).inserted }
+            .sorted { $0.kind.rawValue < $1.kind.rawValue }
+    }
+
+    private var ownFindings: [HealthFinding] {
+        var found: [HealthFinding] = []
+        let add: Add = { [name] in found.append(HealthFinding($0, $1, node: name, $2, next: $3)) }
+        examineReadiness(add)
+        examineDisk(add)
+        examineConfiguration(add)
+        examineBackups(add)
+        examineWork(add)
+        return found
+    }
+
+    /// Takes the kind, the cause, the problem and the next step.
+    private typealias Add = (HealthFinding.Kind, String, String, String) -> Void
+
+    private var readLog: String { "read `journalctl -u quell -n 50` on \(name)" }
+
+    private func examineReadiness(_ add: Add) {
+        let unready: Unready? = node.unready
+        if unready == .joining {
+            let next: String = "wait; `quell status` on \(name) shows its progress"
+            add(.warning, "joining", "\(name) is joining and still copies records", next)
+        } else if let unready {
+            let (why, next) = explain(unready)
+            add(.bad, "not_ready", "\(name) is not ready: \(why)", next)
+        }
+        if let unwritable: Unready = node.unwritable, unwritable != unready {
+            let (why, next) = explain(unwritable)
+            add(.bad, "not_writable", "\(name) refuses opt-outs: \(why)", next)
+        }
+    }
+
+    /// Splits the text of /readyz into cause and command, and adds the command where it has none.
+    private func explain(_ cause: Unready) -> (why: String, next: String) {
+        let parts: [Substring] = cause.words.split(separator: ";", maxSplits: 1)
+        let why: String = String(parts[0])
+        if parts.count == 2, parts[1].contains("`") { return (why, String(parts[1].dropFirst())) }
+        let next: String =
+            switch cause {
+            case .full: freeSpace
+            case .cloned: "run `systemctl stop quell` on the machine with the copied data directory"
+            case .noCatalog: "run `quell tenant add NAME` and `quell key add`"
+            case .learner, .noLease, .stale: "check the voters with `quell voters list`"
+            default: readLog
+            }
+        return (why, next)
+    }
+
+    private var freeSpace: String {
+        "free space on \(name) or grow its disk; see `df -h \(node.config.dataDirectory)`"
+    }
+
+    private func examineDisk(_ add: Add) {
+        let directory: String = node.config.dataDirectory
+        var disk = statvfs()
+        if unsafe statvfs(directory + "/state.mdb", &disk) != 0 {
+            let next: String = "check the mount, then run `systemctl restart quell` on \(name)"
+            add(.bad, "data_missing", "\(name) cannot find its data in \(directory)", next)
+        } else if disk.f_bavail * 100 < disk.f_blocks * Limits.lowDiskPercent {
+            let percent: UInt = disk.f_bavail * 100 / disk.f_blocks
+            add(.warning, "disk_space", "\(percent) % of the disk of \(name) is free", freeSpace)
+        }
+        if isDiskStalled {
+            let next: String = "check it with `iostat -x 1 5` and `journalctl -k` on \(name)"
+            add(.bad, "disk_stalled", "the disk of \(name) does not finish a write", next)
+        }
+        if isDataInMemory {
+            let problem: String = "\(name) keeps \(directory) in memory, and loses it at a reboot"
+            add(.advice, "data_in_memory", problem, "move it to a disk, and set `data`")
+        }
+    }
+
+    private func examineConfiguration(_ add: Add) {
+        let listeners: ListenerMetrics = node.metrics.listeners
+        let seconds: Int64 = Int64(clamping: node.now().wallMillis / 1_000)
+        let check: String = "`quell config check` on \(name)"
+        let restart: String = "run `systemctl restart quell` on \(name)"
+        let expiries: [String: Int64] = listeners.expiries.withLock { $0 }
+        for (path, expiry) in expiries.sorted(by: { $0.key < $1.key })
+        where expiry - seconds < Int64(AdminAPI.Limits.expiryWarningMillis / 1_000) {
+            let isOver: Bool = expiry < seconds
+            let when: String =
+                isOver ? "has expired" : "expires in \((expiry - seconds) / 86_400) days"
+            let problem: String = "a certificate in \(path) on \(name) \(when)"
+            add(isOver ? .bad : .warning, "certificate", problem, "renew it, and run \(check)")
+        }
+        if listeners.certificatesFailed.now == 1 {
+            let problem: String = "\(name) cannot use its new TLS files, and keeps the old ones"
+            add(.warning, "reload", problem, "correct what \(check) reports")
+        }
+        if listeners.reloadFailed.now == 1 {
+            let next: String = "correct what \(check) reports, and run `systemctl reload quell`"
+            add(.warning, "reload", "\(name) could not reload its configuration", next)
+        }
+        if listeners.restartKeys.now > 0 {
+            add(.warning, "restart", "configuration changes on \(name) need a restart", restart)
+        }
+        if node.catalog.clusterKeys.isRetired {
+            let next: String = "copy the current `cluster.key` to \(name)"
+            add(.bad, "cluster_key", "the cluster key of \(name) was retired", next)
+        }
+        if node.founder.mayFoundAgain {
+            let problem: String =
+                "\(name) could create a second, empty cluster after losing its disk"
+            let next: String =
+                "set `bootstrap: false`, list the other nodes in `join`, and " + restart
+            add(.bad, "may_found_again", problem, next)
+        }
+        if links.contains(where: { $0.isUDPBlocked }) {
+            let problem: String =
+                "UDP from \(name) to a peer is blocked, so failure detection uses TCP"
+            let next: String = "allow UDP between the addresses that `quell members` lists"
+            add(.advice, "udp_blocked", problem, next)
+        }
+    }
+
+    private func examineBackups(_ add: Add) {
+        if let why: String = node.backups.lastFailure, !node.isJoining {
+            let next: String = "correct that; the node retries within 10 minutes"
+            add(.warning, "backup_failed", "a scheduled backup on \(name) failed (\(why))", next)
+        }
+        if node.backups.uploader?.progress.isFailing == true {
+            // The command's output may contain credentials, so it stays in the node's log.
+            let next: String = "correct what `journalctl -u quell -g upload` on \(name) reports"
+            add(.warning, "backup_upload", "\(name) cannot upload its backups", next)
+        }
+    }
+
+    private func examineWork(_ add: Add) {
+        let counts: (marks: Int, owed: Int, probations: Int) = node.counts()
+        if counts.owed > 0 {
+            let problem: String = "\(name) has writes that a majority of the voters lacks"
+            add(.warning, "local_writes", problem, "keep its disk, and see `quell voters list`")
+        }
+        if counts.probations > 0 {
+            let domains: String = "\(counts.probations) domain\(counts.probations == 1 ? "" : "s")"
+            let next: String =
+                "the log of \(name) names which, and `quell undo --reason hard_bounce` removes them"
+            add(.warning, "probation", "hard bounces of \(domains) are on probation", next)
+        }
+        for state in node.deploys.runtime.states {
+            guard let why: String = state.problem else { continue }
+            let problem: String = "function \(state.name) on \(name): \(why)"
+            add(.warning, "function", problem, "see `quell fn status`")
+        }
+        if node.metrics.state.bytes.now * 5 > node.metrics.state.limitBytes.now * 4 {
+            let problem: String = "functions on \(name) use over 80 % of their memory for state"
+            add(.warning, "function_state", problem, "raise `state_memory`; see `quell fn status`")
+        }
+    }
+
+    /// The findings about replicated settings, which every member can work out itself.
+    private var settingsFindings: [HealthFinding] {
+        let millis: UInt64 = node.now().wallMillis
+        var found: [HealthFinding] = []
+        for key in node.adminService.keysExpiring(after: millis - min(millis, 86_400_000)) {
+            let verb: String = key.millis > millis ? "expires" : "expired"
+            let time: String = Timestamp.text(millis: key.millis)
+            let problem: String = "API key \(key.name) of \(key.tenant) \(verb) at \(time)"
+            let next: String =
+                "replace it, or extend it with "
+                + "`quell key set \(key.name) --tenant \(key.tenant) --expires 90d`"
+            found.append(HealthFinding(.warning, "key_expiry", problem, next: next))
+        }
+        return found
+    }
+}
