@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Client
+import CommandSupport
 import Foundation
 
 struct Voters: ParsableCommand {
@@ -19,6 +20,31 @@ struct Voters: ParsableCommand {
         subcommands: [List.self, Replace.self, Add.self, Remove.self]
     )
 
+    /// Thirty seconds, within which a node that was just started meets its peers.
+    private static let attemptsCount: Int = 120
+
+    /// Repeats a change while the named node, or the queried one, has yet to meet the cluster.
+    private static func whenConnected(
+        _ client: QuellClient,
+        _ change: () throws(ClientError) -> Changed
+    ) throws(ClientError) -> Changed {
+        for _ in 0..<attemptsCount {
+            let isReady: Bool = try client.complaint("/readyz") == nil
+            do throws(ClientError) { return try change() } catch {
+                switch error {
+                case .refused(409, _, let why) where why.hasPrefix("No node called"): break
+                case .refused(409, _, let why) where !isReady && why.hasPrefix("No voter"): break
+                case .refused(503, _, let why) where why.contains("has not joined"): break
+                case .notPermitted where !isReady: break
+                default: throw error
+                }
+            }
+            if Terminal.isInteractive { Terminal.noteOnce("waiting for the nodes to connect") }
+            Thread.sleep(forTimeInterval: 0.25)
+        }
+        return try change()
+    }
+
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "List the voters and whether each has caught up."
@@ -28,11 +54,24 @@ struct Voters: ParsableCommand {
         func run() throws {
             let voters = try options.call { client throws(ClientError) in try client.voters() }
             if options.json { return print(voters.json) }
-            print("generation \(voters.generation)" + (voters.isJoint ? ", joint" : ""))
+            var table: Table = Table(["Voter", "Zone", "State", "Change", "Node ID"])
+            let head: String = "generation \(voters.generation)" + (voters.isJoint ? ", joint" : "")
+            table.add(remark: nil, piped: head)
             for row in voters.rows {
-                let word = row.isSeated ? "seated" : row.isLinked ? "learner" : "not reached"
-                let side = row.side == "staying" ? "" : "\t\(row.side)"
-                print("\(row.name)\t\(row.zone)\t\(word)\tid \(row.nodeID)\(side)")
+                // A new voter cannot stand in for an old one until the change is complete.
+                let votes: Bool = row.isSeated && row.isLinked && row.side != "joining"
+                let word: String = votes ? "seated" : row.isLinked ? "learner" : "not reached"
+                let state: String = votes ? "voting" : row.isLinked ? "catching up" : word
+                let change: String = row.side == "staying" ? "" : row.side
+                let side: String = change.isEmpty ? "" : "\t" + change
+                table.add(
+                    [row.name, row.zone, state, change, row.nodeID],
+                    piped: "\(row.name)\t\(row.zone)\t\(word)\tid \(row.nodeID)\(side)"
+                )
+            }
+            table.write()
+            if voters.isJoint {
+                note("The change is not complete. Keep all old and new voters running.")
             }
         }
     }
@@ -61,7 +100,9 @@ struct Voters: ParsableCommand {
         func run() throws {
             let node = by ?? name
             let done = try options.call { client throws(ClientError) in
-                try client.replaceVoter(name, by: node)
+                try Voters.whenConnected(client) { () throws(ClientError) in
+                    try client.replaceVoter(name, by: node)
+                }
             }
             options.say(done, "\(name) is bound to \(node), which catches up now")
         }
@@ -78,7 +119,9 @@ struct Voters: ParsableCommand {
 
         func run() throws {
             let done = try options.call { client throws(ClientError) in
-                try client.changeVoters("add", names)
+                try Voters.whenConnected(client) { () throws(ClientError) in
+                    try client.changeVoters("add", names)
+                }
             }
             options.say(done, "\(names.joined(separator: ", ")): voters once they caught up")
         }
