@@ -254,7 +254,7 @@ struct Survey {
                 case .invalidAddress(let why) where why.contains("its certificate is refused"):
                     silent.append((address, why))
                     refusal = refusal ?? error
-                case .notPermitted where skipsRefusals:
+                case .notPermitted where skipsRefusals, .refused(503, _, _) where skipsRefusals:
                     let client: QuellClient? = try? QuellClient(address: address, key: "")
                     let state: String = (try? client?.complaint("/readyz")) ?? "ready"
                     silent.append((address, "\(address) refuses the admin key (\(state))"))
