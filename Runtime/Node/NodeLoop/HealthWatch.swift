@@ -70,7 +70,8 @@ final class HealthWatch {
         }
         var whole: HealthReport
         if node.config.isCache {
-            whole = reports.min { $0.key < $1.key }?.value ?? HealthReport()
+            // An upstream node that is cut off reports all others as down.
+            whole = reports.values.min { $0.findings.count < $1.findings.count } ?? HealthReport()
             whole.findings = whole.findings.filter { $0.node != name } + ownFindings
         } else {
             whole = ClusterHealth(voters: node.voters, members: members(with: reports))
@@ -221,7 +222,7 @@ final class HealthWatch {
 
     private func examineBackups(_ add: Add) {
         if let why: String = node.backups.lastFailure, !node.isJoining {
-            let next: String = "correct that; the node retries within 10 minutes"
+            let next: String = "correct that, then wait 10 minutes or run `systemctl restart quell`"
             add(.warning, "backup_failed", "a scheduled backup on \(name) failed (\(why))", next)
         }
         if node.backups.uploader?.progress.isFailing == true {
@@ -235,12 +236,12 @@ final class HealthWatch {
         let counts: (marks: Int, owed: Int, probations: Int) = node.counts()
         if counts.owed > 0 {
             let problem: String = "\(name) has writes that a majority of the voters lacks"
-            add(.warning, "local_writes", problem, "keep its disk, and see `quell voters list`")
+            add(.warning, "local_writes", problem, "do not replace its disk; see `quell members`")
         }
         if counts.probations > 0 {
             let domains: String = "\(counts.probations) domain\(counts.probations == 1 ? "" : "s")"
             let next: String =
-                "the log of \(name) names which, and `quell undo --reason hard_bounce` removes them"
+                "see the log of \(name); `quell undo --reason hard_bounce` removes the bounces"
             add(.warning, "probation", "hard bounces of \(domains) are on probation", next)
         }
         for state in node.deploys.runtime.states {

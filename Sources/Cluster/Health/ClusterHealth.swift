@@ -78,7 +78,7 @@ public struct ClusterHealth: Sendable {
             $0.name == name && $0.id != member.id && $0.state == .alive && $0.isConnected
         }
         if hasNamesake, isVoter {
-            guard isUp, member.isConnected else {
+            guard isUp else {
                 let problem: String = "\(name) has a new disk and does not vote"
                 return one(.bad, "new_disk", problem, "run `quell voters replace \(name)`")
             }
@@ -185,7 +185,7 @@ public struct ClusterHealth: Sendable {
             switch tolerated {
             case ..<0: "no majority of the voters is working, so no write becomes durable"
             case 0: "the cluster works, but may stop if one more voter fails"
-            default: "the cluster tolerates \(tolerated) more failure instead of \(possible)"
+            default: "the cluster tolerates only \(tolerated) of \(possible) voter failures"
             }
         let idle: [String] = voters.slots.indices.filter { !votes($0) }
             .map { voters.slots[$0].name }

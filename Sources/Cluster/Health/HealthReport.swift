@@ -21,7 +21,7 @@ public struct HealthFinding: Hashable, Sendable {
         case warning
         /// A node could not be examined.
         case unseen
-        /// A risk that may be intended, which only `quell doctor` shows.
+        /// A warning about the setup, which only `quell doctor` shows and which raises no alert.
         case advice
     }
 

@@ -21,7 +21,7 @@ struct Doctor: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Diagnose problems on this machine and in the cluster.",
         discussion: """
-            Examines every node through any one of them: connections between voters, how many \
+            Examines every node through any voter: connections between voters, how many \
             failures the cluster tolerates, clocks, disks, backups, certificates, link URLs and \
             expiring API keys. Each finding names the next step. On a node's machine, it also \
             checks the configuration file and the permissions of key files.
@@ -221,7 +221,7 @@ enum ClusterCheck {
         let answering: [String] = seen.nodes.compactMap { seen.addresses[$0.nodeID] }
         found += answering.flatMap(CertificateCheck.findings)
         guard seen.nodes.contains(where: { !$0.isCache }) else {
-            let text: String = "zones, releases and link URLs: add the admin address of a voter"
+            let text: String = "a cache node cannot compare zones and link URLs: query a voter"
             return found.append(.unseen(text))
         }
         let doors: Endpoints = Endpoints(addresses: answering, key: all.key, tenant: all.tenant)
@@ -234,7 +234,7 @@ enum ClusterCheck {
         let earlier: [NodeStatus] = seen.nodes.filter { $0.findings == nil }
         var found: [Finding] = earlier.map { (node: NodeStatus) -> Finding in
             node.isReady
-                ? .unseen("\(node.name) runs an earlier release: run its own `quell doctor`")
+                ? .unseen("\(node.name) runs an earlier release: run `quell doctor` there")
                 : .bad("\(node.name) is not ready: \(node.why ?? "see its /readyz")")
         }
         for voter in seen.lostVoters where earlier.count == seen.nodes.count {

@@ -76,9 +76,10 @@ extension Survey {
     /// How many more voters may fail; nil if no queried node can tell.
     var toleratedFailures: Int64? { judges.compactMap(\.toleratedFailures).min() }
 
-    /// That figure as a sentence.
+    /// That figure as a sentence, unless a finding already gives it.
     var toleranceText: String? {
-        toleratedFailures.map {
+        if findings.contains(where: { $0.cause == "tolerance" }) { return nil }
+        return toleratedFailures.map {
             $0 == 0
                 ? "The cluster cannot tolerate the failure of a voter now."
                 : "The cluster tolerates the failure of \($0) voter\($0 == 1 ? "" : "s")."
@@ -113,7 +114,7 @@ extension Survey {
     }
 
     /// Whether the voters tolerate as many failures as their number and zones allow.
-    var isRedundant: Bool {
+    var hasFullTolerance: Bool {
         !findings.contains { $0.cause == "tolerance" || $0.cause == "voter_change" }
     }
 }

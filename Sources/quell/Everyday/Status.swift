@@ -28,7 +28,7 @@ struct Status: ParsableCommand {
         var seen = try Survey(doors)
         // Just after a start, the voters' reports are still on their way.
         for _ in 0..<Survey.reportPausesCount
-        where seen.isReached && seen.isReady && !seen.isRedundant {
+        where seen.isReached && seen.isReady && !seen.hasFullTolerance {
             Thread.sleep(forTimeInterval: Survey.pauseSeconds)
             seen = try Survey(doors)
         }
@@ -48,7 +48,7 @@ struct Status: ParsableCommand {
             let rows: JSONText.Value = .list(seen.nodes.map(\.json))
             let members: [(String, JSONText.Value)] = [
                 ("equal", .flag(seen.isReached && seen.isEqual && seen.joiners.isEmpty)),
-                ("ready", .flag(seen.isReached && seen.isReady && seen.isRedundant)),
+                ("ready", .flag(seen.isReached && seen.isReady && seen.hasFullTolerance)),
                 ("asked", .number(seen.times)), ("nodes", rows),
                 ("gone", .list(seen.gone.map { JSONText.quoted($0.name) })),
             ]
@@ -61,7 +61,7 @@ struct Status: ParsableCommand {
             }
         }
         if !seen.isReached { finish(.unknown) }
-        if !seen.isEqual || !seen.isReady || !seen.isRedundant { finish(.no) }
+        if !seen.isEqual || !seen.isReady || !seen.hasFullTolerance { finish(.no) }
     }
 
     private func write(_ seen: Survey) {
