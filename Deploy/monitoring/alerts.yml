@@ -38,7 +38,7 @@ groups:
         expr: |
           max by (cause) (quell_health_findings_count{
             cause!~"backup_.*|certificate|clock|disk_space|function.*|joining|key_expiry",
-            cause!~"local_writes|node_down|not_ready|not_writable|probation|reload"}) > 0
+            cause!~"forwarder_.*|local_writes|node_down|not_ready|not_writable|probation|reload"}) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:
@@ -46,6 +46,28 @@ groups:
           description: >-
             The nodes have reported this finding for 15 minutes. For example, `tolerance` means that
             the cluster survives fewer failures than its size promises. First: `quell doctor`.
+
+      - alert: QuellForwarderPlanWaits
+        expr: max(quell_health_findings_count{cause="forwarder_plan"}) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: A provider's list differs from Quell's by more than repair may change
+          description: >-
+            Recipients who opted out on one side can get mail from the other until you confirm the
+            plan. First: `quell doctor`.
+
+      - alert: QuellForwarderUnhealthy
+        expr: |
+          max by (cause) (
+            quell_health_findings_count{cause=~"forwarder_.*", cause!="forwarder_plan"}) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: 'A forwarder to a provider needs attention: {{ $labels.cause }}'
+          description: >-
+            It is stopped or lagging, its repair rounds fail, or the provider blocks recipients whom
+            Quell allows. First: `quell doctor`.
 
       - alert: QuellLeaseStale
         expr: quell_lease_staleness_seconds > 5

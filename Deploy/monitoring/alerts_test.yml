@@ -218,6 +218,16 @@ tests:
         eval_time: 20m
         exp_samples: [{labels: '{cause="new_disk"}', value: 1}]
 
+  - name: a forwarder's waiting plan pages, and its other problems raise one ticket
+    interval: 1m
+    input_series:
+      - {series: 'quell_health_findings_count{cause="forwarder_plan"}', values: '1x30'}
+      - {series: 'quell_health_findings_count{cause="forwarder_stopped"}', values: '1x30'}
+    promql_expr_test:
+      - expr: count by (severity) (ALERTS{alertname=~"Quell(Forwarder.*|Finding)", alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{severity="page"}', value: 1}, {labels: '{severity="ticket"}', value: 1}]
+
   - name: values read with a wrong checksum
     interval: 1m
     input_series:

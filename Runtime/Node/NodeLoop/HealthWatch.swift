@@ -258,7 +258,7 @@ final class HealthWatch {
     /// The findings about replicated settings, which every member can work out itself.
     private var settingsFindings: [HealthFinding] {
         let millis: UInt64 = node.now().wallMillis
-        var found: [HealthFinding] = []
+        var found: [HealthFinding] = node.catalog.forwarderFindings(nowMillis: millis)
         for key in node.adminService.keysExpiring(after: millis - min(millis, 86_400_000)) {
             let verb: String = key.millis > millis ? "expires" : "expired"
             let time: String = Timestamp.text(millis: key.millis)

@@ -22,6 +22,10 @@ def lists(mock, *people):
     eventually(lambda: set(mock.entries) == set(map(mock.key, people)), f"{people} are listed", 90)
 
 
+def doctor_says(cluster, text):
+    eventually(lambda: text in quell("doctor", "--cluster", cluster.file).stdout, text, every=0.5)
+
+
 @pytest.mark.parametrize("kind", KINDS)
 def test_both_lists_become_equal(fresh, tmp_path, kind):
     """Lost webhooks on two pages, a deleted entry, the Undo button and a resubscription."""
@@ -62,6 +66,7 @@ def test_pauses_exceptions_and_a_mass_change(fresh, tmp_path):
         mock.put(CY)
         plan = forwarder.rounds()
         assert plan["waiting"] == 2 and api.decision(CY) == "allow"
+        doctor_says(one, "needs confirmation for 2 changes")
         one.node.kill()
         one.node.run(env=shim(one.dir) | {"CLOCKSHIM_AHEAD": str(31 * 86_400)})
         lists(mock, BOB, CY)
@@ -96,6 +101,7 @@ def test_what_cannot_be_proved_is_a_conflict(fresh, tmp_path):
             forwarder.rounds()
             assert forwarder.conflicts() == set(mock.entries) == {ADA, BOB, CY}
             assert {row["decision"] for row in api.check_many(PEOPLE)} == {"allow"}
+            doctor_says(one, "cannot delete 3 of")
             mock.intercept = lambda *_: (500, {})
             api.suppress(ADA, "*", "*", "erasure")
             eventually(lambda: forwarder.conflicts() == {BOB, CY}, "the erasure")
@@ -143,6 +149,7 @@ def test_a_bad_listing_changes_nothing(fresh, tmp_path):
             assert done.returncode == 2 and said in done.stderr and not done.stdout, done
         with forwarder:
             eventually(lambda: forwarder.events("repair_failed")[1:], "two failed rounds", 60, 0.1)
+            doctor_says(one, "does not complete its repair rounds")
             api.suppress(CY)
             lists(mock, ADA, BOB, CY)
             mock.intercept = lambda *_: None
@@ -191,6 +198,19 @@ def test_a_first_import(fresh, tmp_path):
         assert forwarder.dry_run() == {ADA: "delete"}
         mock.intercept = lambda _, path: path == LISTINGS["postmark"] and (401, {})
         assert "status 401" in run(one, *words, code=69).stderr
+
+
+def test_a_lagging_and_a_stopped_forwarder(fresh):
+    one = fresh()
+    Api(one.node).ok("POST", "/v1/changes/forwarder", {
+        "service": "ses", "stream": "marketing", "class": "marketing", "lagging": True})
+    doctor_says(one, "the ses forwarder of demo (marketing/*) is over 10 minutes behind")
+    one.node.kill()
+    one.node.run(env=shim(one.dir) | {"CLOCKSHIM_AHEAD": "660"})
+    doctor_says(one, "has not reported")
+    run(one, "tenant", "forwarders", "demo", "--remove", "ses")
+    assert "forwarder" not in quell("doctor", "--cluster", one.file).stdout.replace(
+        str(one.dir), "")
 
 
 def test_a_fresh_history_needs_a_majority(fresh):

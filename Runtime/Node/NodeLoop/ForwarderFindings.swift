@@ -1,0 +1,58 @@
+// Turns the reports of forwarders to email providers into findings for `quell doctor` and alerts.
+
+import Cluster
+import NodeCatalog
+import Suppression
+
+extension Catalog {
+    func forwarderFindings(nowMillis: UInt64) -> [HealthFinding] {
+        var found: [HealthFinding] = []
+        for tenant in tenants(.active) {
+            for forwarder in forwarders(of: tenant.id) {
+                found += findings(about: forwarder, of: tenant, nowMillis: nowMillis)
+            }
+        }
+        return found
+    }
+
+    private func findings(
+        about forwarder: ProviderForwarder,
+        of tenant: KnownTenant,
+        nowMillis: UInt64
+    ) -> [HealthFinding] {
+        let report: ForwarderStatus = status(of: forwarder, tenant.id)
+        let name: String = String(decoding: tenant.name, as: UTF8.self)
+        let words = tenant.words(of: forwarder.scope)
+        let stream: String = String(decoding: words?.stream ?? [], as: UTF8.self)
+        let topic: String = String(decoding: words?.topic ?? [], as: UTF8.self)
+        let subject: String = "the \(forwarder.service) forwarder of \(name) (\(stream)/\(topic))"
+        var found: [HealthFinding] = []
+        func add(_ kind: HealthFinding.Kind, _ cause: String, _ problem: String, _ next: String) {
+            found.append(HealthFinding(kind, cause, "\(subject) \(problem)", next: next))
+        }
+        if report.isStopped(nowMillis: nowMillis) {
+            let next: String =
+                "start it, or run `quell tenant forwarders \(name) --remove \(forwarder.service)`"
+            add(.warning, "forwarder_stopped", "has not reported for over 10 minutes", next)
+            return found
+        }
+        let readLog: String = "read its log, as with `journalctl -u 'quell-forward@*'`"
+        if report.isLagging {
+            add(.warning, "forwarder_lagging", "is over 10 minutes behind the feed", readLog)
+        }
+        if report.isOverdue {
+            add(.warning, "forwarder_overdue", "does not complete its repair rounds", readLog)
+        }
+        if report.conflictsCount > 0 {
+            let next: String = "delete them at the provider, or run `quell import STATE.conflicts`"
+            let problem: String = "cannot delete \(report.conflictsCount) of the provider's entries"
+            add(.warning, "forwarder_conflicts", problem, next)
+        }
+        if report.waitingCount > 0 {
+            let next: String = "review STATE.plan; run `quell forward --state STATE --confirm ID`"
+            let problem: String = "needs confirmation for \(report.waitingCount) changes"
+            add(.bad, "forwarder_plan", problem, next)
+        }
+        return found
+    }
+}
