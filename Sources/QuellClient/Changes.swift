@@ -33,6 +33,8 @@ public struct Change: Decodable, Sendable {
     public let source: String?
     /// What the recipient said about the opt-out, if a page asked.
     public let feedback: String?
+    /// The stored address, if the reader asked for addresses and Quell has this one.
+    public let address: String?
 }
 
 /// Changes without an end; `next` waits for each.
@@ -71,9 +73,9 @@ public final class Changes: Sequence, IteratorProtocol, Sendable {
 
     private let queue = Queue()
 
-    init(_ order: NodeOrder, key: String, after cursor: String, stream: String?) {
+    init(_ order: NodeOrder, key: String, after cursor: String, stream: String?, addresses: Bool) {
         let queue = queue
-        Thread { Changes.follow(order, key, cursor, stream, queue) }.start()
+        Thread { Changes.follow(order, key, cursor, stream, addresses, queue) }.start()
     }
 
     deinit {
@@ -100,6 +102,7 @@ public final class Changes: Sequence, IteratorProtocol, Sendable {
         _ key: String,
         _ start: String,
         _ stream: String?,
+        _ addresses: Bool,
         _ queue: Queue
     ) {
         var limits = ClientLimits()
@@ -118,7 +121,8 @@ public final class Changes: Sequence, IteratorProtocol, Sendable {
                         try client.changes(
                             after: after,
                             stream: stream,
-                            waitSeconds: waitSeconds
+                            waitSeconds: waitSeconds,
+                            includesAddresses: addresses
                         ) { reader.take($0) }
                     }
                     return

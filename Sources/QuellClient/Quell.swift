@@ -348,9 +348,14 @@ public final class Quell: Sendable {
     /// - Parameters:
     ///   - cursor: of the last change that was dealt with; nil for the present state first.
     ///   - stream: only what stops mail of this one.
+    ///   - addresses: add the stored address to each change; needs the scope `addresses`.
     /// - Returns: a sequence to walk once, on any thread.
-    public func changes(after cursor: String? = nil, stream: String? = nil) -> Changes {
-        Changes(order, key: key, after: cursor ?? "", stream: stream)
+    public func changes(
+        after cursor: String? = nil,
+        stream: String? = nil,
+        addresses: Bool = false
+    ) -> Changes {
+        Changes(order, key: key, after: cursor ?? "", stream: stream, addresses: addresses)
     }
 
     /// A write waits longer for its node, and no allow from before it is served from the cache.

@@ -58,6 +58,19 @@ private func withNodes(
         #expect(bareAddress(text) == text)
     }
 
+    @Test("a page of recipients has its addresses, records and cursor")
+    func recipients() throws {
+        let record: String = #"{"stream":"*","topic":"*","reason":"legal","suppressed":true}"#
+        let entry: String = #"{"recipient":"0a","address":"ann@x.org","records":[\#(record)]}"#
+        try withNodes(.last(answer(#"{"recipients":[\#(entry)],"next":"0a"}"#))) { quell, nodes in
+            let page: Recipients = try quell.recipients(after: "09", reason: "legal")
+            #expect(page.next == "0a")
+            #expect(page.recipients.first?.address == "ann@x.org")
+            #expect(page.recipients.first?.records.first?.reason == "legal")
+            #expect(nodes[0].requests[0].contains("/v1/recipients?limit=100&after=09&reason=legal"))
+        }
+    }
+
     @Test("only the allowed recipient gets a link, and an unknown one is asked about elsewhere")
     func prepare() throws {
         let unknown: String = #"{"address":"ann@x.org","decision":"unknown"}"#
