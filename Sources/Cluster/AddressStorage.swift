@@ -32,4 +32,9 @@ public struct AddressStorage: Equatable, Sendable {
         let settled: UInt64 = nowMillis - min(nowMillis, AddressStorage.lagMillis)
         return isOn ? cutoffMillis : max(cutoffMillis, settled)
     }
+
+    /// While the option is off, nodes also delete addresses that a wrong clock dated after this.
+    ///
+    /// The hour's margin spares new addresses if the option is switched on during a sweep.
+    public func futureHorizon(nowMillis: UInt64) -> UInt64? { isOn ? nil : nowMillis + 3_600_000 }
 }

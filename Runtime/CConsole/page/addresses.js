@@ -83,6 +83,6 @@ async function downloadList(filter) {
   const href = URL.createObjectURL(new Blob(lines, { type: "text/csv" }));
   make("a", { href, download: `${filter.tenant}-suppressions.csv` }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
-  say(`Rows downloaded: ${number(lines.length - 1)}. ` +
+  say(`Rows downloaded: ${number(lines.length - 1)}. Exceptions are not included. ` +
     `Left out, as domain rules or recipients without a stored address: ${number(unnamed)}.`);
 }

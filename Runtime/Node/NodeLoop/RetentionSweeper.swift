@@ -68,7 +68,12 @@ final class RetentionSweeper {
         let all: [TenantID: [Reason: UInt64]] = node.catalog.horizons(
             nowMillis: node.now().wallMillis
         )
-        if !all.isEmpty { node.store.expire(Expiry(horizons: all)) }
+        var expiry: Expiry = Expiry(horizons: all)
+        for id in all.keys {
+            let storage: AddressStorage? = node.catalog.tenant(id)?.settings.addresses
+            expiry.futureHorizons[id] = storage?.futureHorizon(nowMillis: node.now().wallMillis)
+        }
+        if !all.isEmpty { node.store.expire(expiry) }
     }
 
     /// Whether the tenant is to be erased and this node has nothing left to delete.

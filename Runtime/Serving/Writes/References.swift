@@ -49,7 +49,7 @@ extension WorkerContext {
                 switch error {
                 case .length: "must have 1 to \(Suppression.Limits.refBytes) bytes"
                 case .control: "must have no control characters"
-                case .address: "must have no `@`: it is not for addresses"
+                case .address: "must have no `@`: an external ID must not be an email address"
                 }
             throw Refused(.badRequest, "\(name) \(why).")
         }

@@ -123,7 +123,7 @@ extension [Draft] {
     /// Of a request that only the disk remembers there is one: that of its mark.
     fileprivate func dot(_ n: Int, of dots: DotRange) -> Dot {
         let refsCount = prefix { if case .refs = $0 { true } else { false } }.count
-        // Only one of the two requests may have stored an address.
+        // A request and its repeat can differ in whether an address precedes the marks.
         let firstMark: Int = Swift.max(dots.count - (count - refsCount), 0)
         return dots.dot(firstMark + n - refsCount)
     }

@@ -20,6 +20,9 @@ public struct Expiry: Sendable {
     /// Of that tenant: where to go on; empty at its beginning.
     private var place: [UInt8] = []
 
+    /// By tenant: stored addresses dated after this time are deleted too.
+    public var futureHorizons: [TenantID: UInt64] = [:]
+
     /// Begins a pass.
     public init(horizons: [TenantID: [Reason: UInt64]]) {
         self.horizons = horizons
@@ -47,8 +50,9 @@ public struct Expiry: Sendable {
             do { key = try MarkKey(decoding: bytes.span) } catch { continue }
             let subject: MarkKey? = key.feedbackSubject
             guard let horizon = horizons[tenant]?[(subject ?? key).reason] else { continue }
+            let future: UInt64? = key.reason == .storedAddress ? futureHorizons[tenant] : nil
             if key.hasExpiringText,
-                try transaction.expireText(bytes, before: horizon, state.tables)
+                try transaction.expireText(bytes, before: horizon, after: future, state.tables)
             {
                 isAnyGone = true
             }
@@ -79,11 +83,13 @@ extension WriteTransaction {
     fileprivate func expireText(
         _ key: [UInt8],
         before horizon: UInt64,
+        after future: UInt64?,
         _ tables: StateTables
     ) throws(StorageError) -> Bool {
         var buffer: Unsealed = Unsealed()
         guard case .intact = try read(key, in: tables.evidence, into: &buffer),
-            let text = KeptRef(buffer), text.time.wallMillis < horizon
+            let text = KeptRef(buffer),
+            text.time.wallMillis < horizon || text.time.wallMillis > (future ?? UInt64.max)
         else { return false }
         try delete(key, in: tables.evidence)
         return true
