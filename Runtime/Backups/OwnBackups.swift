@@ -1,10 +1,9 @@
-// Backups that a node makes by itself, into a directory of its configuration.
+// Scheduled backups, which a node writes into its configured directory.
 //
-//     due ──► the newest full one is old ──► a full one
-//             the newest of all is, or a key was revoked ──► an increment
-//             neither ──► wait
-//     pieces ──► DIR/quell-NODE.part ──► synced, read back, digest compared ──► renamed; beyond the
-//     newest N full ones the older ones go, with their increments
+// The node makes a full backup if the newest full one is too old. Otherwise it makes an increment
+// if the newest backup is too old or a key was revoked. It writes DIR/quell-NODE.part, syncs and
+// verifies it, and renames it. It then deletes all but the newest N full backups and their
+// increments.
 //
 // The directory says when the last one was made, so restarts make none too many, and nodes that
 // share one take turns. A node that has no majority makes none: it would push out better ones.
@@ -19,15 +18,15 @@ package import NodeConfig
 import Storage
 import Synchronization
 
-/// When the next one is due.
+/// Decides when the next scheduled backup is due.
 package struct BackupSchedule {
     private let everyMillis: UInt64
     private var dueMillis: UInt64
-    /// When the last one was made that is known here.
+    /// The time of the last complete backup that this node knows of.
     package private(set) var madeMillis: UInt64?
     /// Attempts that have failed since the last complete backup.
     package private(set) var failuresCount: Int = 0
-    /// Revocations that were shown, that the running backup has, and that some backup has.
+    /// The numbers of revocations seen so far, in the running backup, and in a finished backup.
     private var revoked = (shown: 0, begun: 0, kept: 0)
 
     /// The first look at the directory comes soon after the start, a minute at most.
@@ -36,12 +35,12 @@ package struct BackupSchedule {
         dueMillis = nowMillis + min(everyMillis / 60, Limits.backupRetryMillis / 10)
     }
 
-    /// Whether to begin now; also when the clock was set back, and that moment is far away.
+    /// Whether a backup is due, or the clock was set back so far that waiting would take too long.
     package func isDue(nowMillis: UInt64) -> Bool {
         nowMillis >= dueMillis || dueMillis > nowMillis + everyMillis + Limits.backupAheadMillis
     }
 
-    /// A key was revoked: a restore without that would wake it again.
+    /// Makes a backup due after a revocation, because restoring an older one would revive the key.
     package mutating func hurry() {
         if revoked.shown == revoked.kept { dueMillis = 0 }
         revoked.shown += 1
@@ -53,13 +52,13 @@ package struct BackupSchedule {
     /// Whether a revocation is in no backup yet.
     package var isHurried: Bool { revoked.shown > revoked.kept }
 
-    /// One begins; true when it must be made however young the last one is.
+    /// Starts a backup; returns true if a revocation requires one even though the last is recent.
     package mutating func begin() -> Bool {
         revoked.begun = revoked.shown
         return revoked.begun > revoked.kept
     }
 
-    /// There is one of this moment; an incomplete one does not count as the last backup.
+    /// Records a backup of this time; an incomplete one does not count as the last backup.
     package mutating func made(atMillis made: UInt64, isComplete: Bool = true) {
         if isComplete { madeMillis = max(madeMillis ?? 0, made) }
         failuresCount = isComplete ? 0 : failuresCount + 1
@@ -67,7 +66,7 @@ package struct BackupSchedule {
         dueMillis = revoked.shown > revoked.kept ? 0 : made + everyMillis
     }
 
-    /// It did not work; the next attempt comes well before the next regular backup would.
+    /// Records a failure, and schedules a retry well before the next regular backup.
     package mutating func failed(nowMillis: UInt64) {
         failuresCount += 1
         dueMillis = nowMillis + min(everyMillis / 6, Limits.backupRetryMillis)
@@ -84,13 +83,13 @@ final class BackupMemory: Sendable {
     let chainInUse: NSLock = NSLock()
 }
 
-/// Where a node's own backups go, and how many stay.
+/// The directory for scheduled backups, and how many it keeps.
 package struct BackupPlace: Sendable {
-    /// What the directory asks for.
+    /// The kind of backup that is needed next.
     enum Due: Equatable {
         case full
         case increment(BackupHead)
-        /// Nothing, since there is one of this moment.
+        /// None, because the backup of this time is recent enough.
         case young(millis: UInt64)
     }
 
@@ -99,7 +98,7 @@ package struct BackupPlace: Sendable {
     let everyMillis: UInt64
     let incrementMillis: UInt64
     let nodeName: String
-    /// A key was revoked since the last one.
+    /// Whether a key was revoked since the last backup.
     package var isUrgent = false
     /// The files are uploaded, so the directory need not be a mounted volume and may be created.
     var isUploaded: Bool = false
@@ -116,7 +115,7 @@ package struct BackupPlace: Sendable {
         return all
     }
 
-    /// Looks at the directory, and warns of what it passes over.
+    /// Reads the directory to decide which backup is due, and warns about files that it ignores.
     func due(of clusterID: UInt64, nowMillis: UInt64, warn: (String) -> Void) throws -> Due {
         if isUploaded { unsafe mkdir(folder, 0o700) }
         guard BackupFolder.isFolder(folder) else { throw unwritable }
@@ -152,7 +151,7 @@ package struct BackupPlace: Sendable {
         .unsupported("\(folder) cannot be written: check `backup` and the owner of the directory")
     }
 
-    /// Writes what `make` hands over, and proves that it lies on the disk.
+    /// Stores and verifies the backup that `make` produces, and then deletes expired backups.
     func write(_ make: (_ hand: ([UInt8]) throws -> Void) throws -> Void) throws {
         let node: String? = isUploaded ? nodeName : nil
         let head: BackupHead
@@ -183,7 +182,7 @@ package struct BackupPlace: Sendable {
 }
 
 extension Config {
-    /// What the node's own backups need to know.
+    /// The configuration of scheduled backups.
     package var backupPlace: BackupPlace {
         BackupPlace(
             folder: backupFolder,

@@ -1,25 +1,24 @@
-// One reader's way through the feed: where it is, and what it is told next.
+// Tracks one reader's position in the change feed, and produces its next entries.
 //
-//     arriving ──► present state, by person ──► lines ──► lines ...
-//         └───────────────────────────────────────┘    with an id of this life, or one that
-//                                                       leads to a place here
+//     arriving ──► current records, by recipient ──► changes ("lines") ...
+//         └──────────────────────────────────────────┘ if this node can resume from the cursor
 //
-// A line says what holds for a mark now, by the same view that checks are answered from. Three
-// things make it wait: somebody who comes from elsewhere is served once all that was durable when
-// it came has entered here; the present state is read once it has everything that its cut names;
-// and nobody hears that a mark was lifted while an import that the state does not show yet may
-// stand against it.
+// An entry has a record's current state, read from the same view as a check. The reader waits in
+// three cases. After a switch from another node, it waits until this node has every write that was
+// durable at the switch. Before it lists the current records, it waits until the database has all
+// writes of its cut (FeedCuts.swift). Before it reports a removed suppression, it waits for any
+// unmerged import that may suppress the recipient again.
 
 package import Cluster
 import Storage
 package import Suppression
 
-/// A mark as a reader hears of it.
+/// One entry of the feed.
 package struct ToldMark {
-    /// Where the reader is behind it.
+    /// The reader's position after this entry.
     package let cursor: FeedCursor
     package let key: MarkKey
-    /// Nil for a damaged one, which suppresses.
+    /// Nil for a damaged record, which counts as suppressed.
     package let mark: Mark?
     /// What the sender calls the person; nil where it has not said.
     package var ref: KeptRef?
@@ -31,36 +30,36 @@ package struct ToldMark {
 
 /// Where a reader wants to begin.
 package enum FeedStart {
-    /// With the present state.
+    /// With all current records.
     case state
-    /// With what comes from now on.
+    /// With future changes only.
     case end
-    /// Behind what it knows.
+    /// After this cursor.
     case behind(FeedCursor)
 }
 
-/// A reader's place; a plain value.
+/// One reader's position in the feed.
 package struct FeedReader {
-    /// What a call has come to.
+    /// The result of a call to `read`.
     package enum Progress {
         /// Call again.
         case more
-        /// Everything was told.
+        /// The reader has received every entry.
         case end
-        /// Something else must happen first.
+        /// The reader must wait, for example for a checkpoint or a lease.
         case waits
     }
 
     private struct Walk {
-        /// Where the feed is gone on with.
+        /// Where the reader continues after it has listed the current records.
         let cut: FeedCut
-        /// The state must have all up to here.
+        /// The log number that the database must reach before the listing starts.
         let needs: UInt64
         var after: MarkKey?
         var person: UInt64
-        /// Marks seen of whoever shares these bits.
+        /// The number of records seen so far whose recipient hash begins with `person`.
         var seen = 0
-        /// Marks of them that were told before.
+        /// The records to skip, because the reader received them before it resumed.
         var skips: (person: UInt64, count: Int)?
     }
 
@@ -73,22 +72,23 @@ package struct FeedReader {
     private let tenant: TenantID
     /// Nil for all streams.
     private let stream: StreamID?
-    /// Exceptions are told too; a reader that does not ask keeps suppressing their mail.
+    /// Whether to include exceptions; a reader without them keeps suppressing their mail.
     package var includesExceptions: Bool = false
     private var stage: Stage
     private var cut: FeedCut?
-    /// Where it was last looked for.
+    /// The position at which `renewCut` last searched for a newer cut.
     private var soughtThrough: UInt64?
     private var own: Origin?
-    /// Another node would go on further than where this reader began here.
+    /// Whether the reader's cursor has advanced far enough to make progress on another node too.
     ///
-    /// One that goes round all nodes must not leave sooner, or it would hear the same part of a
-    /// large import for ever.
+    /// A response must not end earlier. Otherwise a reader that alternates between nodes would
+    /// receive the same part of a large import for ever.
     package private(set) var isAhead = false
-    /// Up to here opt-outs were told ahead of their turn; nil for a reader that gets one reply, and
-    /// would ask for the same again at once.
+    /// The log number up to which opt-outs were sent early.
+    ///
+    /// Nil for a reader that gets a single reply, because its next request would get them again.
     private var hastenedThrough: UInt64?
-    /// When it had been told everything.
+    /// When the reader was last up to date.
     private var currentNanos: UInt64
 
     package init(
@@ -105,12 +105,12 @@ package struct FeedReader {
         stage = .arriving(start, sinceNanos: nowNanos)
     }
 
-    /// It has a place here.
+    /// Whether this node has found the reader's starting position.
     package var hasArrived: Bool {
         if case .arriving = stage { false } else { true }
     }
 
-    /// Where it is; nil before it has a place.
+    /// The reader's position; nil until `hasArrived`.
     package var cursor: FeedCursor? {
         guard let own, let cut else { return nil }
         switch stage {
@@ -122,7 +122,7 @@ package struct FeedReader {
         }
     }
 
-    /// Tells up to about so many marks.
+    /// Appends up to about `limit` entries.
     package mutating func read(
         _ feed: LoopFeed,
         _ view: inout View,
@@ -138,7 +138,7 @@ package struct FeedReader {
             return try arrive(start, sinceNanos, feed, &view, through: through, own, now)
         case .state(let walk): return try tellState(walk, feed, &view, limit: limit, into: &told)
         case .lines(let line):
-            // What came next is no longer kept: somebody slow gets the present state instead.
+            // The next changes were trimmed, so this slow reader gets all current records.
             if feed.changes(from: line) == nil,
                 try line < FeedLine(through: view.feedStart())
             {
@@ -160,17 +160,16 @@ package struct FeedReader {
             )
             if case .end = progress { currentNanos = now.bootNanos }
             renewCut(feed, own, through: through, now, of: &told, from: first)
-            // Last: who has just caught up, as with a few lines after a stall, hears nothing twice.
+            // Do this last, so that a reader that has just caught up gets no duplicates.
             try hasten(feed, &view, now, limit: room, into: &told)
             return progress
         }
     }
 
-    /// Names the newest set that the reader knows by now, also behind the marks just told: whoever
-    /// goes to another node with each answer would be told the same for ever.
+    /// Moves to the newest cut that the reader has passed, and updates the new entries' cursors.
     ///
-    /// A row that is added lies at the end of the feed, so somebody who stands still before that
-    /// need not look again.
+    /// Otherwise a reader that switches nodes after each response would never advance. New cuts are
+    /// added at the end of the feed, so a reader that has not moved needs no new search.
     private mutating func renewCut(
         _ feed: LoopFeed,
         _ own: Origin,
@@ -196,7 +195,7 @@ package struct FeedReader {
         }
     }
 
-    // MARK: coming
+    // MARK: finding the start
 
     private mutating func arrive(
         _ start: FeedStart,
@@ -224,8 +223,8 @@ package struct FeedReader {
                 stage = .lines(FeedLine(through: row.low))
                 return .more
             }
-            // This node may lack what the reader's set has and no majority: people from here on are
-            // told without it.
+            // This node may lack writes of the reader's cut that are not durable. The remaining
+            // records are listed without them, so continue with this node's own cut.
             cut = row
             var walk = Walk(cut: row, needs: max(row.high, through), person: place.person)
             walk.after = MarkKey(
@@ -240,7 +239,7 @@ package struct FeedReader {
             stage = .state(walk)
             return .more
         }
-        // The state ends where a cut lies; without one there is nowhere to go on from.
+        // After the listing, the reader continues from a cut, so wait until there is one.
         guard let row = feed.cuts.known(through: through, nowMillis: now.wallMillis),
             row.low >= first
         else { return .waits }
@@ -253,7 +252,7 @@ package struct FeedReader {
         return .more
     }
 
-    // MARK: telling
+    // MARK: producing entries
 
     private mutating func tellState(
         _ before: Walk,
@@ -295,7 +294,7 @@ package struct FeedReader {
         return .more
     }
 
-    /// The opt-outs that somebody who is far behind has not heard of; none for anybody else.
+    /// The opt-outs to send early; empty unless the reader is far behind.
     private func overdue(_ feed: LoopFeed, _ now: Instant) -> ArraySlice<FeedChange> {
         guard case .lines(let line) = stage, let last = hastenedThrough,
             now.bootNanos > currentNanos + Limits.feedBehindNanos
@@ -303,9 +302,9 @@ package struct FeedReader {
         return feed.optOuts(after: max(last, line.sequence))
     }
 
-    /// Tells opt-outs to somebody who has a large import before them.
+    /// Sends new opt-outs early to a reader that is still working through a large import.
     ///
-    /// They come again in their turn: the cursor stays where it is.
+    /// The cursor does not move, so the reader gets them again when it reaches them.
     private mutating func hasten(
         _ feed: LoopFeed,
         _ view: inout View,
@@ -359,13 +358,13 @@ package struct FeedReader {
         limit: Int,
         into told: inout [ToldMark]
     ) throws -> Progress {
-        // What this loop was not shown, it cannot tell right.
+        // If this thread has missed a change, its records may be outdated.
         guard let cut, view.isComplete else { return .waits }
         var line = first
         defer { stage = .lines(line) }
         let end = told.count + limit
         let seconds = now.wallMillis / 1_000
-        /// Tells the marks of a change from the line on; false where it must stop.
+        /// Appends a change's records after `line`; returns false if it had to stop early.
         func tell(
             _ sequence: UInt64,
             _ keys: (Int) -> MarkKey,
@@ -380,7 +379,7 @@ package struct FeedReader {
                     var mark = try view.mark(key)
                     if let change { mark?.merge(change.mark(nth)) }
                     mark = feed.sure(key, mark)
-                    // Feedback can overtake its opt-out, which is then told with it.
+                    // Feedback can arrive before its opt-out, whose entry then includes it.
                     if change == nil, mark == Mark() {
                         nth += 1
                         continue
@@ -400,7 +399,7 @@ package struct FeedReader {
             return true
         }
         if let changes = feed.changes(from: line) {
-            // A reference from before the tail must be in the state.
+            // External IDs that are no longer in memory must have reached the database.
             guard try view.watermark() >= feed.refsBefore else { return .waits }
             for (count, one) in changes.enumerated() {
                 if count == Limits.feedLooksCount { return .more }
@@ -437,7 +436,7 @@ package struct FeedReader {
         return .more
     }
 
-    /// The newest changes are those of every tenant.
+    /// Filters by tenant too, because the changes in memory belong to all tenants.
     private func isWanted(_ key: MarkKey) -> Bool {
         guard key.person.tenant == tenant else { return false }
         if key.reason.holdsOnlyConsents, !(includesExceptions && key.reason.isException) {
@@ -448,7 +447,7 @@ package struct FeedReader {
 }
 
 extension Change {
-    /// Whether it has marks of a tenant, which readers hear of now; a list is of one tenant alone.
+    /// Whether this change produces entries for the tenant now; a list has only one tenant.
     fileprivate func isTold(to tenant: TenantID) -> Bool {
         if case .consent = body { return false }
         return markCount > 0 && markKey(0).person.tenant == tenant
@@ -456,7 +455,7 @@ extension Change {
 }
 
 extension ToldMark {
-    /// The same, for a reader that knows another set.
+    /// The same entry, with another cut in its cursor.
     fileprivate func naming(_ cut: CutName) -> ToldMark {
         let cursor = FeedCursor(cut: cut, place: cursor.place)
         return ToldMark(cursor: cursor, key: key, mark: mark, ref: ref, feedback: feedback)
@@ -507,8 +506,7 @@ extension ToldMark {
 }
 
 extension LoopFeed {
-    /// A mark as it is without consents that could still be lost; nil for one that suppresses
-    /// whatever it says.
+    /// The record without consents that are not yet durable; nil if it must count as suppressed.
     fileprivate func sure(_ key: MarkKey, _ mark: Mark?) -> Mark? {
         guard let late = late[key], let mark else { return mark }
         guard var before = late.before else { return nil }
@@ -518,7 +516,7 @@ extension LoopFeed {
 }
 
 extension View {
-    /// The marks that an entry of the feed is about; none for a consent, which is told later.
+    /// The keys of an entry's records; none for a consent, which gets an entry once it is durable.
     fileprivate mutating func keys(of entry: FeedEntry) throws -> [MarkKey] {
         switch entry {
         case .mark(let key): return [key]

@@ -1,25 +1,25 @@
-// What a cache node knows of one person, and what it is still asking.
+// A cache node's entry for one recipient, with the checks that wait for it.
 //
-//     none ──► asked ──► known ──► over (2 s, S, or its link is void) ──► asked
+//     none ──► requested ──► cached ──► expired ──► requested
 //
-// Marks are kept, not verdicts: one entry is right for every stream, topic and class. They only
-// grow, by answers and by news, in whatever order these come. Two answers that cross cannot take
-// back what either said.
+// An entry expires after 2 s, at the staleness bound, or when notifications may have been lost. It
+// stores records instead of verdicts, so it serves every stream, topic and class. Answers and
+// notifications are merged into the records, so their order does not matter.
 
 import Suppression
 
-/// The marks of one person, joined.
+/// The merged records of one recipient.
 struct PersonMarks: Equatable, Sendable {
-    /// Few: most people have none or one.
+    /// An array, because most recipients have at most one record.
     private(set) var marks: [(key: MarkKey, mark: Mark)] = []
-    /// Keys whose bytes the holder of the youngest answer cannot read.
+    /// The records that the latest answer reported as unreadable.
     var damaged: [MarkKey] = []
 
     static func == (a: PersonMarks, b: PersonMarks) -> Bool {
         a.damaged == b.damaged && a.marks.elementsEqual(b.marks) { $0 == $1 }
     }
 
-    /// Joins one mark.
+    /// Merges one record.
     mutating func merge(_ key: MarkKey, _ mark: Mark) {
         if let at = marks.firstIndex(where: { $0.key == key }) {
             marks[at].mark.merge(mark)
@@ -28,10 +28,10 @@ struct PersonMarks: Equatable, Sendable {
         }
     }
 
-    /// The mark of a key; empty where nothing was heard of it.
+    /// The record with this key; empty if none was received.
     subscript(key: MarkKey) -> Mark { marks.first { $0.key == key }?.mark ?? Mark() }
 
-    /// The deny that the marks justify; nil when nothing stands against the message.
+    /// The denial that these records give; nil if none of them stops the mail.
     func denial(_ query: Query, atSeconds now: UInt64) -> Verdict? {
         var judgement = Judgement(query, nowSeconds: now)
         for (key, mark) in marks { judgement.consider(key, mark) }
@@ -45,12 +45,12 @@ struct PersonMarks: Equatable, Sendable {
     }
 }
 
-/// Who told an entry, and goes on telling its news.
+/// The connection that supplied an entry, and that sends notifications about it.
 struct Voucher: Equatable, Sendable {
     let link: CacheLink
-    /// Of the holder; only a seeded bug takes a later link of it for this one.
+    /// The upstream node; only a seeded bug uses it, to confuse two of its connections.
     let node: NodeID
-    /// Counts the gaps in the link's news: what it vouched for before one answers no more.
+    /// The number of gaps in the notifications so far; a further gap invalidates the entry.
     let gaps: UInt32
 }
 
@@ -73,25 +73,25 @@ struct RememberedVerdict: Sendable {
     }
 }
 
-/// One person.
+/// The cached state of one recipient.
 struct CacheEntry: Sendable {
-    /// All that was heard of the person since this entry is there, answers and news.
+    /// The records from all answers and notifications since the entry was created.
     var marks = PersonMarks() { didSet { lastVerdict = nil } }
-    /// Everything that was durable before this moment of the own clock is in the marks; nil: no
-    /// answer has come yet.
+    /// The records include every write that was durable before this time, by this node's clock; nil
+    /// until the first answer.
     var asOfNanos: UInt64?
-    /// When the question of the last answer left.
+    /// When the most recently answered lookup was sent.
     var sentNanos: UInt64 = 0
-    /// Nil: the last answer was good for those who waited, and nobody tells what changes.
+    /// Nil if no notifications will come, so the last answer served only the waiting checks.
     var voucher: Voucher?
-    /// The holder's wall clock, for marks that end.
+    /// The upstream node's wall clock, which decides whether a record has expired.
     var wallSeconds: UInt64 = 0 { didSet { lastVerdict = nil } }
-    /// Spares repeated checks the walk over `marks`; dropped whenever what it rests on changes.
+    /// Saves repeated checks from reading `marks`; cleared when the records or the time change.
     private(set) var lastVerdict: RememberedVerdict?
     let bornNanos: UInt64
-    /// On their way, or lost; while there are any, the entry stays.
+    /// The number of unanswered lookups; the entry is not evicted while there are any.
     var questionsCount = 0
-    /// It will be asked about at the end of this turn.
+    /// Whether a lookup will be sent at the end of this turn.
     var isMissed = false
     var waiters: [Waiter] = []
 

@@ -1,48 +1,49 @@
-// What a cache node and its holders say to each other, over links of their own.
+// The messages between a cache node and its upstream nodes.
 //
-//     cache node                    holder (keeps every mark)
-//                    ◄── registers  all of them first, later ones before the lease that counts them
-//        lookup      ──►            who was missed in one turn
-//                    ◄── marks      all that the holder shows of them, and how old its lease is
-//        scan        ──► verdicts   checks of a batch, decided there and not stored here
-//                    ◄── news       a change of somebody who was asked about, counted
-//                    ◄── beat       every 250 ms: the count, so that a gap is noticed
-//        write       ──► written    an opt-out taken there; the holder mints its dot
-//        keep        ──► kept       a copy of one that no majority has taken yet
-//                    ◄── rollout    function versions, as members tell them
-//        testimony   ◄─►            what was durable, against disks that go back
+//     cache node                    upstream node
+//                    ◄── registers  all settings first; later ones before a lease covers them
+//        lookup      ──►            the cache misses of one turn
+//                    ◄── marks      their records, and the age of the lease
+//        scan        ──► verdicts   a batch of checks, decided upstream and not cached
+//                    ◄── news       numbered notifications about recipients that were looked up
+//                    ◄── beat       every 250 ms: the latest number, which reveals a gap
+//        write       ──► written    an opt-out; the upstream node assigns its write ID
+//        keep        ──► kept       a copy of an opt-out that is not yet durable
+//                    ◄── rollout    function versions
+//        testimony   ◄─►            the durable writes, to detect rolled-back disks
 //
-// A link keeps order. It may end at any moment, and a message that finds no room is left out:
-// everything here but `registers` bears that.
+// A connection delivers messages in order, but can close at any time. When its buffer is full, it
+// drops messages. The protocol tolerates the loss of any message except `registers`.
 
 public import Suppression
 
-/// One link between a cache node and a holder; a link that comes up again is another one.
+/// Identifies one connection between a cache node and an upstream node; reconnecting changes it.
 public struct CacheLink: Hashable, Sendable {
-    /// Counted by the shell, never used again within a life.
+    /// Assigned by the runtime, and never reused within one run of the node.
     public let raw: UInt64
 
-    /// Wraps the shell's number.
+    /// Wraps the runtime's number.
     public init(raw: UInt64) { self.raw = raw }
 }
 
-/// Whole marks of the people of a question.
+/// The answer to a lookup.
 public struct CacheAnswer: Equatable, Sendable {
-    /// Names the question.
+    /// The number of the lookup.
     public let number: UInt64
-    /// Age of the holder's lease when the question came; nil: nothing is proved, so nobody is
-    /// allowed by this, and nothing is kept.
+    /// The age of the upstream node's lease when the lookup arrived.
+    ///
+    /// Nil without a lease. The answer then allows no recipient, and is not cached.
     public let stalenessNanos: UInt64?
-    /// The holder's CLOCK_BOOTTIME then, by which a machine that stood still is found.
+    /// The upstream node's CLOCK_BOOTTIME at that moment, used to detect a paused machine.
     public let bootNanos: UInt64
-    /// The holder's wall clock, for marks that end.
+    /// The upstream node's wall clock, which decides whether a record has expired.
     public let wallMillis: UInt64
-    /// How many of the question's people are answered, in its order; the others found no room.
+    /// How many of the lookup's recipients are answered, from the first; the others did not fit.
     public let peopleCount: Int
-    /// Places of those of whom the holder shows more than it could find, in order: nothing is
-    /// proved of them.
+    /// The ascending positions of recipients whose records may be incomplete, and who therefore
+    /// must not be allowed.
     public let partial: [Int]
-    /// All that the holder shows of them.
+    /// The records of the answered recipients.
     public let marks: [KeyedMark]
 
     /// Puts an answer together.
@@ -65,15 +66,15 @@ public struct CacheAnswer: Equatable, Sendable {
     }
 }
 
-/// What a holder says of itself four times a second.
+/// The heartbeat that an upstream node sends four times a second.
 public struct CacheBeat: Equatable, Sendable {
-    /// Items of news for this link so far, those that found no room too.
+    /// The number of notifications on this connection so far, including dropped ones.
     public let count: UInt64
-    /// The holder's CLOCK_BOOTTIME, as in an answer.
+    /// The upstream node's CLOCK_BOOTTIME, used to detect a paused machine.
     public let bootNanos: UInt64
     /// Age of its lease; nil for none.
     public let stalenessNanos: UInt64?
-    /// Links that it feeds: of two holders the less busy one is asked.
+    /// The number of connected cache nodes; a cache node prefers the less busy upstream node.
     public let load: UInt32
 
     /// Puts a beat together.
@@ -85,16 +86,16 @@ public struct CacheBeat: Equatable, Sendable {
     }
 }
 
-/// A write that a cache node has taken, before it has a dot: holders mint.
+/// A write that a cache node passes to an upstream node, which assigns its write ID.
 ///
-/// A life of a cache node is no origin. Nodes that come and go with the load would fill the marks
-/// and held sets of everybody with origins that never write again.
+/// Cache nodes start and stop with the load. If they assigned IDs, records and held sets would fill
+/// up with origins that never write again.
 public struct HandedWrite: Equatable, Sendable {
-    /// One click, one id: it travels in the write, so whoever is handed it again knows it.
+    /// Identifies the request, so that an upstream node recognizes a repeated write.
     public let stamp: RequestStamp
     /// What to do when no majority answers in time.
     public let policy: Policy
-    /// The answer may offer to take it back: the holder says what of it.
+    /// Whether the response may offer an undo; the upstream node decides for which drafts.
     public let offersUndo: Bool
     /// As that of a `WriteRequest`.
     public let actor: UInt64
@@ -123,9 +124,10 @@ public struct HandedWrite: Equatable, Sendable {
     /// Names the write.
     public var id: Recipient { stamp.id }
 
-    /// Whether it may lie on a disk until a majority takes it.
+    /// Whether a node may store the write and submit it later.
     ///
-    /// A consent may not: by then it would lift what the person was never shown.
+    /// A consent must not wait, because it could then remove an opt-out that the recipient never
+    /// saw.
     public var mayBeKept: Bool {
         policy == .available
             && drafts.allSatisfy {
@@ -136,10 +138,10 @@ public struct HandedWrite: Equatable, Sendable {
             }
     }
 
-    /// Every mark that it suppresses.
+    /// The keys of the records that the write suppresses.
     public var keys: [MarkKey] { drafts.flatMap(\.suppressed) }
 
-    /// Whom it is about.
+    /// The recipients that the write concerns.
     public var people: [Person] {
         drafts.flatMap { draft in
             if case .consent(let key, _, _) = draft { return [key.person] }
@@ -149,7 +151,7 @@ public struct HandedWrite: Equatable, Sendable {
 }
 
 extension Draft {
-    /// Every mark that it suppresses.
+    /// The keys of the records that the draft suppresses.
     var suppressed: [MarkKey] {
         switch self {
         case .suppress(let key, _, _): [key]
@@ -159,52 +161,52 @@ extension Draft {
     }
 }
 
-/// What became of a handed write.
+/// The outcome of a write that a cache node passed upstream.
 public enum HandedOutcome: Equatable, Sendable {
-    /// On a majority: it cannot be lost. A page may offer to take back these of the drafts.
+    /// The write is durable; a page may offer to undo the drafts at the positions in `undoable`.
     case quorum(DotRange, undoable: [Int] = [])
-    /// On the holder's disk, and owed to the others.
+    /// The write is on the upstream node's disk, but not yet durable.
     case local(DotRange)
     /// Not written, or not in time.
     case refused(Refusal)
 }
 
-/// What one end of such a link says.
+/// A message between a cache node and an upstream node.
 public enum CacheMessage: Equatable, Sendable {
-    /// Say all that you show of these people; of nobody: how old your lease is.
+    /// Requests these recipients' records; an empty list requests only the age of the lease.
     case lookup(number: UInt64, [Person])
-    /// The answer to that.
+    /// The answer to a lookup.
     case marks(CacheAnswer)
     /// Decide these checks, and send no news about their recipients.
     case scan(number: UInt64, Scan)
-    /// The answer to that.
+    /// The answer to a scan.
     case verdicts(ScanAnswer)
-    /// What changes add to marks; `count` is that of the last item.
+    /// Notifications of changed records; `count` is the number of the last one.
     case news(count: UInt64, [KeyedMark])
-    /// Settings, and the count as in a beat; `isLast` ends those that a link begins with.
+    /// Settings, and the number of notifications so far; `isLast` ends the initial transfer.
     case registers(count: UInt64, [Register], isLast: Bool)
-    /// Nothing else was told than what the count says.
+    /// A heartbeat.
     case beat(CacheBeat)
-    /// Write this, and say how safe it is; `isAgain`: it may have been handed over before.
+    /// Submits a write; `isAgain` means that it may have been submitted before.
     case write(HandedWrite, isAgain: Bool)
-    /// The answer to that, with the marks of its people.
+    /// The outcome of a write, with its recipients' records.
     case written(Recipient, HandedOutcome, [KeyedMark])
-    /// Keep a copy on disk, and write it if nobody else does.
+    /// Asks the upstream node to store a copy, and to submit it if the cache node does not.
     case keep(HandedWrite)
     /// The copy is on disk.
     case kept(Recipient)
-    /// Of function versions, which the rollout machines of both ends hold.
+    /// A message about function versions.
     case rollout(RolloutMessage)
-    /// What was durable: from a holder as it grows, and back to each holder first on a link.
+    /// The durable writes, which a cache node remembers and reports on each new connection.
     case testimony(Testimony)
     /// The allows and tag names that a cache node has counted.
     case counts(CountMessage)
 }
 
 extension CacheMessage {
-    /// Whether a link may leave it out when it has no room: the other end notices, and asks again.
+    /// Whether a full connection may drop the message, because the receiver notices and asks again.
     ///
-    /// A register that is left out would be missing for ever, so then the link ends.
+    /// A dropped setting would be missing for ever, so the connection closes instead.
     public var mayBeSkipped: Bool {
         if case .registers = self { false } else { true }
     }

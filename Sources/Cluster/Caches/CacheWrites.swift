@@ -1,60 +1,56 @@
-// Opt-outs taken by a cache node: handed to a holder, and kept until a majority has them.
+// A cache node passes each opt-out to an upstream node, and keeps it until it is durable.
 //
-//     requested ──► handed over ──► on a majority: 200
-//                        │ 1 s
-//                        ▼
-//                   own disk, and a copy at another node ──► both: 200, `local`
-//                        │                                    │
-//                        ▼ 2 s without both: 503              ▼
-//                                         handed over again and again ──► on a majority: forgotten
+// If the write is not durable after 1 s and its policy permits, the cache node stores it on its own
+// disk and asks another node to store a copy. With both copies it answers `local`, and keeps
+// resubmitting the write. Without them it answers 503 after 2 s.
 //
-// One disk is not enough for `local`: an autoscaler removes exactly the node that is cut off, with
-// its disk. The copy does not wait for its owner for the same reason (Holder writes it by itself).
+// One disk is not enough for `local`, because an autoscaler may remove a node that is cut off,
+// together with its disk. For the same reason, the node with the copy submits it by itself.
 
 public import Suppression
 
-/// What a cache node has said yes to: all its loops know it before the caller does.
+/// A write that a cache node acknowledges; all worker threads learn of it before the client does.
 public enum CachePromise: Equatable, Sendable {
-    /// It lies on two disks, and no majority has it.
+    /// The write is on two disks, but not yet durable.
     case owed(HandedWrite)
-    /// It is owed no longer.
+    /// The cache node no longer has to resubmit the write.
     case settled(HandedWrite)
-    /// A holder has written it under these dots, and shows these marks of its people.
+    /// An upstream node has stored the write under these IDs, and returned these records.
     case written(HandedWrite, DotRange, [KeyedMark])
 }
 
 /// A write that this node has taken.
 struct OwedWrite: Sendable {
     let write: HandedWrite
-    /// Who waits for an answer; nobody once it was given.
+    /// The requests that wait for a response; empty once they have one.
     var tickets: [Ticket]
     let sinceNanos: UInt64
-    /// When whoever waits is told no.
+    /// When the waiting requests are refused.
     var dueNanos: UInt64
-    /// When it was handed over last, and to whom: the same holder knows it and makes no second dot.
+    /// When the write was last sent to `holder`, which recognizes a repeat and reuses its write ID.
     var triedNanos: UInt64 = 0
     var holder: NodeID?
-    /// Its first holder fell silent, and another one has it.
+    /// Whether the write went to a second upstream node because the first stopped responding.
     var hasMoved = false
-    /// Who has said that it cannot write it now.
+    /// The upstream node that last refused the write.
     var refuser: NodeID?
-    /// It may have been handed over before.
+    /// Whether the write may have been submitted before.
     var isAgain = false
-    /// The own disk was asked to keep it, and does.
+    /// Whether this node has started to store the write; `isStored` is set when it has finished.
     var isKeeping = false
     var isStored = false
     /// Another node's disk has it.
     var isCopied = false
     var copyAskedNanos: UInt64 = 0
-    /// Somebody was told yes, and checks deny accordingly.
+    /// Whether the write was acknowledged as `local`, so that checks must deny its recipients.
     var isPromised = false
     var dots: DotRange?
 }
 
-/// What a cache node has said yes to, so that it allows none of it afterwards.
+/// The opt-outs that a cache node has recently acknowledged, so that its checks deny them.
 ///
-/// Entries may go at any time, and the other holder may learn of an opt-out later. After S every
-/// answer that counts has it.
+/// Cache entries are not enough: they can be evicted, and the other upstream node may lag. Once the
+/// staleness bound has passed, every valid answer includes the opt-out.
 struct Promises: Sendable {
     private struct Promise {
         var marks = PersonMarks()
@@ -71,7 +67,7 @@ struct Promises: Sendable {
     @inline(__always)
     func has(_ person: Person) -> Bool { people.position(of: person) != nil }
 
-    /// The deny of a write that no majority has: no consent can have named it.
+    /// The denial from a write that is not yet durable, which no consent can have removed.
     func owedDenial(_ query: Query) -> Verdict? {
         guard !people.isEmpty, let promise = people[query.person], promise.owedCount > 0 else {
             return nil
@@ -81,7 +77,7 @@ struct Promises: Sendable {
         return judgement.denial
     }
 
-    /// What holders said, and what was promised here.
+    /// Merges the opt-outs that this node has acknowledged into the upstream nodes' records.
     func joined(_ marks: PersonMarks, of person: Person) -> PersonMarks {
         guard !people.isEmpty, let promise = people[person] else { return marks }
         var joined = marks
@@ -89,7 +85,7 @@ struct Promises: Sendable {
         return joined
     }
 
-    /// A yes is given though no majority has the write.
+    /// Records a write that is acknowledged although it is not yet durable.
     mutating func owe(_ write: HandedWrite) {
         for key in write.keys {
             if !has(key.person) { people[key.person] = Promise() }
@@ -98,7 +94,7 @@ struct Promises: Sendable {
         }
     }
 
-    /// It is owed no longer.
+    /// Reverses `owe`.
     mutating func settle(_ write: HandedWrite) {
         for key in write.keys {
             guard let at = people[key.person]?.marks.damaged.firstIndex(of: key) else { continue }
@@ -107,7 +103,7 @@ struct Promises: Sendable {
         }
     }
 
-    /// A holder has written it, and shows these marks.
+    /// Records a write that an upstream node has stored, with the records that it returned.
     mutating func keep(
         _ write: HandedWrite,
         _ dots: DotRange,
@@ -120,13 +116,13 @@ struct Promises: Sendable {
             people[key.person]?.untilNanos = untilNanos
             ends.append((key.person, untilNanos))
         }
-        // What lifts belongs to the entries: a consent that one disk has may still be lost.
+        // Leave consents to the cache entries, because one that is not durable may still be lost.
         for item in marks { item.mark.map { promise(item.key, $0.withoutConsents) } }
-        // Also where the marks of a long list found no room in the answer.
+        // Add the write's own suppressions, because a long list may not have fit into the answer.
         for (n, draft) in write.drafts.enumerated() where n < dots.count {
             let source: Source
             switch draft {
-            // The holder has put it on probation, under another key.
+            // The upstream node stored this bounce on probation, under another key.
             case .suppress(let key, _, _)
             where key.reason == .hardBounce
                 && marks.contains(where: {
@@ -146,8 +142,10 @@ struct Promises: Sendable {
         }
     }
 
-    /// Forgets what every answer has by now, and the oldest where there are too many: holders have
-    /// told each other of them long ago, and no answer is older than S in any case.
+    /// Forgets the opt-outs that every valid answer includes by now.
+    ///
+    /// Over the limit, it also forgets the oldest. Those have most likely replicated, and the
+    /// staleness bound holds without them.
     mutating func expire(_ now: UInt64) {
         let tooMany = max(ends.count - Limits.promisesCount, 0)
         let over = ends.prefix(max(ends.prefix { $0.nanos < now }.count, tooMany))
@@ -190,14 +188,14 @@ extension Cache {
         hand(owed.count - 1, now, &effects)
     }
 
-    /// Remembers a promise; the same on every loop.
+    /// Records an acknowledged write; every worker thread does this.
     mutating func take(_ promise: CachePromise, _ now: UInt64) {
         switch promise {
         case .owed(let write): promises.owe(write)
         case .settled(let write): promises.settle(write)
         case .written(let write, let dots, let marks):
             for item in marks { heard(item) }
-            // Somewhat more than S, for the two clocks.
+            // Add a margin to the staleness bound, because two clocks can run at different rates.
             let untilNanos = now + bounds.stalenessNanos + bounds.stalenessNanos / 32
             promises.keep(write, dots, marks, untilNanos: untilNanos)
         }
@@ -212,7 +210,7 @@ extension Cache {
         effects.append(.promise(promise))
     }
 
-    /// What was owed by the life before: it has said yes to it, or may have.
+    /// Resumes a write that the previous run left on disk, and may have acknowledged.
     mutating func found(_ write: HandedWrite, _ now: UInt64, _ effects: inout [CacheEffect]) {
         var known = OwedWrite(write: write, tickets: [], sinceNanos: now, dueNanos: now)
         (known.isAgain, known.isKeeping, known.isStored) = (true, true, true)
@@ -221,7 +219,7 @@ extension Cache {
         promise(.owed(write), now, &effects)
     }
 
-    /// Whom a write is handed to: a click that is repeated comes to the same one, which knows it.
+    /// Chooses an upstream node by request ID, so that a retry reaches the node that knows it.
     private func keeper(of write: OwedWrite, _ now: UInt64) -> Link? {
         let id = write.write.id
         let willing = links.filter { $0.isFed && $0.node != write.refuser }
@@ -230,8 +228,7 @@ extension Cache {
         return (fresh.isEmpty ? fed : fresh).min { $0.node.raw ^ id.low < $1.node.raw ^ id.low }
     }
 
-    /// Whether somebody waits for a holder that is gone or says nothing, while another one would
-    /// take the write.
+    /// Whether a request waits for an unresponsive upstream node while another one is available.
     private func isStuck(_ write: OwedWrite, _ now: UInt64) -> Bool {
         guard !write.tickets.isEmpty, let holder = write.holder else { return false }
         let isHeard = links.contains { $0.isFed && $0.node == holder && !isSilent($0, now) }
@@ -242,7 +239,7 @@ extension Cache {
             }
     }
 
-    /// Who gets a write next: the one that has it, and otherwise its keeper.
+    /// The upstream node for the next attempt, which is the previous one unless it is stuck.
     private func taker(of write: OwedWrite, isStuck: Bool, _ now: UInt64) -> Link? {
         let same = links.first { $0.isFed && $0.node == write.holder && !isStuck }
         return same ?? keeper(of: write, now)
@@ -252,7 +249,7 @@ extension Cache {
         owed[at].triedNanos = now
         let isStuck = isStuck(owed[at], now)
         guard let link = taker(of: owed[at], isStuck: isStuck, now) else { return }
-        // The second holder has as long as the first one had, and no later one.
+        // Restart the deadline for the second upstream node, but not for further ones.
         if isStuck, !owed[at].hasMoved {
             owed[at].hasMoved = true
             owed[at].dueNanos = now + 2 * bounds.handoverNanos
@@ -278,7 +275,7 @@ extension Cache {
         defer { if isLeft { handLeft(over: links[link], now, &effects) } }
         switch outcome {
         case .quorum(let dots, let undoable):
-            // Shown first, then acknowledged.
+            // Checks must see the write before the client gets its acknowledgment.
             promise(.written(write, dots, marks), now, &effects)
             for ticket in owed[at].tickets {
                 effects.append(.acknowledge(ticket, .quorum, dots, undoable: undoable))
@@ -286,10 +283,10 @@ extension Cache {
             forget(at, now, &effects)
         case .local(let dots):
             promise(.written(write, dots, marks), now, &effects)
-            // It is on one disk, and that one may burn before anybody else has it.
+            // The write is only on the upstream node's disk, which could still be lost.
             owed[at].isCopied = true
             owed[at].dots = dots
-            // Nor may a consent lie here, and if it is lost nobody is mailed for that.
+            // This node must not store a consent. Losing one causes no unwanted mail.
             if !write.mayBeKept || bugs.has(.forgottenAtLocal) {
                 for ticket in owed[at].tickets {
                     effects.append(.acknowledge(ticket, .local, dots))
@@ -300,11 +297,11 @@ extension Cache {
             answerLocal(at, now, &effects)
         case .refused(let refusal):
             for item in marks { heard(item) }
-            // Another one has it by now, and its answer is the one that counts.
+            // Ignore the refusal if the write has since gone to another upstream node.
             guard owed[at].holder == links[link].node else { return }
             switch refusal {
             case .busy, .full, .failed, .evicted:
-                // Nothing was written there: another holder may have room.
+                // That node wrote nothing, so try another upstream node.
                 let isFirst = owed[at].refuser == nil
                 owed[at].holder = nil
                 owed[at].refuser = links[link].node
@@ -314,7 +311,7 @@ extension Cache {
                     refuse(at, refusal, now, &effects)
                 }
             case .notDurable, .otherBody, .unobserved, .superseded, .notChosen, .unready:
-                // Who was told yes stays owed, whatever a holder thinks of it.
+                // An acknowledged write must still be resubmitted, even after a refusal.
                 guard !owed[at].tickets.isEmpty else { return }
                 refuse(at, refusal, now, &effects)
             }
@@ -322,7 +319,7 @@ extension Cache {
     }
 
     mutating func stored(_ id: Recipient, _ now: UInt64, _ effects: inout [CacheEffect]) {
-        // A majority was faster than the disk.
+        // The write was finished before the disk stored it, so delete the copy.
         guard let at = place(id) else { return effects.append(.forget(id)) }
         owed[at].isStored = true
         answerLocal(at, now, &effects)
@@ -340,7 +337,7 @@ extension Cache {
         effects.append(.keep(owed[at].write))
     }
 
-    /// Says yes once two disks have it: here, and at any other node.
+    /// Acknowledges the write as `local` once this node and one other have it on disk.
     private mutating func answerLocal(
         _ at: Int,
         _ now: UInt64,
@@ -406,10 +403,10 @@ extension Cache {
         for link in links where link.isFed { handLeft(over: link, now, &effects) }
     }
 
-    /// Hands over what nobody waits for any more, first what was tried longest ago.
+    /// Resubmits the writes that no request waits for, starting with the least recently tried.
     ///
-    /// Only so many at once: what finds no room on the link is lost until its next turn, and with
-    /// all of them in one tick the same few would pass each time. An answer lets the next one go.
+    /// A full connection drops messages, so sending all at once would deliver the same few each
+    /// time. The number in flight is therefore limited, and each answer releases the next write.
     private mutating func handLeft(
         over link: Link,
         _ now: UInt64,

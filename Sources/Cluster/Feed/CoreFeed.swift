@@ -1,15 +1,14 @@
-// The Core for readers of the feed: a consent is told once a majority of the voters has it.
+// What the change feed needs from `Core` to report a consent only once it is durable.
 
 public import Suppression
 
 extension Core {
-    /// The life in which a node is linked; nil where it is not.
+    /// The ID and epoch of a connected node; nil if it is not connected.
     public func life(of node: NodeID) -> Origin? { spread.peer(node)?.origin }
 
-    /// Writes a mark into the own log once more, as this node has it.
+    /// Appends a record to this node's log again, only to produce an entry in the feed.
     ///
-    /// That entry is the one that readers are told of; it changes nothing else.
-    /// - Returns: its local sequence; nil while there is no room.
+    /// - Returns: its log number; nil while the log has no room.
     public mutating func repeatMark(
         _ key: MarkKey,
         _ mark: Mark,

@@ -1,58 +1,57 @@
-// Where a reader of the feed is, as the id of a Redis stream, `L-N`; both below 2^63.
+// A reader's position in the feed, in the form of a Redis stream ID: `L-N`, both below 2^63.
 //
-//     L    life of a voter 22 bits | writes that it held 40             a cut, for every other node
-//     N    0 | life of this node 20 | local sequence 32 | nth mark 10   a line of this life
-//          1 | person 50 | nth of their marks 12                        during the present state
+//     L    voter's run 22 bits | number of its writes 40          a cut, valid on every node
+//     N    0 | this node's run 20 | log number 32 | record 10     while reading changes
+//          1 | recipient 50 | record 12                           while listing current records
 //
-// The same set of writes has the same L on every node, without a word between them: what a life of
-// a voter has committed only grows, so its number of writes names it. It names no writer, however
-// many there were. A reader keeps the id as it is and compares nothing.
+// During one run, a voter's held set only grows, so its size identifies it. Nodes therefore agree
+// on the meaning of L without extra messages. A reader stores cursors, and must not compare them.
 
 public import Suppression
 
-/// What one life of a voter had committed at some moment.
+/// Identifies a cut: the writes that one run of a voter had committed at some moment.
 public struct CutName: Equatable, Hashable, Sendable {
-    /// Stands for node and epoch.
+    /// A hash of the voter's node ID and epoch.
     public let voter: UInt32
-    /// Writes that it held.
+    /// The number of writes that the voter held.
     public let count: UInt64
 
     static let countBits: UInt64 = 40
 
-    /// Names the set of so many writes.
+    /// Identifies the voter's held set of this size.
     public init(voter: UInt32, count: UInt64) {
         self.voter = voter
         self.count = min(count, (1 << CutName.countBits) - 1)
     }
 
-    /// Names all that this life of a voter has committed.
+    /// Identifies the current held set of this run of a voter.
     init(_ origin: Origin, _ held: HeldSet) {
         self.init(voter: origin.tag(bits: 22), count: held.count)
     }
 }
 
-/// A mark of one change: everything up to it was told.
+/// The position of one record within this node's sequence of changes.
 public struct FeedLine: Equatable, Comparable, Sendable {
     /// The change, by its local sequence.
     public let sequence: UInt64
-    /// Which of its marks.
+    /// The index of the record within the change.
     public let nth: Int
 
-    /// So many marks has a change at most.
+    /// The most records that one change can have.
     public static let marksCount = 1 << 10
 
-    /// Names a mark.
+    /// Creates a position.
     public init(sequence: UInt64, nth: Int) {
         self.sequence = sequence
         self.nth = nth
     }
 
-    /// Behind all of a change.
+    /// The position after all records of a change.
     public init(through sequence: UInt64) {
         self.init(sequence: sequence, nth: FeedLine.marksCount - 1)
     }
 
-    /// The last change of which everything was told.
+    /// The log number of the last change that was delivered completely.
     public var whole: UInt64 { nth == FeedLine.marksCount - 1 ? sequence : max(sequence, 1) - 1 }
 
     /// Orders as the feed does.
@@ -61,11 +60,11 @@ public struct FeedLine: Equatable, Comparable, Sendable {
     }
 }
 
-/// Up to where the present state was told, in the order of people.
+/// A position in the listing of current records, which is ordered by recipient hash.
 public struct PersonPlace: Equatable, Sendable {
-    /// The leading 50 bits of the last person's digest.
+    /// The leading 50 bits of the last recipient's hash.
     public let person: UInt64
-    /// Marks that were told of whoever shares them, less one.
+    /// The index of the last record among those whose recipient hash begins with these bits.
     public let nth: Int
 
     /// Names a place.
@@ -74,38 +73,38 @@ public struct PersonPlace: Equatable, Sendable {
         self.nth = min(nth, (1 << 12) - 1)
     }
 
-    /// The leading bits of a person.
+    /// The leading 50 bits of a recipient hash.
     public static func bits(of recipient: Recipient) -> UInt64 { recipient.high >> 14 }
 }
 
 /// Where a reader is.
 public struct FeedCursor: Equatable, Sendable {
-    /// In which order it reads there.
+    /// A position among the changes, or among the current records.
     public enum Place: Equatable, Sendable {
-        /// Behind a line of one life of one node; the sequence without its upper half.
+        /// After a change in one run of one node; only the lower 32 bits of its number are kept.
         case line(life: UInt32, FeedLine)
-        /// Behind a person.
+        /// After a record in the listing of current records.
         case state(PersonPlace)
     }
 
-    /// All of this it knows, on whichever node.
+    /// Writes that the reader has certainly seen; another node resumes from here.
     public let cut: CutName
-    /// For the node that said it.
+    /// The exact position on the node that issued the cursor.
     public let place: Place
 
-    /// Puts both together.
+    /// Creates a cursor.
     public init(cut: CutName, place: Place) {
         self.cut = cut
         self.place = place
     }
 
-    /// Behind a line of this life.
+    /// The cursor after a position in this run's feed.
     public init(cut: CutName, line: FeedLine, of life: Origin) {
         let low = FeedLine(sequence: line.sequence & 0xFFFF_FFFF, nth: line.nth)
         self.init(cut: cut, place: .line(life: life.feedTag(line.sequence), low))
     }
 
-    /// The line, if this life said it; nil also for one that it cannot have said yet.
+    /// The cursor's position; nil if another run issued it, or if it is beyond `last`.
     public func line(in life: Origin, through last: UInt64) -> FeedLine? {
         guard case .line(let tag, let line) = place else { return nil }
         let upper = last >> 32
@@ -117,7 +116,7 @@ public struct FeedCursor: Equatable, Sendable {
         return nil
     }
 
-    /// Before what it names: that comes again.
+    /// The preceding cursor, from which a reader gets this entry again.
     public var before: FeedCursor {
         switch place {
         case .line(let life, let line) where line.nth > 0:
@@ -182,13 +181,13 @@ private func number(_ digits: ArraySlice<UInt8>) -> UInt64? {
 }
 
 extension Origin {
-    /// Some bits that stand for this life.
+    /// A short hash of this node ID and epoch.
     fileprivate func tag(bits: UInt64, salt: UInt64 = 0) -> UInt32 {
         let mixed = SplitMix.mixed(node.raw ^ SplitMix.mixed(epoch.raw ^ SplitMix.mixed(salt)))
         return UInt32(mixed >> (64 - bits))
     }
 
-    /// The life that lines are named by: another one for each 2^32 of them.
+    /// The hash of this run for a cursor, which changes after every 2^32 log numbers.
     fileprivate func feedTag(_ sequence: UInt64) -> UInt32 {
         tag(bits: 20, salt: sequence >> 32 + 1)
     }

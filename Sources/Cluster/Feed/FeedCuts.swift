@@ -1,15 +1,16 @@
-// Where readers that come from another node go on.
+// Finds the position at which a reader from another node resumes.
 //
-// A voter has said what it had committed. This node keeps two places of its own feed for that set:
+// A cut is the set of writes that a voter had committed at some moment. For each cut, this node
+// keeps a row with two positions in its own feed:
 //
-//     low    nothing before it that the voter lacked: whoever knows the set goes on here
-//     high   everything that the voter had lies before it: whoever has read so far knows the set
+//     low    all writes up to here are in the cut, so a reader that has seen the cut resumes here
+//     high   all writes of the cut come up to here, so a reader that gets here has seen the cut
 //
-// A reader that has passed `high` is given the set's name, and any node that heard the same voter
-// at about that time finds a row of its own for it. Two rows that are neighbours are at most 1/16
-// of their age apart, so somebody who was away for a week hears of some hours twice, and a year of
-// rows is some hundred a voter. CouchDB moves readers between copies of a shard by the same means
-// (mem3_rep.erl, `find_source_seq`).
+// Once a reader passes `high`, its cursor names the cut. Other nodes heard from the same voter at
+// about that time, and have a similar row. Old rows are thinned out until neighbours are up to 1/16
+// of their age apart. A reader that was away for a week thus gets some hours twice, and a year
+// takes a few hundred rows per voter. CouchDB moves readers between copies of a shard in the same
+// way (mem3_rep.erl, `find_source_seq`).
 
 import Suppression
 
@@ -17,9 +18,9 @@ import Suppression
 public struct FeedCut: Equatable, Sendable {
     /// The set.
     public let name: CutName
-    /// Nothing up to this local sequence that the voter lacked.
+    /// The voter had every write up to this log number.
     public let low: UInt64
-    /// Everything that it had came up to here.
+    /// This node had all of the voter's writes by this log number.
     public let high: UInt64
     /// When this node heard of it, in milliseconds since 1970.
     public let millis: UInt64
@@ -35,13 +36,13 @@ public struct FeedCut: Equatable, Sendable {
 
 /// All rows that a node keeps.
 public struct FeedCuts: Equatable, Sendable {
-    /// By voter, then by what it held.
+    /// Sorted by voter, and then by number of writes.
     public private(set) var rows: [FeedCut] = []
 
-    /// Knows nothing.
+    /// Creates an empty table.
     public init() {}
 
-    /// Adds a row; some others may go.
+    /// Adds a row, and thins out older ones.
     public mutating func add(_ row: FeedCut) {
         let at =
             rows.firstIndex { ($0.name.voter, $0.name.count) >= (row.name.voter, row.name.count) }
@@ -64,7 +65,7 @@ public struct FeedCuts: Equatable, Sendable {
         }
     }
 
-    /// The first and the last of a life stay: the first says that everybody has heard of it.
+    /// Thins out a run's rows, but keeps the last, and the first, which shows the run's age.
     private mutating func thin(_ voter: UInt32, now: UInt64) {
         guard let first = rows.firstIndex(where: { $0.name.voter == voter }) else { return }
         var at = first + 1
@@ -75,10 +76,10 @@ public struct FeedCuts: Equatable, Sendable {
         }
     }
 
-    /// The set to name to a reader that has read up to here: the one that repeats least elsewhere.
+    /// Of the cuts that a reader at `sequence` has seen, the one that causes the fewest repeats.
     ///
-    /// A life that is younger than a minute is named only where there is no other: a node that has
-    /// not heard of it would send everything.
+    /// A run that is younger than a minute is a last resort, because a node that has not heard of
+    /// it would send all records again.
     public func known(through sequence: UInt64, nowMillis: UInt64) -> FeedCut? {
         var best: (isOld: Bool, row: FeedCut)?
         var (voter, isOld): (UInt32?, Bool) = (nil, false)
@@ -94,7 +95,7 @@ public struct FeedCuts: Equatable, Sendable {
         return best?.row
     }
 
-    /// The newest row that has nothing beyond this set; nil: the reader needs the present state.
+    /// The newest row that this cut contains; nil if the reader must list all current records.
     public func find(_ name: CutName) -> FeedCut? {
         rows.last { $0.name.voter == name.voter && $0.name.count <= name.count }
     }
@@ -110,8 +111,7 @@ public struct FeedCuts: Equatable, Sendable {
         }
     }
 
-    /// Reads them back, but for rows that lead nowhere: before the start of the feed, or behind the
-    /// end that a crash has left.
+    /// Decodes the rows, and drops those outside the feed, which a crash may have shortened.
     public init(decoding bytes: [UInt8], from start: UInt64, through end: UInt64) {
         var cursor = ByteCursor()
         do throws(DecodeError) {

@@ -1,21 +1,18 @@
-// Makes the rows of FeedCuts out of what voters say anyway, four times a second, for the lease.
+// Builds the rows of `FeedCuts` from the lease confirmations that voters send four times a second.
 //
-//     heard    a voter's answer: what it has committed since its last one
-//     settle   after a commit, an answer or a tick: notes where the feed is, adds the rows that are
-//              whole by now, and says which consents a majority has
-//
-// `low` of a row is the newest note whose writes the voter has all; `high` is where the feed is
-// once everything that the voter had has entered it.
+// The node keeps notes of its own held set at recent log numbers. A row's `low` is the newest note
+// whose writes the voter has too. Its `high` is the log number at which this node has received all
+// of the voter's writes.
 
 public import Suppression
 
-/// The voters' sets, as far as they are not rows yet.
+/// Tracks the voters' held sets until they become rows.
 public struct FeedCutter: Sendable {
     private struct Voter {
         let origin: Origin
         var known: UInt64 = 0
         var held = HeldSet()
-        /// A row that waits until this node has all of it.
+        /// A cut that becomes a row once this node has all of its writes.
         var waiting: (held: HeldSet, low: UInt64)?
         var isNews = false
     }
@@ -28,23 +25,23 @@ public struct FeedCutter: Sendable {
     private let own: Origin
     private var voters: [Voter] = []
     private var notes: [Note] = []
-    /// Writes that marks in the feed stand for and that this node does not call held yet.
+    /// Writes whose records are already in the feed, but that are not yet in the held set.
     private var loose = HeldSet()
     /// The rows.
     public private(set) var cuts: FeedCuts
 
-    /// Goes on with the rows of the life before.
+    /// Continues with the rows of the previous run.
     public init(own: Origin, cuts: FeedCuts) {
         self.own = own
         self.cuts = cuts
     }
 
-    /// A pull or a repair has brought a mark that stands for these writes.
+    /// Notes that a pull or a repair has delivered a record that includes these writes.
     public mutating func brought(_ dots: [Dot]) {
         for dot in dots { loose.insert(dot) }
     }
 
-    /// A voter has answered.
+    /// Updates a voter's held set from its confirmation.
     public mutating func heard(_ answer: Confirmation, by origin: Origin) {
         voters.removeAll { $0.origin.node == origin.node && $0.origin != origin }
         let at = voters.firstIndex { $0.origin == origin } ?? voters.count
@@ -69,11 +66,11 @@ public struct FeedCutter: Sendable {
         return set.isMajority(mask)
     }
 
-    /// Looks at what has changed.
+    /// Adds the rows that are complete now; called after a commit, a confirmation or a tick.
     ///
-    /// `held` is what the own log has committed, up to `sequence` and no further; `late` are the
-    /// consents in it that readers are not told of yet.
-    /// - Returns: whether there are other rows now.
+    /// `held` has exactly the writes that this node has committed up to `sequence`. `late` lists
+    /// the consents among them that the feed has not yet reported.
+    /// - Returns: whether the rows have changed.
     public mutating func settle(
         held: HeldSet,
         through sequence: UInt64,

@@ -1,17 +1,19 @@
 // Bounds of the feed's cursors.
 
 extension Limits {
-    /// Rows that a node keeps for readers that come from others.
+    /// The most rows, of 36 bytes each, that a node keeps for readers from other nodes.
     ///
-    /// At 36 bytes each, some 300 for a voter that lives for a year; five voters that are started
-    /// again each month.
+    /// A voter that runs for a year needs about 300. The limit allows for five voters that restart
+    /// every month.
     static let feedCutsCount = 4_096
-    /// Rows that are neighbours are apart by one part of so many of their age at most: what is sent
-    /// twice to somebody who was away, against how many rows there are.
+    /// Neighbouring rows are at most their age divided by this number apart.
+    ///
+    /// A larger number needs more rows, and repeats fewer entries to a reader that was away.
     static let feedCutAgeShare: UInt64 = 16
-    /// Milliseconds after which every node has heard of a voter's life.
+    /// Milliseconds after which every node has heard of a voter's new run.
     static let feedLifeMillis: UInt64 = 60_000
-    /// Places of the feed that are held against what voters say: a voter that lags by more gets no
-    /// rows until it has caught up.
+    /// The number of recent held sets that a node keeps to compare with the voters' sets.
+    ///
+    /// A voter that lags further behind gets no rows until it has caught up.
     static let feedNotesCount = 64
 }
