@@ -2,9 +2,9 @@
 //
 // Status, type, body and most headers are the function's. To anybody, and at once; but
 // a function that may stage suppressions (`capabilities: {stage: [suppress]}`) is asked only by
-// whoever proves who he is (Vouching.swift): else anybody who finds the path could opt out anybody.
-// People are those of that tenant, and the answer leaves when all that was staged is acknowledged
-// (StagedWrites.swift).
+// whoever proves who he is (WebhookAuthentication.swift): else anybody who finds the path could opt
+// out anybody. People are those of that tenant, and the answer leaves when all that was staged is
+// acknowledged (StagedWrites.swift).
 //
 // Any function may be sent a key all the same. Then the request is that tenant's: a `warm` function
 // shares its memory with this tenant's other requests, and its faults count against this key. A

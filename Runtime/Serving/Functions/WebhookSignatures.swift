@@ -1,4 +1,5 @@
-// What Mailgun, Svix and Mandrill sign in a webhook request. Vouching.swift finds the secret.
+// What Mailgun, Svix and Mandrill sign in a webhook request. WebhookAuthentication.swift finds the
+// secret.
 
 import FunctionKit
 import NodeAPI

@@ -28,7 +28,7 @@ struct FunctionCaller {
 }
 
 /// A signature that a request brings, and the secret that must fit.
-private struct Claim {
+private struct PresentedSignature {
     let secret: String
     /// Whether this value of the secret fits.
     let fits: (_ secret: [UInt8], _ tenant: KnownTenant) -> Bool
@@ -179,7 +179,7 @@ extension FunctionService {
         _ call: Call,
         _ head: borrowing RequestHead,
         _ bytes: Span<UInt8>
-    ) -> Claim? {
+    ) -> PresentedSignature? {
         let body = call.body
         switch proof {
         case .basic, .header, .function: return nil
@@ -189,19 +189,19 @@ extension FunctionService {
                 guard let value = head.value(of: header, in: bytes) else { return nil }
                 said.append(value)
             }
-            return Claim(secret: secret) { key, _ in
+            return PresentedSignature(secret: secret) { key, _ in
                 ServiceSignature.isValid(said[0], over: said[1] + body, key: key)
             }
         case .hmac(let header, let secret):
             guard let said = head.value(of: header, in: bytes) else { return nil }
-            return Claim(secret: secret) { key, _ in
+            return PresentedSignature(secret: secret) { key, _ in
                 ServiceSignature.hmac(of: body, key: key).isSaid(by: said)
             }
         case .mailgun(let secret):
             guard body.count <= Limits.signedMessageBytes, let signature = MailgunSignature(body)
             else { return nil }
             let isFresh = isRecent(signature.seconds, nowMillis: worker.now().wallMillis)
-            return Claim(secret: secret) { key, _ in
+            return PresentedSignature(secret: secret) { key, _ in
                 isFresh
                     && ServiceSignature.hmac(of: signature.signedText, key: key)
                         .isSaid(by: signature.said)
@@ -215,10 +215,10 @@ extension FunctionService {
             for name in proof.signingHeaders { said.append(head.value(of: name, in: bytes) ?? []) }
             let signature = SvixSignature(id: said[0], time: said[1], header: said[2], body: body)
             let isFresh = signature.seconds.map { isRecent($0, nowMillis: worker.now().wallMillis) }
-            return Claim(secret: secret) { keys, _ in isFresh == true && signature.fits(keys) }
+            return PresentedSignature(secret: secret) { keys, _ in isFresh == true && signature.fits(keys) }
         case .postal(let secret):
             let said = head.value(of: proof.signingHeaders[0], in: bytes) ?? []
-            return Claim(secret: secret) { key, _ in
+            return PresentedSignature(secret: secret) { key, _ in
                 ServiceSignature.isValid(rsa: said, over: body, key: key)
             }
         case .mandrill(let secret):
@@ -228,13 +228,13 @@ extension FunctionService {
                 call
             )
             guard let signature else { return nil }
-            var claim = Claim(secret: secret) { keys, _ in signature.fits(keys) }
+            var claim = PresentedSignature(secret: secret) { keys, _ in signature.fits(keys) }
             claim.advice = "Mandrill signs the URL, so a proxy must not change the Host or the path"
             return claim
         }
     }
 
-    private func snsClaim(_ message: SNSMessage, topics: String, certificate: String) -> Claim {
+    private func snsClaim(_ message: SNSMessage, topics: String, certificate: String) -> PresentedSignature {
         let shared = worker.catalog.sharedSecrets[certificate]
         // Nil for another topic: strangers can name any certificate, but do not know the topic.
         let check = { (known: [UInt8], tenant: KnownTenant) -> ServiceSignature.Certification? in
@@ -246,7 +246,7 @@ extension FunctionService {
                 usesSHA256: message.usesSHA256
             )
         }
-        var claim = Claim(secret: topics) { check($0, $1) == .valid }
+        var claim = PresentedSignature(secret: topics) { check($0, $1) == .valid }
         claim.missingCertificate = { known, tenant in
             guard let link = message.certificateLink, check(known, tenant) == .unknownKey else {
                 return nil
