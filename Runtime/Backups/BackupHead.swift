@@ -7,8 +7,8 @@
 //     length u16, the durable writes and the covered writes (WitnessSeal.swift)
 //     length u16, file key, encrypted for the recovery key | rest: ignored
 //
-// See Docs/formats.md, Backup. The key of the chunks is derived from the header too, so a backup
-// with an altered header cannot be decrypted.
+// See Docs/internals/formats.md, Backup. The key of the chunks is derived from the header too, so a
+// backup with an altered header cannot be decrypted.
 
 import Suppression
 import Token

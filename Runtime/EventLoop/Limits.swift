@@ -22,7 +22,7 @@ enum Limits {
     static let addressTextBytes = 64
 
     /// The longest host name: with `:` and a port it is an address of at most 64 bytes, which is
-    /// what hellos and packets of members have room for (Docs/formats.md).
+    /// what hellos and packets of members have room for (Docs/internals/formats.md).
     static let hostNameBytes = 58
 
     /// Addresses of one name that are tried. A headless service of Kubernetes has one for each pod,

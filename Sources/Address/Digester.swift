@@ -134,7 +134,7 @@ public final class Digester: Sendable {
 
     /// Names the pepper without telling it: digests of equal peppers mean the same people.
     ///
-    /// 64 bits of HMAC(pepper, "f1"), as an export carries them (Docs/formats.md).
+    /// 64 bits of HMAC(pepper, "f1"), as an export carries them (Docs/internals/formats.md).
     public var fingerprint: UInt64 {
         var state = inner
         Sha256.update(&state, [0x66, 0x31])

@@ -1,4 +1,5 @@
-// A crowd of membership machines in simulated time: the instrument behind Docs/membership.md.
+// A crowd of membership machines in simulated time: the instrument behind
+// Docs/internals/membership.md.
 //
 //     tick, packet ──► machine ──► datagrams, streams, turns ──► Wires ──► Timeline ──► packet
 //                                        └──► Tally: who was doubted, who was right

@@ -1,7 +1,7 @@
 // The pure parts of links: hellos, key schedule, frames, packets, the window, the wait of a dial.
 //
 // The fixed bytes were computed by another implementation (Python's hmac and OpenSSL's cipher) from
-// Docs/formats.md: a format that changes by accident changes here first.
+// Docs/internals/formats.md: a format that changes by accident changes here first.
 
 import Suppression
 import Testing

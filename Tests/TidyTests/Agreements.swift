@@ -61,7 +61,7 @@ extension Rule {
                     Finding(
                         path: file.path,
                         line: line,
-                        problem: "section \($0) is not in Docs/design.md"
+                        problem: "section \($0) is not in Docs/internals/design.md"
                     )
                 }
             }
@@ -82,7 +82,11 @@ extension Rule {
         let modules: Set<Substring> = Set(paths.filter { $0.count > 2 }.map { $0[1] })
         return modules.symmetricDifference(listed).sorted().map {
             let problem = listed.contains($0) ? "is no module" : "is not in the list of modules"
-            return Finding(path: "Docs/architecture.md", line: 1, problem: "`\($0)` \(problem)")
+            return Finding(
+                path: "Docs/internals/architecture.md",
+                line: 1,
+                problem: "`\($0)` \(problem)"
+            )
         }
     }
 

@@ -114,13 +114,13 @@ struct TidyTests {
 
     @Test("every section of the design that is cited is there")
     func sections() {
-        let page = tree.files.first { $0.path == "Docs/design.md" }
+        let page = tree.files.first { $0.path == "Docs/internals/design.md" }
         expectNone(Rule.sections(citedIn: tree.files, page: page))
     }
 
-    @Test("every module is in the list of Docs/architecture.md")
+    @Test("every module is in the list of Docs/internals/architecture.md")
     func modules() {
-        let page = tree.files.first { $0.path == "Docs/architecture.md" }
+        let page = tree.files.first { $0.path == "Docs/internals/architecture.md" }
         expectNone(Rule.modules(of: tree.files, listedIn: page))
     }
 }

@@ -215,7 +215,9 @@ extension FunctionService {
             for name in proof.signingHeaders { said.append(head.value(of: name, in: bytes) ?? []) }
             let signature = SvixSignature(id: said[0], time: said[1], header: said[2], body: body)
             let isFresh = signature.seconds.map { isRecent($0, nowMillis: worker.now().wallMillis) }
-            return PresentedSignature(secret: secret) { keys, _ in isFresh == true && signature.fits(keys) }
+            return PresentedSignature(secret: secret) { keys, _ in
+                isFresh == true && signature.fits(keys)
+            }
         case .postal(let secret):
             let said = head.value(of: proof.signingHeaders[0], in: bytes) ?? []
             return PresentedSignature(secret: secret) { key, _ in
@@ -234,7 +236,9 @@ extension FunctionService {
         }
     }
 
-    private func snsClaim(_ message: SNSMessage, topics: String, certificate: String) -> PresentedSignature {
+    private func snsClaim(_ message: SNSMessage, topics: String, certificate: String)
+        -> PresentedSignature
+    {
         let shared = worker.catalog.sharedSecrets[certificate]
         // Nil for another topic: strangers can name any certificate, but do not know the topic.
         let check = { (known: [UInt8], tenant: KnownTenant) -> ServiceSignature.Certification? in

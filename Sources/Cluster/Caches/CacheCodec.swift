@@ -1,4 +1,5 @@
-// Encodes the messages between a cache node and an upstream node (Docs/formats.md, Cache links).
+// Encodes the messages between a cache node and an upstream node (Docs/internals/formats.md, Cache
+// links).
 //
 //     version u8 = 1 | kind u8, 64 to 73, 100 or 101 | body
 //

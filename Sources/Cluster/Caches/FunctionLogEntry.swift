@@ -1,4 +1,5 @@
-// A line or a failure in a function's log, as a cache node sends it (Docs/formats.md, notice 91).
+// A line or a failure in a function's log, as a cache node sends it (Docs/internals/formats.md,
+// notice 91).
 
 import Suppression
 

@@ -1,4 +1,4 @@
-// The two messages of a scan, and their bytes (Docs/formats.md, Cache links).
+// The two messages of a scan, and their bytes (Docs/internals/formats.md, Cache links).
 //
 //     cache node ── scan: recipient hashes ──► upstream node
 //                ◄── verdicts: a byte for each, and the age of the lease ──

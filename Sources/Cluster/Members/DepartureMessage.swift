@@ -1,4 +1,5 @@
-// Messages about nodes that leave the cluster, and their bytes (Docs/formats.md, Peer messages).
+// Messages about nodes that leave the cluster, and their bytes (Docs/internals/formats.md, Peer
+// messages).
 //
 //     offer ───►  answer ◄───      an evicted node hands over suppressions (SuppressionHandover)
 //     leave ───►  left   ◄───      a node passes `quell leave` on to the node that it names

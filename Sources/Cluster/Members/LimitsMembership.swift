@@ -2,7 +2,7 @@
 
 extension Limits {
     /// Nodes that a node knows, those that left included: ten times the 100 nodes that
-    /// Docs/membership.md measures first; at 300 bytes each the whole table is 300 KB.
+    /// Docs/internals/membership.md measures first; at 300 bytes each the whole table is 300 KB.
     public static let membersCount = 1_024
     /// Bytes of a packet: what the sealing of a packet leaves of 1,200.
     public static let memberPacketBytes = 1_167

@@ -1,4 +1,5 @@
-// What nodes tell each other for operators only, and its bytes (Docs/formats.md, Peer messages).
+// What nodes tell each other for operators only, and its bytes (Docs/internals/formats.md, Peer
+// messages).
 //
 // No decision about an opt-out depends on a notice, so notices bypass the state machines. They are
 // the same between members and on a cache node's connections.

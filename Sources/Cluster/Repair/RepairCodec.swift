@@ -1,4 +1,5 @@
-// A message of repair as bytes (Docs/formats.md, Peer messages): kinds 32 to 47 and 54 to 56.
+// A message of repair as bytes (Docs/internals/formats.md, Peer messages): kinds 32 to 47 and 54 to
+// 56.
 //
 //     version u8 | kind u8 | conversation u32 | body
 //

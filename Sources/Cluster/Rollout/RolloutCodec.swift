@@ -1,4 +1,5 @@
-// A message about function versions as bytes (Docs/formats.md, Peer messages): kinds 48 to 53.
+// A message about function versions as bytes (Docs/internals/formats.md, Peer messages): kinds 48
+// to 53.
 //
 //     version u8 | kind u8 | body
 //

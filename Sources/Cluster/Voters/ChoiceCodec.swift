@@ -1,4 +1,5 @@
-// The messages by which the next voters are chosen, as bytes (Docs/formats.md, Peer messages).
+// The messages by which the next voters are chosen, as bytes (Docs/internals/formats.md, Peer
+// messages).
 //
 //     9   prepare    generation u64 | ballot
 //     10  promised   generation u64 | ballot | flag u8, and 1: ballot | set

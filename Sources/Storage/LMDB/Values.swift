@@ -1,4 +1,4 @@
-// The values of the state's tables as bytes; Docs/formats.md shows each.
+// The values of the state's tables as bytes; Docs/internals/formats.md shows each.
 
 public import Suppression
 

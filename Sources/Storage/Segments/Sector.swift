@@ -6,8 +6,8 @@
 // A power cut can leave any mixture of old and new sectors, and segments are reused. Each sector
 // therefore stores its segment's generation. The checksum is keyed with that generation, the
 // store's ID and the sector's position. Data from an earlier use of the segment, or data that the
-// disk wrote to the wrong position, thus never counts as written. Docs/formats.md shows the bytes,
-// under `N.log`.
+// disk wrote to the wrong position, thus never counts as written. Docs/internals/formats.md shows
+// the bytes, under `N.log`.
 
 internal import Suppression
 
