@@ -37,8 +37,8 @@ groups:
         # The causes that are left out have alerts of their own.
         expr: |
           max by (cause) (quell_health_findings_count{
-            cause!~"backup_.*|certificate|clock|disk_space|function.*|joining|key_expiry",
-            cause!~"forwarder_.*|local_writes|node_down|not_ready|not_writable|probation|reload"}) > 0
+            cause!~"clock|backup_.*|certificate|clock|disk_space|function.*|joining|key_expiry",
+            cause!~"clock|forwarder_.*|local_writes|node_down|not_ready|not_writable|probation|reload"}) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:
@@ -585,6 +585,17 @@ groups:
             accepts opt-outs and denies suppressed recipients. It returns unknown for all others,
             and confirms no leases, until its records match those of a healthy node. First:
             `quell status`.
+
+      - alert: QuellClockWrong
+        expr: quell_clock_offset_seconds != 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: 'the clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}'
+          description: >-
+            The node uses the time on which a majority of the voters agrees. If none agrees, it
+            postpones retention, and may date opt-outs and end pauses at the wrong time. First:
+            `chronyc tracking`.
 
       - alert: QuellCorruptionFound
         expr: quell_verify_corruptions_total > 0

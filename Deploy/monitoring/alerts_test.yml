@@ -483,6 +483,17 @@ tests:
           - {labels: '{alertname="QuellReloadFailed", instance="n2"}', value: 1}
           - {labels: '{alertname="QuellReloadFailed", instance="n3"}', value: 1}
 
+  - name: a wrong clock
+    interval: 1m
+    input_series:
+      - {series: 'quell_clock_offset_seconds{instance="n1"}', values: '-20x20'}
+      - {series: 'quell_clock_offset_seconds{instance="n2"}', values: '0x9 20x2 0x8'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="QuellClockWrong", instance="n1"}', value: 1}
+
   - name: an admin port that others reach
     interval: 1m
     input_series:

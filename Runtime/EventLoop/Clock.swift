@@ -10,6 +10,8 @@ internal import Synchronization
 /// The two clocks of a node.
 public enum Clock {
     private static let lost = Atomic<UInt64>(0)
+    private static let originMillis = Atomic<Int64>(0)
+    private static let toleranceMillis = Atomic<UInt64>(.max)
 
     /// Nanoseconds for which this machine has stood still with its clock, since the process began.
     public static var lostNanoseconds: UInt64 { lost.load(ordering: .relaxed) }
@@ -43,7 +45,27 @@ public enum Clock {
 
     /// Milliseconds since 1970 UTC; may step in either direction.
     public static func wallMilliseconds() -> UInt64 {
-        UInt64(Witness.wall.look(kernelNanoseconds(), lost)) / 1_000_000
+        let boot = kernelNanoseconds()
+        return corrected(Witness.wall.look(boot, lost), at: boot)
+    }
+
+    /// The machine's time of day, whatever `follow` was told.
+    public static func machineMilliseconds() -> UInt64 { UInt64(wallNanoseconds()) / 1_000_000 }
+
+    /// Makes the time of day `origin` plus the kernel's boot clock, whenever the machine's differs
+    /// from that by more than `tolerance`. Nil ends this.
+    ///
+    /// Each reading is compared, so no thread sees a step of the machine's clock even briefly.
+    public static func follow(originMillis origin: Int64?, toleranceMillis tolerance: UInt64) {
+        if let origin { originMillis.store(origin, ordering: .relaxed) }
+        toleranceMillis.store(origin == nil ? .max : tolerance, ordering: .releasing)
+    }
+
+    private static func corrected(_ wallNanos: Int64, at boot: UInt64) -> UInt64 {
+        let tolerance: UInt64 = toleranceMillis.load(ordering: .acquiring)
+        let followed: Int64 = originMillis.load(ordering: .relaxed) + Int64(boot / 1_000_000)
+        let own: Int64 = wallNanos / 1_000_000
+        return UInt64(clamping: (own - followed).magnitude > tolerance ? followed : own)
     }
 
     /// Both clocks, for the price of one look at each witness.
@@ -51,7 +73,7 @@ public enum Clock {
         let boot = kernelNanoseconds()
         Witness.counter?.look(boot, lost)
         let wall = Witness.wall.look(boot, lost)
-        return (boot + lostNanoseconds, UInt64(wall) / 1_000_000)
+        return (boot + lostNanoseconds, corrected(wall, at: boot))
     }
 
     static func wallNanoseconds() -> Int64 {

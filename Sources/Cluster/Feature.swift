@@ -40,6 +40,8 @@ public enum Feature: String, CaseIterable, Sendable {
     case cacheLogs = "cache_logs"
     case healthReports = "health_reports"
     case largePages = "large_pages"
+    case settingsRepair = "settings_repair"
+    case majorityClock = "majority_clock"
     case membershipOverTCP = "membership_over_tcp"
     case forwarders
     case providerRepair = "provider_repair"
@@ -96,6 +98,8 @@ public enum Feature: String, CaseIterable, Sendable {
         case .cacheLogs: (5, "function logs of cache nodes")
         case .healthReports: (5, "health reports between nodes")
         case .largePages: (5, "custom pages above 16 KiB")
+        case .settingsRepair: (5, "repair of settings")
+        case .majorityClock: (5, "comparison of the time of day")
         case .membershipOverTCP: (5, "membership over TCP")
         case .forwarders: (5, "forwarder announcements")
         case .providerRepair: (5, "provider repair and the scope `history`")

@@ -77,6 +77,12 @@ extension Limits {
     public static let heldStepsCount = 512
     /// Milliseconds by which a peer's stamp may lead this node's clock and still move its own.
     public static let stampLeadMillis: UInt64 = 60_000
+    /// Nanoseconds within which a peer's time of day must follow this node's clock message: the
+    /// second between two messages, and two for the round trip.
+    public static let clockAnswerNanos: UInt64 = 3_000_000_000
+    /// Milliseconds by which two times of day may differ and still agree: more than a measurement
+    /// can be off.
+    public static let clockToleranceMillis: UInt64 = 5_000
     /// Peers linked at once (DESIGN 7: above 32, relays).
     public static let peersCount = 64
 }

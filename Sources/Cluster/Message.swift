@@ -93,7 +93,9 @@ public enum Message: Equatable, Sendable {
     /// This life held more once: its disk was put back from a copy.
     case doubted(Origin)
     /// The sender's boot clock, and the receiver's as it last heard it, 0 for never.
-    case clock(nanos: UInt64, heardNanos: UInt64)
+    ///
+    /// Since format 5 also its machine's time of day; 0 for none.
+    case clock(nanos: UInt64, heardNanos: UInt64, wallMillis: UInt64 = 0)
     /// About the link between the two, where not everybody is linked.
     case relay(RelayMessage)
     /// Of a comparison of marks, which the repair machine holds and the Core does not.

@@ -53,10 +53,13 @@ extension Message {
             page.encode(into: &out, isBrief: version >= 2)
         case .prepare, .promised, .accept, .accepted, .declined, .doubted:
             encodeChoice(into: &out)
-        case .clock(let nanos, let heardNanos):
+        case .clock(let nanos, let heardNanos, let wallMillis):
             out.append(15)
             out.append(bigEndian: nanos)
             out.append(bigEndian: heardNanos)
+            if wallMillis > 0, Feature.majorityClock.isAvailable(in: version) {
+                out.append(bigEndian: wallMillis)
+            }
         case .relay(let message): message.encode(into: &out)
         case .departure(let message): message.encode(into: &out)
         case .repair(let conversation, let message): message.encode(conversation, into: &out)
@@ -113,7 +116,12 @@ extension Message {
         case 15:
             let nanos = try cursor.u64(bytes, below: Limits.clockNanosEnd)
             let heardNanos = try cursor.u64(bytes, below: Limits.clockNanosEnd)
-            self = .clock(nanos: nanos, heardNanos: heardNanos)
+            var wallMillis: UInt64 = 0
+            if cursor.offset < bytes.count, Feature.majorityClock.isAvailable(in: version) {
+                wallMillis = try cursor.u64(bytes, below: Limits.wallMillisEnd)
+                guard wallMillis > 0 else { throw .malformed }
+            }
+            self = .clock(nanos: nanos, heardNanos: heardNanos, wallMillis: wallMillis)
         default: self = try Message.choice(kind, bytes, at: &cursor)
         }
         guard cursor.offset == bytes.count else { throw .malformed }

@@ -19,6 +19,19 @@ def clock_at(moment, directory):
     return shim(directory) | {"CLOCKSHIM_AHEAD": str(round(moment - time.time()))}
 
 
+class Steps:
+    """A time of day that a test sets while the node runs."""
+
+    def __init__(self, directory):
+        self.file = Path(directory) / "step"
+        self.file.write_bytes(struct.pack("q", 0))
+        self.env = shim(directory) | {"CLOCKSHIM_STEP": str(self.file)}
+
+    def set_ahead(self, seconds):
+        with self.file.open("r+b") as file:
+            file.write(struct.pack("q", seconds))
+
+
 class Pauses:
     """The clocks of a machine that is paused; only the processor's counter goes on."""
 

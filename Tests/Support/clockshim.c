@@ -5,6 +5,8 @@
  *
  * CLOCKSHIM_LOST names a file with nanoseconds as a binary number: by so much all clocks are
  * behind, as those of a virtual machine that was paused. Only the processor's counter has gone on.
+ *
+ * CLOCKSHIM_STEP names such a file with seconds, by which the time of day alone is ahead.
  */
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -14,15 +16,20 @@
 #include <time.h>
 #include <unistd.h>
 
-static const volatile long long *lost;
+static const volatile long long *lost, *step;
+
+static const volatile long long *mapped(const char *variable) {
+    const char *path = getenv(variable);
+    int file = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    if (file < 0) return NULL;
+    void *page = mmap(NULL, sizeof *lost, PROT_READ, MAP_SHARED, file, 0);
+    close(file);
+    return page == MAP_FAILED ? NULL : page;
+}
 
 __attribute__((constructor)) static void begin(void) {
-    const char *path = getenv("CLOCKSHIM_LOST");
-    int file = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-    if (file < 0) return;
-    void *page = mmap(NULL, sizeof *lost, PROT_READ, MAP_SHARED, file, 0);
-    if (page != MAP_FAILED) lost = page;
-    close(file);
+    lost = mapped("CLOCKSHIM_LOST");
+    step = mapped("CLOCKSHIM_STEP");
 }
 
 int clock_gettime(clockid_t clock, struct timespec *now) {
@@ -30,6 +37,7 @@ int clock_gettime(clockid_t clock, struct timespec *now) {
     int code = (int)syscall(SYS_clock_gettime, clock, now);
     if (code != 0) return code;
     if (clock == CLOCK_REALTIME && ahead) now->tv_sec += atol(ahead);
+    if (clock == CLOCK_REALTIME && step) now->tv_sec += *step;
     if (lost && (clock == CLOCK_REALTIME || clock == CLOCK_MONOTONIC || clock == CLOCK_BOOTTIME)) {
         long long nanos = now->tv_sec * 1000000000LL + now->tv_nsec - *lost;
         now->tv_sec = nanos / 1000000000LL;

@@ -64,6 +64,8 @@ final class HolderDoor: PeerService {
     private var registers: [Register] = []
     /// What holders have called durable.
     private var testimony: Testimony?
+    /// This thread's last lookup on each connection; its answer brings the time of day.
+    private var lookups: [PeerLinkID: (number: UInt64, sentNanos: UInt64)] = [:]
     private var buffer: [UInt8] = []
     /// Messages that found no room.
     private(set) var dropped = 0
@@ -283,6 +285,7 @@ final class HolderDoor: PeerService {
                 let isOurs = write.stamp.body == HolderDoor.ownBody
                 send(.write(write, isAgain: isAgain && isOurs), over: link)
             case .send(let link, .lookup(let number, let people)):
+                lookups[PeerLinkID(link)] = (number, Clock.kernelNanoseconds())
                 ask(link, number: number, people, for: Self.ownLoop)
             case .send(let link, let message): send(message, over: link)
             case .end(let link): server?.end(PeerLinkID(link))
@@ -353,7 +356,13 @@ final class HolderDoor: PeerService {
                 marks: answer.marks
             )
             if loop < said.count { said[loop].append(.cache(.received(link, .marks(own)))) }
-            if loop == Self.ownLoop { step(.received(link, .marks(own))) }
+            guard loop == Self.ownLoop else { return }
+            if let (number, sent) = lookups[PeerLinkID(link)], number == own.number,
+                let id = linked[PeerLinkID(link)]?.node
+            {
+                node.clocks.heard(wallMillis: own.wallMillis, fromUpstream: id, sentNanos: sent)
+            }
+            step(.received(link, .marks(own)))
         case .verdicts(let answer):
             let loop: Int = Int(answer.number & (1 << Self.loopBits - 1))
             let own: ScanAnswer = ScanAnswer(
@@ -381,6 +390,7 @@ final class HolderDoor: PeerService {
 
     func unlinked(_ link: PeerLinkID, _ why: PeerEnd) {
         guard let peer = linked.removeValue(forKey: link) else { return }
+        lookups[link] = nil
         node.log.notice(
             "the connection to an upstream node closed",
             ["peer.name": String(decoding: peer.name, as: UTF8.self), "cause": "\(why)"]

@@ -77,7 +77,8 @@ final class CountDriver {
             sendFigures(evenIfUnchanged: isResend)
         }
         guard node.holders == nil else { return }
-        if expiredDay != today {
+        // With a lease, the node has also compared its clock with those of a majority.
+        if expiredDay != today, node.lease.asOfNanos != nil, !node.clocks.isDisputed {
             expiredDay = today
             node.store.change(counts: .expire)
         }

@@ -110,6 +110,7 @@ final class HealthWatch {
         let add: Add = { [name] in found.append(HealthFinding($0, $1, node: name, $2, next: $3)) }
         examineReadiness(add)
         examineDisk(add)
+        examineClock(add)
         examineConfiguration(add)
         examineBackups(add)
         examineWork(add)
@@ -174,6 +175,16 @@ final class HealthWatch {
             let problem: String = "\(name) keeps \(directory) in memory, and loses it at a reboot"
             add(.advice, "data_in_memory", problem, "move it to a disk, and set `data`")
         }
+    }
+
+    private func examineClock(_ add: Add) {
+        let seconds: Int = node.metrics.clockOffsetSeconds.now
+        guard seconds != 0 else { return }
+        let side: String = seconds > 0 ? "ahead of" : "behind"
+        let other: String =
+            node.clocks.isDisputed ? "another voter's, and no majority agrees" : "the majority's"
+        let problem: String = "the clock of \(name) is \(seconds.magnitude) s \(side) \(other)"
+        add(.bad, "clock", problem, "run `chronyc tracking` and `chronyc makestep` on \(name)")
     }
 
     private func examineConfiguration(_ add: Add) {

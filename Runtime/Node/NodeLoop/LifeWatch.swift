@@ -149,8 +149,9 @@ extension NodeLoop {
         guard !config.isCache else { return }
         absencesTick(now: Clock.bootNanoseconds())
         guard !core.isDark, !clocks.hasLostTime else { return }
+        // The next start compares the note with the machine's clock, before it hears any peer.
         let note = life.note(
-            now: now(),
+            now: Instant(bootNanos: now().bootNanos, wallMillis: Clock.machineMilliseconds()),
             provenMillis: trustedMillis,
             persisted: lastPersisted,
             checkpointed: checkpointed

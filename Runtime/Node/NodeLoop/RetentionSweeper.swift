@@ -36,11 +36,11 @@ final class RetentionSweeper {
     func shown(_ register: Register, sequence: UInt64) {
         if case .tenantValue(_, .retention)? = register.setting { expireSoon() }
         if case .tenantValue(_, .addresses)? = register.setting {
-            addressesSequence = sequence
+            addressesSequence = max(addressesSequence, sequence)
             expireSoon()
         }
         if case .erased(let tenant)? = register.setting {
-            tenantErasureSequence = sequence
+            tenantErasureSequence = max(tenantErasureSequence, sequence)
             orderedErasures.insert(tenant)
         }
     }
@@ -60,7 +60,7 @@ final class RetentionSweeper {
     ///
     /// Only with a lease: a node that is behind may have a rule that holds no more.
     private func retentionTick(now: UInt64) {
-        guard now >= expiresNanos,
+        guard now >= expiresNanos, !node.clocks.isDisputed,
             addressesSequence == 0 || (try? node.view.shows(addressesSequence)) == true,
             node.lease.permitsAllow(now: now, boundNanos: node.config.stalenessBoundNanos)
         else { return }

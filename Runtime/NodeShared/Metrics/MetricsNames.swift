@@ -70,6 +70,7 @@ enum MetricName: String, CaseIterable {
     case repairBytes = "quell_repair_bytes_total"
     case repairUnequal = "quell_repair_unequal_peers"
     case repairDamaged = "quell_repair_damaged_state"
+    case clockOffset = "quell_clock_offset_seconds"
     case verifyAge = "quell_verify_age_seconds"
     case corruptionFound = "quell_verify_corruptions_total"
     case joiningLeft = "quell_join_lacking_changes"
@@ -234,6 +235,8 @@ enum MetricName: String, CaseIterable {
         case .repairDamaged:
             "Whether the stored records differ from what this node wrote (1 or 0). A damaged "
                 + "node has no lease and is not a source for other nodes."
+        case .clockOffset:
+            "Seconds by which this machine's clock is ahead of the voters'; 0 within 5 seconds."
         case .verifyAge:
             "Seconds since this node last finished verifying all its records, or since its start."
         case .corruptionFound: "Times that this node found corrupt or missing records on its disk."

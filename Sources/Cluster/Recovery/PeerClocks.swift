@@ -51,8 +51,8 @@ public struct PeerClocks: Sendable {
     }
 
     /// Returns the clock message to send to a peer now.
-    public func word(to node: NodeID, nowNanos: UInt64) -> Message {
-        .clock(nanos: nowNanos, heardNanos: known[node]?.theirNanos ?? 0)
+    public func word(to node: NodeID, nowNanos: UInt64, wallMillis: UInt64 = 0) -> Message {
+        .clock(nanos: nowNanos, heardNanos: known[node]?.theirNanos ?? 0, wallMillis: wallMillis)
     }
 
     /// Handles a peer's time, `nanos`, and the latest time that it has received from this node.

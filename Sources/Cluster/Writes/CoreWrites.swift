@@ -73,7 +73,7 @@ extension Core {
         var changes: [Change] = []
         changes.reserveCapacity(request.drafts.count)
         for (n, draft) in request.drafts.enumerated() {
-            lastTime = lastTime.next(wallMillis: now.wallMillis)
+            lastTime = lastTime.nextDate(wallMillis: now.wallMillis)
             var stamp = request.stamp
             // A repetition is answered with the write of a mark.
             if case .refs = draft { stamp = nil }
