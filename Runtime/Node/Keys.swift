@@ -31,6 +31,7 @@ enum Keys {
         _ opened: Opened,
         _ keys: ClusterKeys
     ) throws(NodeFailure) -> [Register] {
+        if opened.damage.registers > 0 { return [] }  // repair fetches them
         if !opened.registers.isEmpty { return try unlocked(config, opened, keys) }
         guard opened.restored == nil || !config.join.isEmpty else {
             throw .configuration(

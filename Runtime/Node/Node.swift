@@ -74,7 +74,10 @@ struct NodeParts {
         self.signatories = signatories
         catalog = Catalog(signatories, keyFile, opened: nil)
         firstRegisters = try Keys.firstRegisters(config, identity, catalog.clusterKeys)
-        let voters = try NodeParts.voters(config, catalog, firstRegisters)
+        let hasLostVoters: Bool = identity.damage.registers > 0 && catalog.voters == nil
+        let voters: VoterSet =
+            try hasLostVoters
+            ? VoterSet(generation: 0, slots: []) : NodeParts.voters(config, catalog, firstRegisters)
         if config.peerHost == nil, !config.isCache, voters.slots.count > 1 {
             throw NodeFailure.configuration(
                 "this cluster has other voters, so peer_listen cannot be off; set an IP address"
@@ -218,6 +221,7 @@ public enum Node {
         options.movesLog = !config.isCache
         options.provedBehindCount = Suppression.Limits.provedBehindCount
         options.mends = true
+        options.wallMillis = { Clock.wallMilliseconds() }
         options.verifiedPerSecond = config.isCache ? 0 : config.verifiedPerSecond
         if let vigil = Vigil(micros: config.busyWaitMicros) {
             options.vigil = { vigil.keep(for: $0) }

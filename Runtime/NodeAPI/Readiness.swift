@@ -37,7 +37,8 @@ package enum Unready: Int {
         case .damaged: "no lease: suppression records are damaged; run `quell repair`"
         case .damagedAlone:
             "no lease: suppression records are damaged on every node; see `quell recover`"
-        case .damagedSettings: "no lease: stored settings are damaged; replace this node's data"
+        case .damagedSettings:
+            "no lease: stored settings are damaged; start the other nodes, or see `quell recover`"
         case .learner: "no lease: this node is a learner and is catching up with the voters"
         case .joining: "joining: still copying records from other nodes; see `quell status`"
         case .closed: "restored: opt-outs may be missing; see `quell recover`"

@@ -103,6 +103,14 @@ package struct FunctionShelf: Sendable {
         try write(bytes, to: path(digest))
     }
 
+    /// Whether an artifact's file has exactly these bytes.
+    package func has(_ bytes: [UInt8], _ digest: ArtifactDigest) -> Bool {
+        FileManager.default.contents(atPath: path(digest)) == Data(bytes)
+    }
+
+    /// The bytes of the list; nil if there is none.
+    package var list: [UInt8]? { FileManager.default.contents(atPath: listPath).map { Array($0) } }
+
     /// Forgets an artifact's file; the list no longer names it.
     package func drop(_ digest: ArtifactDigest) { unsafe unlink(path(digest)) }
 

@@ -288,4 +288,6 @@ package enum FunctionResult: Sendable {
     case failed(ArtifactDigest, why: String)
     /// The list of what runs could not be written.
     case unwritten(why: String)
+    /// The files were read again, and so many were corrupt or missing.
+    case verified(damagedCount: Int)
 }

@@ -122,6 +122,8 @@ public struct Core: Sendable {
     package var filterLoad: FilterLoad = .normal
     var nonces: SplitMix
     var choosing: Choosing
+    /// A stored vote that is ahead of the stored voters, because that setting was damaged.
+    var laterVote: Acceptor?
     var catchingUp = CatchingUp()
     var lives = Lives()
     /// The generation whose binding of this node has caught up; on the disk.
@@ -189,6 +191,7 @@ public struct Core: Sendable {
             do throws(DecodeError) {
                 let acceptor = try Acceptor(decoding: note.bytes.span)
                 if acceptor.generation == decree { choosing.acceptor = acceptor }
+                if acceptor.generation > decree { laterVote = acceptor }
             } catch {
                 isDoubted = true  // a vote that nobody can read: this life votes no more
             }

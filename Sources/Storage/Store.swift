@@ -440,17 +440,6 @@ extension StateFile {
         try transaction.commit()
     }
 
-    /// Every readable register.
-    func registers(_ damage: inout Damage) throws(StorageError) -> [Register] {
-        var registers: [Register] = []
-        damage.registers += try forEachValue(tables.registers) { buffer in
-            guard let register = decodedRegister(buffer) else { return false }
-            registers.append(register)
-            return true
-        }
-        return registers
-    }
-
     /// Opens the seal of every value of a table; returns how many are damaged.
     private func forEachValue(
         _ table: Table,

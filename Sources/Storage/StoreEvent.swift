@@ -23,6 +23,8 @@ public enum StoreEvent: Equatable, Sendable {
     case proved(isEqual: Bool)
     /// The answer to `HistoryChange.merge`; nil if the rows could not be written.
     case historyMerged(ticket: UInt64, HistoryCounts?)
+    /// A `SettingsChange` has run; the count is nil if the disk was full.
+    case settingsStored(damagedCount: Int?)
     /// These rows of the table `counts` have risen.
     case counted([CountRow])
     /// Corrupt or missing marks were found; the count rises with each finding.

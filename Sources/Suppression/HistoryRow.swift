@@ -35,6 +35,9 @@ public struct HistoryRow: Equatable, Sendable {
     /// Bytes of the longest position: table, record key and write ID.
     public static var positionBytes: Int { 1 + MarkKey.encodedBytes + Dot.encodedBytes }
 
+    /// The table byte of the rows in which repair exchanges settings; they are not stored so.
+    public static var settingsTable: UInt8 { 0x80 }
+
     /// The table's byte, then the key.
     public let position: [UInt8]
     /// The stored value.
@@ -72,7 +75,8 @@ public struct HistoryRow: Equatable, Sendable {
     ///
     /// An entry of the audit log is a group of its own.
     public var group: ArraySlice<UInt8> {
-        kind == .auditEntry ? position[1...] : position[1...MarkKey.encodedBytes]
+        if position[0] == HistoryRow.settingsTable { return position[1...] }
+        return kind == .auditEntry ? position[1...] : position[1...MarkKey.encodedBytes]
     }
 
     /// Bytes of the row in a message.
@@ -90,6 +94,11 @@ public struct HistoryRange: Equatable, Sendable {
     public init(start: [UInt8], end: [UInt8]) {
         self.start = start
         self.end = end
+    }
+
+    /// All settings.
+    public static var settings: HistoryRange {
+        HistoryRange(start: [HistoryRow.settingsTable], end: [HistoryRow.settingsTable + 1])
     }
 
     /// Both tables.

@@ -107,10 +107,12 @@ def plant_settings(node, values, origin=None):
     path = str(node.data / "state.mdb")
     with lmdb.open(path, subdir=False, max_dbs=64, map_size=1 << 36) as state:
         tables = {name: state.open_db(name, create=False)
-                  for name in (b"registers", b"index", b"held")}
+                  for name in (b"registers", b"index", b"held", b"meta")}
         with state.begin(write=True) as writing:
             for name, value in values.items():
                 assert writing.put(name, value, db=tables[b"registers"])
+            # A forger would also make the sum of the checksums fit.
+            writing.delete(b"settings_sum", db=tables[b"meta"])
             if origin is None:
                 return
             life = origin.to_bytes(8, "big") + (1 << 32).to_bytes(8, "big")

@@ -82,7 +82,8 @@ extension RepairOrder {
     /// What the run found, whether or not it was repaired.
     fileprivate func verdict(isDamaged: Bool) -> String {
         if reports.contains(where: { $0.report.failure != nil }) { return "unknown" }
-        if reports.contains(where: { $0.report.history?.differences ?? 0 > 0 }) { return "differs" }
+        let tables: [HistoryComparison] = reports.flatMap { $0.report.tables }
+        if tables.contains(where: { $0.differences > 0 }) { return "differs" }
         let audit = deep?.total
         let isWell = !isDamaged && audit.map { $0.isEqual && $0.damagedCount == 0 } ?? true
         let isClean = reports.allSatisfy { $0.report.isEqual && $0.report.differences == 0 }
@@ -131,6 +132,16 @@ extension JSONWriter {
         endObject()
     }
 
+    private mutating func table(_ name: StaticString, _ comparison: HistoryComparison) {
+        key(name)
+        beginObject()
+        field("differences", Int(clamping: comparison.differences))
+        field("conflicts", Int(clamping: comparison.here.conflicts))
+        field("pushed", Int(clamping: comparison.pushed))
+        field("pulled", Int(clamping: comparison.pulled))
+        endObject()
+    }
+
     fileprivate mutating func report(
         _ report: RepairReport,
         of name: String,
@@ -157,15 +168,9 @@ extension JSONWriter {
         field("round_trips", Int(clamping: report.roundTrips))
         key("seconds")
         number(Double(report.nanoseconds / 1_000) / 1_000_000)
-        if let history = report.history {
-            key("history")
-            beginObject()
-            field("differences", Int(clamping: history.differences))
-            field("conflicts", Int(clamping: history.here.conflicts))
-            field("pushed", Int(clamping: history.pushed))
-            field("pulled", Int(clamping: history.pulled))
-            endObject()
-        }
+        if let history = report.history { table("history", history) }
+        if let settings = report.settings { table("settings", settings) }
+        if report.artifactsCount > 0 { field("artifacts_missing", report.artifactsCount) }
         if let audit { deep(audit) }
         if report.isDoubted { field("untrusted", true) }
         if let failure = report.failure {

@@ -26,6 +26,8 @@ enum FunctionJob: Sendable {
     case prepare(ArtifactDigest, [UInt8], trusted: [[UInt8]])
     /// Write down what there is and what runs.
     case note([ArtifactNotice], [String: RunningVersion], dropped: [ArtifactDigest])
+    /// Compare the files with these bytes, and write again those that differ.
+    case verify([ArtifactDigest: [UInt8]])
     /// There is nothing more to do.
     case end
 }
@@ -68,6 +70,7 @@ final class FunctionThread: Sendable {
 
     private func work(_ first: Workshop?) {
         var workshop = first
+        var list: [UInt8]? = shelf.list
         while true {
             isThere.wait()
             guard let job = queue.withLock({ $0.isEmpty ? nil : $0.removeFirst() }) else {
@@ -82,6 +85,9 @@ final class FunctionThread: Sendable {
                 result = prepare(digest, bytes, trusted, &workshop)
             case .note(let notices, let running, let dropped):
                 result = note(notices, running, dropped)
+                list = shelf.list
+            case .verify(let files):
+                result = .verified(damagedCount: mend(files) + (shelf.list == list ? 0 : 1))
             case .end: return
             }
             // False only when the node loop has gone.
@@ -135,6 +141,17 @@ final class FunctionThread: Sendable {
             #endif
             return .version(digest, version, place)
         } catch { return .failed(digest, why: error.description) }
+    }
+
+    /// Returns how many files were damaged.
+    private func mend(_ files: [ArtifactDigest: [UInt8]]) -> Int {
+        let damaged: [ArtifactDigest: [UInt8]] = files.filter { !shelf.has($0.value, $0.key) }
+        for (digest, bytes) in damaged {
+            do throws(LoadError) { try shelf.keep(bytes, digest) } catch {
+                _ = node.post(.function(.unwritten(why: error.description)))
+            }
+        }
+        return damaged.count
     }
 
     private func note(

@@ -64,7 +64,8 @@ final class ClusterBootstrap {
     func tick() {
         record()
         guard let founding, !hasFounded, node.firstRegisters.isEmpty, node.ending == nil,
-            node.catalog.registers.isEmpty, node.identity.restored == nil
+            node.catalog.registers.isEmpty, node.identity.restored == nil,
+            node.identity.damage.registers == 0
         else { return }
         if listenedNanos == 0 {
             node.log.notice("the data directory is empty; awaiting peers", [:])

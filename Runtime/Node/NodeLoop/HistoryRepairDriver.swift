@@ -96,7 +96,8 @@ final class HistoryRepairDriver {
                 let merge = HistoryMerge(offered, into: own, horizonMillis: horizon)
                 return (merge.rows, merge.counts)
             }
-            node.store.change(.merge(ticket: ticket, rows, isDry: isDry, rule))
+            let known: [HistoryRow] = rows.filter { $0.position[0] != HistoryRow.settingsTable }
+            node.store.change(.merge(ticket: ticket, known, isDry: isDry, rule))
         case .deleteDamaged(let range):
             node.log.warning(
                 "deleting history rows with a wrong checksum; repair copies those that peers have"

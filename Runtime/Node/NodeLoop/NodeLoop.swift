@@ -77,6 +77,8 @@ final class NodeLoop: Turn {
     private(set) lazy var desk = RepairDoor(on: self)
     /// Compares history and evidence with the other nodes.
     private(set) lazy var histories = HistoryRepairDriver(on: self)
+    /// Compares settings and function artifacts with the other nodes.
+    private(set) lazy var settings: SettingsRepairDriver = SettingsRepairDriver(on: self)
     /// Function versions.
     let deploys: RolloutDoor
     /// Links to the nodes that keep marks, where this one keeps none.
@@ -301,8 +303,9 @@ final class NodeLoop: Turn {
         witnesses.accuseIfUpheld()
         desk.turn()
         histories.turn()
-        let proofNanos = peers.isEvicted ? nil : proof.asOfNanos
+        let proofNanos: UInt64? = leaseGate().admitToRollout(proof).asOfNanos
         deploys.turn(core.votersInForce, asOfNanos: holders?.asOfNanos ?? proofNanos)
+        settings.turn()
         if progress.isWatching {
             progress.settle(held: core.held, now: Clock.bootNanoseconds(), into: metrics.visible)
         }
@@ -407,6 +410,7 @@ final class NodeLoop: Turn {
             recentImports.checkpointed(through: through)
             step(.checkpointed(through: through))
         case .historyMerged(let ticket, let counts): histories.merged(ticket: ticket, counts)
+        case .settingsStored(let count): settings.stored(damagedCount: count)
         case .counted(let rows): counter.exchange.raised(rows)
         case .filled: keeper.filled()
         case .frozen(let sketch, let marks):
@@ -425,8 +429,7 @@ final class NodeLoop: Turn {
     /// What came over a link: the Core decides upon it, the doors take what is theirs.
     private func heard(_ event: Event) {
         guard clocks.isOnTime(event) else { return }
-        // What is held here may lack opt-outs: it must not give others a lease either.
-        if life.isHeld, case .received(_, .ask) = event { return }
+        if case .received(_, let message) = event, !leaseGate().mayAnswer(message) { return }
         let event = judged(event)
         if case .received(let node, .doubted(let life)) = event, life.node == node {
             absences.waits(node, now: Clock.bootNanoseconds())
@@ -439,19 +442,25 @@ final class NodeLoop: Turn {
             desk.heard(message, from: node)
             if case .rollout(let message) = message { deploys.step(.received(node, message)) }
             if case .history(let number, let message) = message {
-                histories.received(message, number: number, from: node)
+                if SettingsRepair.owns(number) {
+                    settings.machine.received(message, number: number, from: node)
+                } else {
+                    histories.received(message, number: number, from: node)
+                }
             }
             if case .departure(let message) = message { leaves.received(message, from: node) }
             if case .counts(let message) = message { counter.received(message, from: node) }
             if case .confirm(let answer) = message { confirmed(answer, by: node) }
         case .linked(let peer):
             histories.unlinked(peer.origin.node)
+            settings.machine.unlinked(peer.origin.node)
             desk.relinked(peer.origin.node)
             deploys.step(.linked(peer.origin.node))
             state.linked(peer.origin.node)
             counter.linked(peer.origin.node)
         case .unlinked(let node):
             histories.unlinked(node)
+            settings.machine.unlinked(node)
             desk.relinked(node)
             deploys.step(.unlinked(node))
             state.unlinked(node)
@@ -555,7 +564,7 @@ final class NodeLoop: Turn {
     private func proved(_ lease: Lease) {
         proof = lease
         let gate = leaseGate(suspectsLostWrites: witnesses.judgeAccusations())
-        if let asOf = lease.asOfNanos, gate.trustsLease, !core.isDoubted {
+        if let asOf = lease.asOfNanos, gate.provesDiskComplete {
             let now = now()
             let age = (now.bootNanos - min(now.bootNanos, asOf)) / 1_000_000
             provenMillis = now.wallMillis - min(now.wallMillis, age)
@@ -569,12 +578,15 @@ final class NodeLoop: Turn {
         if !leaseGate(suspectsLostWrites: suspectsLostWrites).isOpen { show(.void) }
     }
 
-    private func leaseGate(suspectsLostWrites: Bool) -> LeaseGate {
+    private func leaseGate(suspectsLostWrites: Bool = false) -> LeaseGate {
         var gate = LeaseGate()
         gate.isEvicted = peers.isEvicted
         gate.awaitsAcceptance = isClosed
         gate.suspectsLostWrites = suspectsLostWrites
         gate.hasLostTime = clocks.hasLostTime
+        gate.isHeld = life.isHeld
+        gate.isDoubted = core.isDoubted
+        gate.hasDamagedSettings = settings.machine.isDamaged
         return gate
     }
 
@@ -606,6 +618,21 @@ final class NodeLoop: Turn {
         view.show(sequence, change)
         shown.append(.show(sequence: sequence, change))
         guard let register = change.register else { return }
+        apply(register, sequence: sequence)
+    }
+
+    /// Applies settings that repair has stored without the log.
+    func adopt(repaired registers: [Register]) {
+        for register in registers {
+            apply(register, sequence: checkpointed)
+            let change = Change(dot: .none, time: HybridTime(raw: 0), body: .register(register))
+            if hasGuests { guests.step(.did(.show(sequence: shownThrough, change))) }
+        }
+        if isCatalogBehind { renewCatalog() }
+        if nextVoters != nil { step(.ticked) }
+    }
+
+    private func apply(_ register: Register, sequence: UInt64) {
         adopt(register)
         sweeper.shown(register, sequence: sequence)
         if register.final || register.isDeletion { backups.revoked() }
@@ -615,6 +642,7 @@ final class NodeLoop: Turn {
     func renewCatalog() {
         let before = catalog
         let previous = (catalog: before, changed: signatories.takeChanged())
+        settings.machine.changed(previous.changed)
         catalog = Catalog(signatories, keyDesk.file, opened: before.secret, previous: previous)
         isCatalogBehind = false
         founder.record()
@@ -719,6 +747,7 @@ final class NodeLoop: Turn {
         sweeper.tick(now: now)
         counter.tick(now: now)
         desk.tick()
+        settings.tick(now: now)
         backups.tick(now: now)
         deploys.tick(now: now)
         deploys.copyLogs(config.functionLog)

@@ -17,7 +17,7 @@ extension NodeLoop {
     /// What is against checks here; nil when they are answered.
     var unready: Unready? {
         // A damaged setting also looks like a missing key or an old disk, so it is named first.
-        let hasDamagedSettings: Bool = identity.damage.registers > 0
+        let hasDamagedSettings: Bool = settings.machine.isDamaged
         if let cause = common {
             return hasDamagedSettings && [.noCatalog, .unlinked].contains(cause)
                 ? .damagedSettings : cause

@@ -132,8 +132,10 @@ final class RepairDoor: RepairControl {
             node.store.drop(consents)
             trust.dropped(held: node.core.heldOrArriving)
         case .report(let report):
-            node.histories.compare(after: report, for: orders.first) { [unowned self] in
-                reported($0)
+            node.histories.compare(after: report, for: orders.first) { [unowned self] report in
+                node.settings.compare(after: report, for: orders.first) { [unowned self] in
+                    reported($0)
+                }
             }
         }
     }
@@ -197,7 +199,9 @@ final class RepairDoor: RepairControl {
         let now = Clock.bootNanoseconds()
         if !orders.isEmpty { retryNanos = now + Limits.damagedRetryNanos }
         let retries = isMendable && node.config.repairIntervalNanos > 0 && now >= retryNanos
-        if isDue(mayBegin: node.isReady || isDamaged) || retries, orders.isEmpty {
+        let isScheduled: Bool = isDue(mayBegin: node.isReady || isDamaged)
+        if isScheduled { node.settings.verifyInBackground() }
+        if isScheduled || retries, orders.isEmpty {
             retryNanos = now + Limits.damagedRetryNanos
             let all = node.repairPeers
             begin(RepairOrder(exchange: nil, isDry: false, waiting: all, all: all))
@@ -268,7 +272,7 @@ final class RepairDoor: RepairControl {
     /// What came from one peer, the peers before it may lack.
     private func passAgain(_ order: inout RepairOrder) -> Bool {
         let pulled = order.reports.dropFirst().contains {
-            $0.report.pulled > 0 || $0.report.history?.pulled ?? 0 > 0
+            $0.report.pulled > 0 || $0.report.tables.contains { $0.pulled > 0 }
         }
         guard pulled, !order.isDry, !order.isSecondPass, !order.isForJoining else { return false }
         order.isSecondPass = true
@@ -316,7 +320,13 @@ final class RepairDoor: RepairControl {
     }
 
     /// A pass for `--deep` has ended; nil when it could not begin yet.
-    func audited(_ audit: Audit?) { deep.audited(audit) }
+    func audited(_ audit: Audit?) {
+        guard let audit else { return deep.audited(nil) }
+        node.settings.verify { [unowned self] isIntact in
+            let isEqual: Bool = audit.isEqual && isIntact
+            deep.audited(Audit(damagedCount: audit.damagedCount, isEqual: isEqual))
+        }
+    }
 
     // MARK: trust
 
@@ -338,11 +348,12 @@ final class RepairDoor: RepairControl {
     func verified(isWhole: Bool) {
         verifiedNanos = Clock.bootNanoseconds()
         isMending = false
-        if isWhole, isMendable { endQuarantine("the records were mended, and none was lost") }
+        guard isWhole, isDamaged, !node.settings.machine.isDamaged else { return }
+        endQuarantine("the records were mended, and none was lost")
     }
 
-    /// Whether the node is damaged in a way that repair can mend: it compares no settings.
-    private var isMendable: Bool { isDamaged && node.identity.damage.registers == 0 }
+    /// Whether the node is damaged, and has already got the settings that other nodes have.
+    private var isMendable: Bool { isDamaged && node.settings.hasAllSettings }
 
     private var isProved: Bool {
         let others = node.repairPeers.map(\.node)
@@ -367,6 +378,7 @@ final class RepairDoor: RepairControl {
     /// Takes the records as they are now for those that the node wrote.
     func endQuarantine(_ why: StaticString) {
         isDamaged = false
+        node.settings.accept()
         node.store.forgetDamage(findingsCount: findingsCount)
         node.step(.repaired)
         step(.damaged(false))
@@ -394,6 +406,12 @@ extension RepairReport {
         } else if let more = next.history {
             history?.join(more)
         }
+        if settings == nil {
+            settings = next.settings
+        } else if let more = next.settings {
+            settings?.join(more)
+        }
+        artifactsCount = next.artifactsCount
         if let more = next.inFlight { inFlight = (inFlight ?? 0) + more }
         differences += next.differences
         pushed += next.pushed

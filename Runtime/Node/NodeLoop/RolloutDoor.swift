@@ -79,6 +79,8 @@ final class RolloutDoor: FunctionDeployments {
     /// Artifacts whose files may go with the next list.
     private var dropped: [ArtifactDigest] = []
     private var mustNote = false
+    /// Who waits for each verification of the files, oldest first.
+    private var verifying: [(Bool) -> Void] = []
     // What the machine has heard of.
     private var knownGenerations: [String: (generation: UInt64, digest: ArtifactDigest?)] = [:]
     private var knownDeployers: [[UInt8]] = []
@@ -337,7 +339,20 @@ final class RolloutDoor: FunctionDeployments {
             step(.prepared(digest, failure: why))
         case .unwritten(let why):
             log.warning("the active function versions could not be saved", ["cause": why])
+        case .verified(let damagedCount):
+            if damagedCount > 0 {
+                log.warning("function files were corrupt or missing; writing them again")
+                metrics.corruptionFound.add(1)
+                mustNote = true
+            }
+            let done: (Bool) -> Void = verifying.removeFirst()
+            done(damagedCount == 0)
         }
+    }
+
+    /// Mends the files from memory, and reports whether all are known to have been intact.
+    func verifyFiles(then done: @escaping (Bool) -> Void) {
+        if thread.post(.verify(files)) { verifying.append(done) } else { done(false) }
     }
 
     // MARK: serving

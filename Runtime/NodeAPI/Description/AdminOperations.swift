@@ -633,6 +633,9 @@ extension Shape {
         "kind": words(["bad", "warning", "unseen", "advice"]), "cause": text, "node": text.orNull,
         "problem": text, "next": text,
     ])
+    private static let compared = object([
+        "differences": count, "conflicts": count, "pushed": count, "pulled": count,
+    ])
     fileprivate static let status = object([
         "name": text, "node_id": id, "epoch": id, "zone": text, "region": text,
         "role": words(["voter", "learner", "edge"]), "holds": text, "ready": flag,
@@ -671,10 +674,7 @@ extension Shape {
                     ],
                     optional: [
                         "in_flight": count, "deep": verified, "untrusted": flag, "failure": text,
-                        "history": object([
-                            "differences": count, "conflicts": count, "pushed": count,
-                            "pulled": count,
-                        ]),
+                        "history": compared, "settings": compared, "artifacts_missing": count,
                     ]
                 )
             ),

@@ -188,6 +188,7 @@ package struct View: ~Copyable {
         let held = try reader.heldSet()
         var assembly = PageAssembly(request, held: held, isDamaged: isDamaged)
         var lostBudget = Limits.lostPerPageCount
+        var hasIntactSettings: Bool? = isDamaged ? false : nil
         while let dot = assembly.next {
             switch try reader.target(of: dot) {
             case .mark(let key):
@@ -208,7 +209,15 @@ package struct View: ~Copyable {
                 if let register = try reader.register(name) {
                     assembly.take(.register(register))
                 } else {
-                    assembly.skipDamaged()
+                    // In an intact table, repair has renamed the row or its loss was accepted.
+                    if hasIntactSettings == nil {
+                        hasIntactSettings = try reader.hasIntactSettings()
+                    }
+                    if hasIntactSettings == true {
+                        assembly.passLost()
+                    } else {
+                        assembly.skipDamaged()
+                    }
                 }
             case .whole(let bytes):
                 do {

@@ -26,6 +26,12 @@ public struct RepairRow: Sendable {
     public let historyDifferences: Int64
     /// Those of them on which the nodes contradict each other; repair leaves these unchanged.
     public let historyConflicts: Int64
+    /// Replicated settings that differed.
+    public let settingDifferences: Int64
+    /// Those of them that this node refuses to take.
+    public let settingConflicts: Int64
+    /// Function artifacts in use that one of the two nodes still lacks.
+    public let missingArtifacts: Int64
     /// Why the peer could not be compared with; nil when it was.
     public let failure: String?
     /// Whether the peer found its disk intact in a deep repair; nil if it verified nothing.
@@ -47,6 +53,9 @@ public struct RepairRow: Sendable {
         seconds = json["seconds"]?.double ?? 0
         historyDifferences = json["history"]?["differences"]?.integer ?? 0
         historyConflicts = json["history"]?["conflicts"]?.integer ?? 0
+        settingDifferences = json["settings"]?["differences"]?.integer ?? 0
+        settingConflicts = json["settings"]?["conflicts"]?.integer ?? 0
+        missingArtifacts = json["artifacts_missing"]?.integer ?? 0
         failure = json["failure"]?.string
         isUntrusted = json["untrusted"]?.bool ?? false
         isDiskIntact = json["deep"].map {

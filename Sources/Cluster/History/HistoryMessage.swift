@@ -184,7 +184,8 @@ extension ByteCursor {
             let fingerprint: UInt64 = try u64(bytes)
             let erasures = EndedErasures(fingerprint: fingerprint, endMillis: try u64(bytes))
             let count: Int = Int(try u32(bytes))
-            guard HistoryRow.isKnown(table: position[0], keyBytes: position.count - 1),
+            let isSetting: Bool = position[0] == HistoryRow.settingsTable
+            guard isSetting || HistoryRow.isKnown(table: position[0], keyBytes: position.count - 1),
                 count <= Suppression.Limits.changeBytes
             else { throw .malformed }
             let value: [UInt8] = try take(count, of: bytes)

@@ -15,9 +15,10 @@ public struct HistoryRepair: Sendable {
     private var resume: [NodeID: [UInt8]] = [:]
     private var lastNumber: UInt32 = 0
     private var lastTicket: UInt64 = 0
+    private let whole: HistoryRange
 
-    /// Nothing is running.
-    public init() {}
+    /// Prepares comparisons of this range.
+    public init(over range: HistoryRange = .all) { whole = range }
 
     /// Whether `work` has nothing to do.
     public var isIdle: Bool { run == nil && requests.isEmpty }
@@ -32,7 +33,8 @@ public struct HistoryRepair: Sendable {
         run = HistoryRun(
             peer: peer,
             isDry: isDry,
-            from: start ?? HistoryRange.all.start,
+            over: whole,
+            from: start ?? whole.start,
             rowsCount: rowsCount ?? .max,
             number: lastNumber
         )

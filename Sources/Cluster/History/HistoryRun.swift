@@ -50,13 +50,20 @@ struct HistoryRun: Sendable {
     private var isExact: Bool = true
     private var fromMillis: (own: UInt64, peer: UInt64) = (0, 0)
 
-    init(peer: NodeID, isDry: Bool, from start: [UInt8], rowsCount: Int, number: UInt32) {
+    init(
+        peer: NodeID,
+        isDry: Bool,
+        over whole: HistoryRange,
+        from start: [UInt8],
+        rowsCount: Int,
+        number: UInt32
+    ) {
         self.peer = peer
         self.number = number
         report = HistoryComparison(isDry: isDry)
-        pending = [(HistoryRange(start: start, end: HistoryRange.all.end), .coarse)]
+        pending = [(HistoryRange(start: start, end: whole.end), .coarse)]
         rowsLeft = rowsCount
-        isFromStart = start == HistoryRange.all.start
+        isFromStart = start == whole.start
     }
 
     mutating func received(_ answer: HistoryMessage, number: UInt32) {
@@ -106,7 +113,7 @@ struct HistoryRun: Sendable {
     }
 
     private mutating func ask(_ request: HistoryMessage, _ step: inout HistoryStep) {
-        number &+= 1
+        number = (number + 1) % (1 << 31)  // `SettingsRepair` uses the highest bit
         sinceNanos = step.now
         phase = .asking(request)
         step.effects.append(.send(to: peer, number: number, request))

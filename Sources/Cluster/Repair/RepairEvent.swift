@@ -58,7 +58,7 @@ public enum RepairFailure: UInt8, Sendable {
         case .notReady: "still verifying its records; try again in a moment"
         case .busy: "busy with other comparisons; try again in a moment"
         case .incomplete: "the comparison is incomplete"
-        case .storage: "history could not be read or written; check both nodes' disks"
+        case .storage: "data could not be read or written; check both nodes' disks"
         case .confused: "sent an invalid message; check its version"
         }
     }
@@ -96,6 +96,13 @@ public struct RepairReport: Equatable, Sendable {
     public var nanoseconds: UInt64 = 0
     /// The comparison of history and evidence; nil if there was none.
     public var history: HistoryComparison?
+    /// The comparison of settings; nil if there was none.
+    public var settings: HistoryComparison?
+    /// Function artifacts in use that one of the two nodes still lacks.
+    public var artifactsCount: Int = 0
+
+    /// The comparisons of history and of settings.
+    public var tables: [HistoryComparison] { [history, settings].compactMap { $0 } }
 
     /// Whether a joining node has got the records of a trustworthy peer. That needs no exact count.
     public var isWhole: Bool { (failure == nil || failure == .incomplete) && !isDoubted }

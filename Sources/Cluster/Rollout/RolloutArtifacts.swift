@@ -4,7 +4,7 @@
 // same ones without asking anybody, and an old version that one node has forgotten is not fetched
 // again from the next.
 
-import Suppression
+public import Suppression
 
 extension Rollout {
     mutating func keep(_ notice: ArtifactNotice, into effects: inout [RolloutEffect]) {
@@ -77,6 +77,17 @@ extension Rollout {
             guard case .failed = notice.state else { continue }
             artifacts[notice.digest]?.state = .preparing
             effects.append(.prepare(notice.digest))
+        }
+    }
+
+    /// How many of the artifacts that settings name are only on this node, or only on a peer.
+    public func differingArtifactsCount(with peer: NodeID) -> Int {
+        let digests: [ArtifactDigest?] = wanted.values.flatMap { wish -> [ArtifactDigest?] in
+            [wish.activation.digest, wish.activation.previous, wish.activation.trial?.digest]
+        }
+        let theirs: [ArtifactDigest: ArtifactNotice] = peers[peer] ?? [:]
+        return Set(digests.compactMap { $0 }).count { digest in
+            artifacts.keys.contains(digest) != theirs.keys.contains(digest)
         }
     }
 

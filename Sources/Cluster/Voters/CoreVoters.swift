@@ -367,6 +367,9 @@ extension Core {
         if choosing.acceptor.generation != next.generation + 1 {
             choosing.acceptor = Acceptor(generation: next.generation + 1)
         }
+        if let laterVote, laterVote.generation == next.generation + 1 {
+            choosing.acceptor = laterVote
+        }
         lives.adopt(next)
         effects.append(.vouch(.void))
         if let proposal = choosing.proposal { overtaken(proposal, now: now, into: &effects) }

@@ -14,7 +14,17 @@ public struct LeaseGate: Equatable, Sendable {
     public var suspectsLostWrites: Bool = false
     /// The machine was paused or resumed from a snapshot, so a lease is older than it seems.
     public var hasLostTime: Bool = false
+    /// The node was offline for long and waits for an operator, so its disk may be an old copy.
+    public var isHeld: Bool = false
+    /// The node's disk may hold less than it once did.
+    public var isDoubted: Bool = false
+    /// The stored settings are damaged, so the node may know an outdated set of voters.
+    public var hasDamagedSettings: Bool = false
     private let bugs: SeededBugs
+    var bug: Bug?
+
+    /// A rule that the simulator leaves out, to show that it notices.
+    enum Bug: CaseIterable, Sendable { case heldNodeConfirms, evictedNodeActivates }
 
     /// An open gate.
     public init(bugs: SeededBugs = SeededBugs()) { self.bugs = bugs }
@@ -29,4 +39,21 @@ public struct LeaseGate: Equatable, Sendable {
 
     /// The lease that checks get in place of `lease`.
     public func admit(_ lease: Lease) -> Lease { isOpen ? lease : .void }
+
+    /// The lease under which the node may activate function versions.
+    public func admitToRollout(_ lease: Lease) -> Lease {
+        isEvicted && bug != .evictedNodeActivates ? .void : lease
+    }
+
+    /// Whether the node may record that its disk had every acknowledged write as of the lease.
+    public var provesDiskComplete: Bool { trustsLease && !isDoubted }
+
+    /// Whether the Core may see a peer's message, and thus confirm a lease or vote.
+    public func mayAnswer(_ message: Message) -> Bool {
+        switch message {
+        case .ask: !isHeld || bug == .heldNodeConfirms
+        case .prepare, .accept: !hasDamagedSettings
+        default: true
+        }
+    }
 }

@@ -179,7 +179,7 @@ struct Checkpoint {
                 held.insert(entry.change.dot)
             }
             if let register = entry.change.register {
-                try merge(register, transaction, &damage)
+                if try transaction.merge(register, tables) { damage.registers += 1 }
                 try keepAct(entry.change, transaction)
             }
             try keepRecipientAct(entry.change, transaction)
@@ -391,28 +391,6 @@ struct Checkpoint {
                 try transaction.put(record, in: tables.index)
             }
         }
-    }
-
-    private mutating func merge(
-        _ register: Register,
-        _ transaction: borrowing WriteTransaction,
-        _ damage: inout Damage
-    ) throws(StorageError) {
-        // LMDB has no empty keys, and no author of ours makes an empty name.
-        guard !register.name.isEmpty else { return }
-        switch try transaction.read(register.name, in: tables.registers, into: &buffer) {
-        case .absent: break
-        case .damaged: damage.registers += 1
-        case .intact:
-            if let stored = decodedRegister(buffer) {
-                guard register.wins(over: stored) else { return }
-            } else {
-                damage.registers += 1
-            }
-        }
-        record.begin { $0.append(contentsOf: register.name) }
-        record.seal { register.encode(into: &$0) }
-        try transaction.put(record, in: tables.registers)
     }
 
     private mutating func writeHeld(

@@ -35,6 +35,8 @@ enum MetaName: String {
     case digestSum = "digest_sum"
     /// See `digestSum`.
     case digestCheck = "digest_check"
+    /// State only: the sum of the checksums in `registers`. Since format 5.
+    case settingsSum = "settings_sum"
     /// State only: what this node promised and accepted for the next generation of the voters.
     case ballot = "own_ballot"
     /// State only: the binding for which this node has caught up.
@@ -104,6 +106,8 @@ public enum Format {
     static let brief: UInt64 = 2
     /// Since this one the log may lie in segments, and a start moves it there.
     static let segments: UInt64 = 3
+    /// Since this one the state has `settings_sum`.
+    static let settingsSum: UInt64 = 5
 
     /// Refuses what a newer version wrote; every older format is read.
     static func admit(_ found: UInt64, newest: UInt64) throws(StorageError) {

@@ -6,7 +6,7 @@
 
 public import Suppression
 
-/// A change that repair makes to the two tables.
+/// A change that repair makes to the two tables, or to the settings.
 public enum HistoryChange: Sendable {
     /// Chooses the rows to write, given a peer's rows of one group and this node's.
     public typealias Rule =
@@ -18,6 +18,8 @@ public enum HistoryChange: Sendable {
     case deleteDamaged(HistoryRange)
     /// Moves `history_from` back, unless it has changed since repair read it.
     case extend(fromMillis: UInt64, toMillis: UInt64)
+    /// Verifies or mends the settings.
+    case settings(SettingsChange)
 
     /// Makes the change.
     ///
@@ -31,9 +33,11 @@ public enum HistoryChange: Sendable {
                 return .historyMerged(ticket: ticket, merged.counts)
             case .deleteDamaged(let range): try state.deleteDamaged(in: range)
             case .extend(let from, let to): try state.extendHistory(from: from, to: to)
+            case .settings(let change): return .settingsStored(damagedCount: try change.run(state))
             }
         } catch {
             guard !error.latches else { throw error }
+            if case .settings = self { return .settingsStored(damagedCount: nil) }
             if case .merge(let ticket, _, _, _) = self {
                 return .historyMerged(ticket: ticket, nil)
             }

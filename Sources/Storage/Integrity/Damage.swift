@@ -1,14 +1,14 @@
 // What a start, or a checkpoint, found broken, told apart by who can mend it.
 //
 //     marks, isUnequal     other nodes, by `quell repair`: the state lacks what the held set names
-//     registers            the next write of their name
+//     registers            other nodes, by the repair of settings
 //     heldOrigins, log     nobody needs to: what is not held is pulled again
 
 /// Values whose checksum was wrong on the paths read so far.
 public struct Damage: Equatable, Sendable {
     /// Marks met while merging; they read as suppressed.
     public internal(set) var marks = 0
-    /// Registers, unreadable until written again.
+    /// Registers that are unreadable; at least 1 if some are outdated or missing.
     public internal(set) var registers = 0
     /// Origins whose held set is unreadable.
     public internal(set) var heldOrigins = 0
@@ -27,6 +27,6 @@ public struct Damage: Equatable, Sendable {
     /// Whether nothing was found.
     public var isEmpty: Bool { self == Damage() }
 
-    /// Whether repair with other nodes can mend what is missing: it compares marks alone.
+    /// Whether marks are missing, and no registers.
     public var isOfMarks: Bool { isOfState && registers == 0 }
 }

@@ -11,7 +11,8 @@ struct Repair: ParsableCommand {
         abstract: "Compare a node's data with its peers and repair differences.",
         discussion: """
             Runs anti-entropy repair between the first reachable node and each of its peers. \
-            It covers suppression records, history and consent evidence. Repair only copies what \
+            It covers suppression records, history, consent evidence, settings, keys and \
+            function artifacts. Repair only copies what \
             one side lacks; it never removes a suppression. Writes that are still replicating \
             are reported as "in flight" and are not differences, so the result is valid under \
             traffic. After an upgrade, that needs `quell upgrade finalize`.
@@ -84,10 +85,22 @@ struct Repair: ParsableCommand {
             if let damaged = outcome.damagedCount {
                 print("\(damaged) \(Terminal.words("rows", piped: "marks")) with a wrong checksum")
             }
-            if outcome.isMemoryEqual == false { print("records on disk were missing or changed") }
+            if outcome.isMemoryEqual == false {
+                let what: String = Terminal.words("records, settings or files", piped: "records")
+                print("\(what) on disk were missing or changed")
+            }
             for row in outcome.peers where deep && row.isDiskIntact != true {
                 let finding = row.isDiskIntact == nil ? "was not verified" : "had corrupt records"
                 print("\(row.peer) \(finding)")
+            }
+            for row in outcome.peers where row.settingDifferences > 0 {
+                let conflicts: String =
+                    row.settingConflicts > 0 ? ", \(row.settingConflicts) in conflict" : ""
+                let count: String = "\(row.settingDifferences)\(conflicts)"
+                print("settings that differed from \(row.peer)'s: \(count)")
+            }
+            for row in outcome.peers where row.missingArtifacts > 0 {
+                print("function artifacts missing here or on \(row.peer): \(row.missingArtifacts)")
             }
             for row in outcome.peers where row.isUntrusted {
                 print("\(row.peer) was damaged or joining; `quell status` shows when it is ready")
@@ -112,8 +125,9 @@ struct Repair: ParsableCommand {
 
     private func verdict(_ outcome: RepairOutcome, joiners: [String]) -> String {
         if outcome.isEqual, !outcome.isDamaged { return "all equal" }
-        let differing: [String] = outcome.peers.filter {
-            $0.failure != nil || $0.isUntrusted || $0.differences > 0 || !history($0).isEmpty
+        let differing: [String] = outcome.peers.filter { (row: RepairRow) -> Bool in
+            let count: Int64 = row.differences + row.settingDifferences + row.missingArtifacts
+            return row.failure != nil || row.isUntrusted || count > 0 || !history(row).isEmpty
         }.map(\.peer)
         if !outcome.isDamaged, !differing.isEmpty, Set(differing).isSubset(of: joiners) {
             return differing.joined(separator: ", ") + " still joining; repeat this afterwards"

@@ -57,7 +57,8 @@ def test_a_corrupt_setting_is_named(fresh, name):
     cluster = fresh(nodes=3)
     cluster.settle()
     victim = cluster.nodes[2]
-    victim.stop()
+    for node in cluster.nodes:  # a running peer would mend it at once
+        node.stop()
     row = next(row for row in rows(victim, b"registers")[1] if row.key.startswith(name))
     flip_bit(victim, row.value_at[-1])
     victim.run(wait=False)

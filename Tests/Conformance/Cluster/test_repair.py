@@ -11,7 +11,7 @@ from planted import delete, fill, flip, linked, repair, repair_at
 NEVER = ("--repair-interval", "0")
 FIELDS = {
     "peer", "differences", "pushed", "pulled", "bytes_sent", "bytes_received", "bytes_floor",
-    "ratio", "round_trips", "seconds", "in_flight", "history"}
+    "ratio", "round_trips", "seconds", "in_flight", "history", "settings"}
 
 
 @pytest.fixture
