@@ -99,6 +99,9 @@ package final class AdminService: HTTPService {
 
     func now() -> Instant { listener.now() }
 
+    /// A connection closed before its response; the work continues, and the response is dropped.
+    package func abandoned(_ exchange: Exchange) {}
+
     package func plan(head: borrowing RequestHead, bytes: Span<UInt8>) -> BodyPlan {
         // Whoever is no admin is answered by the head alone, on every path.
         do {
