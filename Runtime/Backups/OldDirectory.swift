@@ -3,8 +3,7 @@
 // The directory's log is replayed first, as at any start, so that the last acknowledged writes are
 // included. The replay changes the directory but loses nothing, so it can be used again.
 //
-// From a damaged directory, only the intact rows are copied, and it counts as complete up to no
-// known time.
+// A damaged directory is salvaged into a temporary one, and counts as complete up to no known time.
 
 import Cluster
 import NodeCatalog
@@ -18,20 +17,50 @@ struct OldDirectory {
     /// The key that decrypts the cluster's secret in the directory.
     let clusterKey: ClusterKeyFile
 
-    /// Merges all of the directory's data into a restore.
-    ///
-    /// - Returns: the time before which it has every acknowledged write; 0 if that is unknown, and
-    ///   nil if the directory is damaged.
-    func copy(into filling: inout Refilling) throws -> UInt64? {
-        let opened = try Store.open(directory: path) { _ in }
+    /// What a restore got from the directory.
+    struct Copied {
+        /// The time before which it has every acknowledged write; 0 if that is unknown, and nil if
+        /// the directory is damaged.
+        var wholeMillis: UInt64?
+        /// A line for each table of which a salvage may have lost rows.
+        var losses: [String] = []
+    }
+
+    /// Merges all of the directory's data into a restore; a salvage uses the folder `scratch`.
+    func copy(into filling: inout Refilling, scratch: String) throws -> Copied {
+        var isSafe: Bool = try !SuspectDirectory(path).needsSalvage()
+        if isSafe, SuspectDirectory(path).isMarked {
+            isSafe = (try? StorageChild.examine(path, format: StoreOptions().format)) != nil
+        }
+        if isSafe, let millis: UInt64 = try copy(from: path, into: &filling) {
+            return Copied(wholeMillis: millis)
+        }
+        defer { try? BackupRun.remove(scratch) }
+        let losses: [String] = try StorageChild.salvage(path, into: scratch)
+        _ = try copy(from: scratch, into: &filling)
+        return Copied(wholeMillis: nil, losses: losses)
+    }
+
+    private func copy(from directory: String, into filling: inout Refilling) throws -> UInt64? {
+        let opened = try Store.open(directory: directory) { _ in }
         defer { _ = opened.store.close(deadlineMillis: 0) }
-        try filling.take(secret(opened.registers))
+        let found: ClusterSecret? = try secret(opened.registers)
+        if let found { try filling.take(found) }
+        // Without its secret, a directory must have a node in common with an earlier source.
+        let nodes: [NodeID] = [opened.nodeID] + opened.heldSet.entries.map(\.origin.node)
+        guard found != nil || !filling.nodes.isDisjoint(with: nodes) else {
+            throw StorageError.unsupported(
+                directory == path
+                    ? "\(path) belongs to no cluster: leave it out"
+                    : "\(path) has lost its cluster's secret: add a backup, or leave it out"
+            )
+        }
         for (name, bytes) in FunctionShelf(folder: path + "/functions").copied() {
             filling.take(name, bytes)
         }
         var reader = try opened.store.reader()
         try reader.renew()
-        var isDamaged = opened.damage.isOfState
+        var isDamaged = opened.damage.isOfState || found == nil
         var fault: (any Error)?
         func take(_ table: CopiedTable, _ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool {
             do { try filling.take(table, key, value) } catch { fault = error }
@@ -48,15 +77,13 @@ struct OldDirectory {
         return isDamaged ? nil : opened.lastNote?.wholeMillis ?? 0
     }
 
-    private func secret(_ registers: [Register]) throws -> ClusterSecret {
+    private func secret(_ registers: [Register]) throws -> ClusterSecret? {
         var signatories = Signatories()
         _ = signatories.keep(registers.map(\.unfiled)) { $0.isWhollySigned }
         let keys = ClusterKeys(clusterKey, signatories.believed.values)
-        if let secret = keys.secret { return secret }
+        guard keys.secret == nil, keys.isSealed else { return keys.secret }
         throw StorageError.unsupported(
-            keys.isSealed
-                ? "the cluster key does not decrypt \(path): name the key that its node used"
-                : "\(path) belongs to no cluster: leave it out"
+            "the cluster key does not decrypt \(path): name the key that its node used"
         )
     }
 }

@@ -16,6 +16,8 @@ struct Refilling {
     private(set) var registers: [[UInt8]: Register] = [:]
     private(set) var files: [(name: String, bytes: [UInt8])] = []
     private(set) var secret: ClusterSecret?
+    /// The nodes whose writes the sources have.
+    private(set) var nodes: Set<NodeID> = []
     /// The last row of the current source; nil until it has been read.
     private(set) var end: BackupEnd?
 
@@ -60,6 +62,10 @@ struct Refilling {
         _ key: Span<UInt8>,
         _ value: Span<UInt8>
     ) throws {
+        if table == .held {
+            var cursor = ByteCursor()
+            nodes.insert(NodeID(raw: try cursor.u64(key)))
+        }
         guard table == .registers, collectsRegisters else {
             return try refill.put(table, key, value)
         }

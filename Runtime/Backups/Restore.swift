@@ -87,7 +87,7 @@ public struct Restored: Sendable {
     public let wholeText: String
     /// Messages about missing, skipped and damaged sources.
     public internal(set) var remarks: [String] = []
-    /// False if a backup was missing or unreadable, so that its opt-outs were not restored.
+    /// False if a backup was missing or unreadable, or a salvage may have lost rows.
     public internal(set) var isComplete: Bool = true
 }
 
@@ -113,18 +113,23 @@ extension RestoreOrder {
                 try read(link.path, into: &filling)
             }
             var damaged: [String] = []
+            var losses: [String] = []
             for path in found.directories {
                 at = path
-                let millis = try copy(path, into: &filling)
-                if millis == nil { damaged.append(path) }
-                wholeMillis = max(wholeMillis, millis ?? 0)
+                let copied: OldDirectory.Copied = try copy(path, into: &filling)
+                if copied.wholeMillis == nil { damaged.append(path) }
+                losses += copied.losses.map { "\(path): \($0)" }
+                wholeMillis = max(wholeMillis, copied.wholeMillis ?? 0)
             }
             // Only a single backup has a digest to verify against, so forget it after a merge.
             if found.backups.links.count + found.directories.count > 1 { filling.goOn() }
             var restored = try self.found(&filling, wholeMillis: wholeMillis)
             restored.remarks = found.remarks
-            restored.remarks += damaged.map { "\($0) is damaged; only its intact records are used" }
-            restored.isComplete = found.isComplete
+            restored.remarks += damaged.map {
+                "\($0) is damaged; its records and settings may be incomplete or outdated"
+            }
+            restored.remarks += losses
+            restored.isComplete = found.isComplete && losses.isEmpty
             return restored
         } catch {
             if isBegun { forget() }
@@ -144,11 +149,12 @@ extension RestoreOrder {
         guard filling.end != nil else { throw BackupFault.damaged }
     }
 
-    private func copy(_ path: String, into filling: inout Refilling) throws -> UInt64? {
+    private func copy(_ path: String, into filling: inout Refilling) throws -> OldDirectory.Copied {
         guard let oldClusterKey else {
             throw StorageError.unsupported("\(path) needs the cluster key that its node had")
         }
-        return try OldDirectory(path: path, clusterKey: oldClusterKey).copy(into: &filling)
+        return try OldDirectory(path: path, clusterKey: oldClusterKey)
+            .copy(into: &filling, scratch: directory + "/salvage-\(filling.refill.nodeID.raw)")
     }
 
     private func opened(_ sealed: [UInt8]) -> [UInt8]? {

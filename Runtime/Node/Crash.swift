@@ -10,6 +10,7 @@
 import EventLoop
 import Foundation
 import Glibc
+import Synchronization
 
 /// What every process of ours does first, the command line included: it holds keys as well.
 public enum Crash {
@@ -23,16 +24,23 @@ public enum Crash {
         }
     }
 
-    /// Makes a node print one fixed line before it dies: LMDB trusts its pages, and crashes on a
-    /// corrupt one.
-    static func nameCorruption() {
+    /// The address of the marker's path as a C string, because a signal cannot allocate one.
+    private static let marker = Atomic<UInt>(0)
+
+    /// Makes a node create the marker and print one fixed line before it dies: LMDB trusts its
+    /// pages, and crashes on a corrupt one.
+    static func nameCorruption(markerPath: String) {
         guard !wantsBacktraces else { return }
-        for crash in [SIGBUS, SIGSEGV, SIGILL, SIGTRAP, SIGABRT] {
+        marker.store(unsafe UInt(bitPattern: strdup(markerPath)), ordering: .releasing)
+        for crash in [SIGBUS, SIGSEGV, SIGILL, SIGTRAP, SIGFPE, SIGABRT] {
             _ = signal(crash) { number in
+                let address: UInt = Crash.marker.load(ordering: .acquiring)
+                if let path = unsafe UnsafePointer<CChar>(bitPattern: address) {
+                    _ = unsafe creat(path, 0o600)
+                }
                 let line: StaticString = """
-                    quell: the node crashed. If it crashes again, its data directory is probably \
-                    corrupt: set the directory aside and rejoin with an empty one, or restore a \
-                    backup
+                    quell: the node crashed. Its next start verifies the data directory, and says \
+                    what to do if that is damaged
 
                     """
                 _ = unsafe write(STDERR_FILENO, line.utf8Start, line.utf8CodeUnitCount)

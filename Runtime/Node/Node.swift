@@ -143,7 +143,7 @@ public enum Node {
     public static func run(_ config: Config) throws(NodeFailure) {
         ignoreBrokenPipe()
         Hangup.listen()
-        Crash.nameCorruption()
+        Crash.nameCorruption(markerPath: SuspectDirectory(config.dataDirectory).markerPath)
         boundLookups()
         let keyFile = try Keys.clusterKeys(config)
         let metrics = NodeMetrics()
@@ -171,7 +171,11 @@ public enum Node {
         } catch let error as StorageError {
             let line = advice(error, config)
             switch error {
-            case .inUse, .full: throw .passing(line)
+            case .inUse, .full, .other(_, EINTR): throw .passing(line)
+            case .corrupt:
+                // The next start, or a restore, then verifies every page.
+                SuspectDirectory(config.dataDirectory).mark()
+                throw .configuration(line)
             default: throw .configuration(line)
             }
         } catch {
@@ -226,7 +230,20 @@ public enum Node {
         if let vigil = Vigil(micros: config.busyWaitMicros) {
             options.vigil = { vigil.keep(for: $0) }
         }
+        options.verifiesPages = true
+        let directory = SuspectDirectory(config.dataDirectory)
+        if try directory.needsExamination() {
+            live.log.notice("verifying every page of the data directory", [:])
+            for table in try StorageChild.examine(config.dataDirectory, format: options.format) {
+                live.log.warning("a damaged table was rebuilt; check the disk", ["table": table])
+                metrics.corruptionFound.add(1)
+            }
+        }
         var opened = try Store.open(directory: config.dataDirectory, options: options) { event in
+            switch event {
+            case .failed(.corrupt), .failed(.other): directory.mark()
+            default: break
+            }
             // False only when the node loop has gone or stands still; see storeReportsCount.
             _ = reports.post(event)
         }
@@ -350,6 +367,13 @@ public enum Node {
 
     /// The directory is named once, also by errors that do not know it.
     private static func advice(_ error: StorageError, _ config: Config) -> String {
+        if case .corrupt(let what) = error {
+            return """
+                \(what). To refill this node from its peers, run `quell recover set-aside --data \
+                \(config.dataDirectory)` and start it again. If no other node has the data, \
+                salvage the directory with `quell restore`
+                """
+        }
         let line = "\(error)"
         if line.contains(config.dataDirectory) { return line }
         return "\(config.dataDirectory): \(line)"

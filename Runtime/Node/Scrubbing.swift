@@ -18,7 +18,10 @@ public enum Scrubbing {
         do {
             try Store.scrub(directory: directory)
             return try FileManager.default.contentsOfDirectory(atPath: directory)
-                .filter { $0.contains(".log.") || $0.contains(".mdb.") }.sorted()
+                .filter {
+                    $0.contains(".log.") || $0.contains(".mdb.")
+                        || $0.hasPrefix(SuspectDirectory.asidePrefix)
+                }.sorted()
         } catch { throw Fault(description: "\(error)") }
     }
 }

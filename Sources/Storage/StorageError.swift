@@ -59,7 +59,7 @@ extension StorageError: CustomStringConvertible {
                 "\(call) failed, \(reason(of: code)): the disk can no longer be trusted; replace "
                 + "it and rejoin with an empty directory"
         case .corrupt(let what):
-            return "\(what): set the data directory aside and rejoin with an empty one"
+            return "\(what): set the data directory aside with `quell recover set-aside`"
         case .other(let call, let code):
             return "\(call) failed, \(reason(of: code)): restart the node; "
                 + "if it happens again, report it with this line"

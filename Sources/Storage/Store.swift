@@ -38,6 +38,8 @@ public struct StoreOptions: Sendable {
     public var provedBehindCount = Int.max
     /// Whether corrupt marks are deleted, for repair to fetch them again.
     public var mends = false
+    /// Whether a thread verifies the pages of all tables, in the background and in an audit.
+    public var verifiesPages = false
     /// Marks that are verified each second in the background; 0 for none.
     public var verifiedPerSecond = 0
     /// Called on the log writer's thread after a small commit, before it sleeps on this descriptor.
@@ -132,12 +134,14 @@ public final class Store: Sendable {
     let handover: Handover
     private let outlet: Outlet
     private let digests: PartitionDigests
+    private let pages: PageVerifier?
     private let running: Mutex<Running?>
 
     private init(
         _ opening: Opening,
         _ checkpoint: Checkpoint,
         _ segments: SegmentWriter?,
+        _ pages: PageVerifier?,
         _ options: StoreOptions,
         _ sink: @escaping @Sendable (StoreEvent) -> Void
     ) throws(StorageError) {
@@ -194,6 +198,7 @@ public final class Store: Sendable {
         self.handover = handover
         self.outlet = outlet
         self.digests = digests
+        self.pages = pages
         running = Mutex(
             Running(state: state, log: log, writer: writer, checkpointer: checkpointer)
         )
@@ -268,6 +273,9 @@ public final class Store: Sendable {
         if damagedOrigins > 0 {
             restored = restored ?? "the stored write IDs of \(damagedOrigins) origins are damaged"
         }
+        if try opening.state.isStale(checkpoint.held, of: opening.nodeID) {
+            restored = restored ?? "the stored write IDs are older than the records"
+        }
         // What the log said of a doubt before this start does not take this start's back.
         if let restored { try opening.state.write(doubt: restored) }
         let (notes, areWhole) = try opening.state.notes()
@@ -277,7 +285,12 @@ public final class Store: Sendable {
             after: checkpoint.watermark,
             mayMove: options.movesLog
         )
-        let store = try Store(opening, checkpoint, segments, options, sink)
+        var pages: PageVerifier?
+        if options.verifiesPages {
+            pages = try PageVerifier(directory: directory, rowsPerSecond: options.verifiedPerSecond)
+        }
+        let store = try Store(opening, checkpoint, segments, pages, options, sink)
+        try pages?.start(opening, store.handover, store.outlet)
         return Opened(
             store: store,
             nodeID: opening.nodeID,
@@ -375,7 +388,9 @@ public final class Store: Sendable {
 
     /// Reads every mark again, in pages beside other work, verifies its checksum and compares the
     /// whole with the sketch in memory; answered by `audited`.
-    public func audit() { handover.ask(.audit) }
+    public func audit() {
+        if let pages { pages.audit() } else { handover.ask(.audit) }
+    }
 
     /// Checkpoints what is committed, then answers with `frozen`: a copy of the sketch that no
     /// later write changes.
@@ -390,6 +405,7 @@ public final class Store: Sendable {
     public func close(deadlineMillis: UInt64) -> Bool {
         let deadline = monotonicNanoseconds() + deadlineMillis * 1_000_000
         guard let running = running.withLock({ $0.take() }) else { return false }
+        pages?.close()
         queue.close()
         let (state, log) = running.end(handover, deadline: deadline)
         guard outlet.isOpen else { return false }
@@ -414,6 +430,18 @@ extension StateFile {
             return true
         }
         return (held, damaged)
+    }
+
+    /// Whether the index has a later write of this node than `held` lists, as with a stale page.
+    func isStale(_ held: HeldSet, of node: NodeID) throws(StorageError) -> Bool {
+        var buffer = Unsealed()
+        let snapshot = try Snapshot(environment)
+        for entry in held.entries where entry.origin.node == node {
+            let next = Dot(origin: entry.origin, sequence: (entry.intervals.last?.last ?? 0) + 1)
+            let found: Found = try snapshot.read(next.key, in: tables.index, into: &buffer)
+            if found == .intact { return true }
+        }
+        return false
     }
 
     /// What the node remembers of itself; false when some of it is damaged.

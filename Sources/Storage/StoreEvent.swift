@@ -31,6 +31,8 @@ public enum StoreEvent: Equatable, Sendable {
     case damaged(findingsCount: Int)
     /// Every mark was verified once more; whether they are all that this node wrote.
     case verified(isWhole: Bool)
+    /// Every page was verified; these tables, apart from `marks`, have so many corrupt rows.
+    case tablesVerified(corruptRows: [String: Int])
     /// The filter given to `Store.fill` has every mark.
     case filled
     /// No room for the marks: tried again until there is. Sent once a stall.

@@ -22,7 +22,7 @@ import NodeConfig
             """,
         version: Build.words,
         // Hidden: a node runs these itself.
-        subcommands: [FunctionChild.self, MailChildVerb.self],
+        subcommands: [FunctionChild.self, MailChildVerb.self, StorageChildVerb.self],
         groupedSubcommands: [
             CommandGroup(
                 name: "Everyday",

@@ -7,6 +7,8 @@ import AdminAPI
 import Cluster
 import EventLoop
 import NodeCatalog
+import NodeConfig
+import NodeShared
 import Storage
 import Suppression
 
@@ -28,6 +30,8 @@ final class DeepVerification {
     private var waiting: [NodeID: UInt32] = [:]
     /// Those that the running pass answers; nil while none runs.
     private var served: [NodeID: UInt32]?
+    /// What the last verification of all pages found outside `marks`, by table.
+    private var corruptRows: [String: Int] = [:]
 
     init(on node: NodeLoop) { self.node = node }
 
@@ -88,10 +92,24 @@ final class DeepVerification {
         node.store.audit()
     }
 
+    /// All pages were verified, in the background or as the first part of a pass.
+    func found(corruptRows rows: [String: Int]) {
+        for (table, count) in rows where count > corruptRows[table] ?? 0 {
+            node.metrics.corruptionFound.add(1)
+            node.log.warning(
+                "a table has corrupt rows; check the disk, and run quell repair --deep",
+                ["table": table, "rows.count": "\(count)"]
+            )
+        }
+        corruptRows = rows
+    }
+
     /// The pass has ended; nil if it could not begin, because the sketch is still being read.
-    func audited(_ audit: Audit?) {
+    func audited(_ records: Audit?) {
         guard let served = served.take() else { return }
-        guard let audit else { return waiting.merge(served) { newer, _ in newer } }
+        guard let records else { return waiting.merge(served) { newer, _ in newer } }
+        let damagedCount: Int = corruptRows.values.reduce(records.damagedCount, +)
+        let audit = Audit(damagedCount: damagedCount, isEqual: records.isEqual)
         for (asker, number) in served {
             if asker == node.identity.nodeID {
                 request?.own = audit

@@ -415,6 +415,7 @@ final class NodeLoop: Turn {
         case .filled: keeper.filled()
         case .frozen(let sketch, let marks):
             desk.step(.frozen(sketch, marksCount: UInt64(marks)))
+        case .tablesVerified(let rows): desk.tablesVerified(corruptRows: rows)
         case .audited(let audit): desk.audited(audit)
         case .proved(let isEqual):
             if isEqual { log.notice("all suppression records were verified", [:]) }

@@ -328,6 +328,8 @@ final class RepairDoor: RepairControl {
         }
     }
 
+    func tablesVerified(corruptRows: [String: Int]) { deep.found(corruptRows: corruptRows) }
+
     // MARK: trust
 
     /// The store has found corrupt or missing records: the quarantine begins, or begins again.

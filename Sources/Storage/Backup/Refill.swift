@@ -166,7 +166,7 @@ public struct Refill {
 
 extension CopiedTable {
     /// What two sources say under one key.
-    fileprivate func joined(
+    func joined(
         _ stored: Unsealed,
         _ value: [UInt8]
     ) throws(StorageError) -> [UInt8] {

@@ -393,7 +393,7 @@ struct Checkpoint {
         }
     }
 
-    private mutating func writeHeld(
+    mutating func writeHeld(
         _ held: HeldSet,
         _ transaction: borrowing WriteTransaction
     ) throws(StorageError) {

@@ -6,8 +6,8 @@
 internal import Suppression
 
 extension StateFile {
-    /// Expects a directory with no events and no own counts.
-    func recount() throws(StorageError) {
+    /// Expects a directory with no events, and no own counts unless `onlyEvents` is set.
+    func recount(onlyEvents: Bool = false) throws(StorageError) {
         var own: [CountKey: UInt64] = [:]
         var from: [UInt8]? = [0]
         while let start = from {
@@ -29,6 +29,7 @@ extension StateFile {
             try transaction.commit()
             from = page.next
         }
+        if onlyEvents { return }
         let transaction = try WriteTransaction(environment)
         for (key, count) in own {
             try transaction.updateCount(key.encoded, tables) {

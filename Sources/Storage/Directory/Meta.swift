@@ -77,6 +77,10 @@ enum MetaName: String {
     case erasuresSweep = "erasures_sweep"
     /// State only: for which marks the table `prints` is whole.
     case prints
+    /// State only: the XOR of the checksums in `feed`. Since format 5.
+    case feedSum = "feed_sum"
+    /// State only: the same for `counts`.
+    case countsSum = "counts_sum"
     /// Log only: the highest number ever deleted.
     case trimmed
     /// Log only: the newest generation of the segments; there since new records go to them.

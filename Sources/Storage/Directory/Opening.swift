@@ -155,6 +155,20 @@ extension Opening {
         }
     }
 
+    /// The inode and creation time of both files, as `born` stores them.
+    static func birth(ofFilesIn directory: String) throws(StorageError) -> String {
+        try birth(directory + "/" + stateFile) + " " + birth(directory + "/" + logFile)
+    }
+
+    private static func birth(_ path: String) throws(StorageError) -> String {
+        var inode: UInt64 = 0
+        var nanoseconds: UInt64 = 0
+        guard unsafe quell_file_birth(path, &inode, &nanoseconds) == 0 else {
+            throw systemError("statx", path: path)
+        }
+        return String(inode, radix: 16) + "@" + String(nanoseconds, radix: 16)
+    }
+
     /// The life that begins now.
     private static func nextLife(
         after state: Identity?,
@@ -280,6 +294,7 @@ private struct Files {
         // An older doubt stays the reason until the cluster has taken the node back in.
         doubt = try transaction.text(.restored, in: meta) ?? doubt
         try put(life, transaction, meta)
+        try transaction.beginSums(state.tables)
         try transaction.set(.logEpoch, to: logEpoch, in: meta)
         try transaction.set(.watermark, to: watermark, in: meta)
         if let doubt { try transaction.set(.restored, to: doubt, in: meta) }
@@ -296,9 +311,7 @@ private struct Files {
 
     /// Compares the files with those that were written, and remembers these.
     func writeBirth(_ directory: String) throws(StorageError) -> Bool {
-        let born =
-            try birth(directory + "/" + Opening.stateFile) + " "
-            + birth(directory + "/" + Opening.logFile)
+        let born = try Opening.birth(ofFilesIn: directory)
         let meta = state.tables.meta
         let transaction = try WriteTransaction(state.environment)
         var isCopied = try transaction.number(.copied, in: meta) == 1
@@ -309,15 +322,6 @@ private struct Files {
         try transaction.set(.born, to: born, in: meta)
         try transaction.commit()
         return isCopied
-    }
-
-    private func birth(_ path: String) throws(StorageError) -> String {
-        var inode: UInt64 = 0
-        var nanoseconds: UInt64 = 0
-        guard unsafe quell_file_birth(path, &inode, &nanoseconds) == 0 else {
-            throw systemError("statx", path: path)
-        }
-        return String(inode, radix: 16) + "@" + String(nanoseconds, radix: 16)
     }
 
     private func put(

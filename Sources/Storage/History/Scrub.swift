@@ -21,6 +21,7 @@ extension Store {
         guard isThere(directory + "/" + Opening.stateFile) else {
             throw .unsupported("\(directory) holds no data: name a node's data directory")
         }
+        try SuspectDirectory(directory).requireIntactPages()
         var options = StoreOptions()
         options.movesLog = false
         try rewrite(directory, options)

@@ -26,6 +26,10 @@ public final class ExpiringFile: Sendable {
     /// It may grow to so many bytes.
     public init(directory: String, bytes: Int) throws(StorageError) {
         let path = directory + "/" + ExpiringFile.name
+        if let file = try PageFile.open(ExpiringFile.name, in: directory) {
+            let findings: PageFindings = PageWalk.verify(file)
+            guard findings.damaged.isEmpty else { throw findings.error }
+        }
         environment = try Environment(path: path, mapBytes: bytes, owner: nil)
         let tables = try environment.tables(["records", "notes"])
         (records, notes) = (tables[0], tables[1])

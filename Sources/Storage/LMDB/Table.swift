@@ -3,6 +3,8 @@
 /// A named database: its name and the handle that LMDB gave it, open as long as the environment.
 struct Table: Sendable {
     let dbi: UInt32
+    /// If set, only `put` and `delete` of a transaction may change the table.
+    var sum: TableSum?
 }
 
 /// What lies in `state.mdb`.
@@ -53,10 +55,10 @@ struct StateTables: Sendable {
         requests = tables[6]
         requestsByTime = tables[7]
         evidence = tables[8]
-        feed = tables[9]
+        feed = Table(dbi: tables[9].dbi, sum: TableSum(name: .feedSum, meta: tables[0].dbi))
         history = tables[10]
         prints = tables[11]
-        counts = tables[12]
+        counts = Table(dbi: tables[12].dbi, sum: TableSum(name: .countsSum, meta: tables[0].dbi))
         events = tables[13]
     }
 }

@@ -53,6 +53,11 @@ internal import Suppression
         in table: Table,
         appending: Bool = false
     ) throws(StorageError) {
+        if table.sum != nil {
+            let bytes: [UInt8] = record.bytes
+            let key: [UInt8] = Array(bytes[..<record.keyCount])
+            try updateSum(of: table, key: key, term: TableSum.term(bytes.span))
+        }
         try check(store(record, in: table, appending ? UInt32(MDB_APPEND) : 0), "mdb_put")
     }
 
@@ -72,6 +77,7 @@ internal import Suppression
     /// Removes a key; false when it was not there.
     @discardableResult
     func delete(_ key: [UInt8], in table: Table) throws(StorageError) -> Bool {
+        try updateSum(of: table, key: key, term: 0)
         let code = unsafe key.withUnsafeBytes { bytes -> Int32 in
             var wanted = unsafe MDB_val(bytes)
             return unsafe mdb_del(raw, table.dbi, &wanted, nil)
@@ -226,6 +232,7 @@ func lookUp(
 
     /// Deletes where the cursor stands; `next` then gives the one after.
     func delete() throws(StorageError) {
+        assert(table.sum == nil, "this would not update the sum")
         try check(unsafe mdb_cursor_del(raw, 0), "mdb_cursor_del")
     }
 

@@ -130,6 +130,9 @@ struct LogPage {
 
     deinit { unsafe mdb_txn_abort(raw) }
 
+    /// The number of the commit that the snapshot shows.
+    var commit: Int { unsafe mdb_txn_id(raw) }
+
     /// Looks a key up and opens its seal.
     func read(
         _ key: [UInt8],

@@ -24,7 +24,7 @@ struct Recover: ParsableCommand {
               quell recover --from n1
               quell recover accept
             """,
-        subcommands: [Show.self, Accept.self, Hold.self, Lock.self],
+        subcommands: [Show.self, Accept.self, Hold.self, Lock.self, SetAside.self],
         defaultSubcommand: Show.self
     )
 

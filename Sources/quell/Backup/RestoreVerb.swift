@@ -22,9 +22,9 @@ struct RestoreVerb: ParsableCommand {
             key and a new admin key, so old nodes cannot connect to it. It may lack recent \
             opt-outs, so it fails closed until you run `quell recover accept`.
 
-            Exit code 2: the data directory was created, but a backup is missing or unreadable, so \
-            its opt-outs may be missing. 65: a backup is damaged or was encrypted for another \
-            recovery key; nothing was created.
+            Exit code 2: the data directory was created, but a backup is missing or unreadable, or \
+            a data directory has damaged pages, so opt-outs may be missing. 65: a backup is \
+            damaged or was encrypted for another recovery key; nothing was created.
 
             EXAMPLE
               quell restore quell.qbk --data /var/lib/quell \\
@@ -133,8 +133,8 @@ struct RestoreVerb: ParsableCommand {
         report(done, user: ofDirectory.ids?.user)
         guard !done.isComplete else { return }
         note(
-            "quell: the restore is incomplete: restore again with the backups named above, or "
-                + "import their opt-outs from another source"
+            "quell: the restore is incomplete: restore again with intact copies of the sources "
+                + "named above, or import their opt-outs from another source"
         )
         finish(.unknown)
     }

@@ -1,0 +1,80 @@
+// Opens a suspect data directory in a child process, where a crash of LMDB is only a result.
+//
+// The child is `quell storage-child`. It prints its result as lines, or an error with an exit code
+// that names the kind.
+
+import ChildProcess
+import Foundation
+import Glibc
+package import Storage
+
+/// Both sides of that child process.
+package enum StorageChild {
+    private static let corruptCode: Int32 = 65
+    private static let fullCode: Int32 = 75
+
+    /// Prepares a node's directory for its start, and returns the tables that were rebuilt.
+    package static func examine(_ directory: String, format: UInt64) throws(StorageError)
+        -> [String]
+    {
+        try run(["examine", directory, String(format)])
+    }
+
+    /// Copies the intact rows of a directory to `target`, and returns what was lost.
+    static func salvage(_ directory: String, into target: String) throws(StorageError) -> [String] {
+        try run(["salvage", directory, target])
+    }
+
+    /// Does the work in the child, and returns its output and exit code.
+    package static func work(_ words: [String]) -> (lines: [String], code: Int32) {
+        do throws(StorageError) {
+            if words.count == 3, words[0] == "examine", let format = UInt64(words[2]) {
+                return (try SuspectDirectory(words[1]).examine(format: format), 0)
+            }
+            guard words.count == 3, words[0] == "salvage" else {
+                return (["expected `examine DIR FORMAT` or `salvage DIR NEW_DIR`"], 64)
+            }
+            return (try SuspectDirectory(words[1]).salvage(into: words[2]), 0)
+        } catch {
+            if case .corrupt(let what) = error { return ([what], corruptCode) }
+            return ([error.description], error == .full ? fullCode : 78)
+        }
+    }
+
+    /// Moves a stopped node's data into a folder, and returns its path; this opens no database.
+    package static func setAside(_ directory: String) throws -> String {
+        try SuspectDirectory(directory).setAside()
+    }
+
+    private static func run(_ words: [String]) throws(StorageError) -> [String] {
+        var ends: [Int32] = [0, 0]
+        guard unsafe pipe(&ends) == 0 else { throw .other(call: "pipe", code: errno) }
+        let reader = FileHandle(fileDescriptor: ends[0], closeOnDealloc: true)
+        let pid: Int32
+        do {
+            defer { close(ends[1]) }
+            pid = try ChildProcess.start(
+                "/proc/self/exe",
+                arguments: ["quell", "storage-child"] + words,
+                streams: .pipes(input: ends[0], output: ends[1])
+            )
+        } catch { throw .unsupported("/proc/self/exe cannot be started: \(error)") }
+        let output = String(decoding: (try? reader.readToEnd()) ?? Data(), as: UTF8.self)
+        let lines: [String] = output.split(separator: "\n").map { String($0) }
+        var status: Int32 = 0
+        while unsafe waitpid(pid, &status, 0) < 0 {
+            guard errno == EINTR else { throw .other(call: "waitpid", code: errno) }
+        }
+        let (signal, code): (Int32, Int32) = (status & 0x7F, status >> 8 & 0xFF)
+        if [SIGBUS, SIGSEGV, SIGILL, SIGTRAP, SIGFPE, SIGABRT].contains(signal) {
+            throw .corrupt("the process that read the data crashed with signal \(signal)")
+        }
+        guard signal == 0 else { throw .other(call: "quell storage-child", code: EINTR) }
+        switch code {
+        case 0: return lines
+        case corruptCode: throw .corrupt(lines.joined(separator: " "))
+        case fullCode: throw .full
+        default: throw .unsupported(lines.joined(separator: " "))
+        }
+    }
+}

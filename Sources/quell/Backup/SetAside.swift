@@ -1,0 +1,42 @@
+// `quell recover set-aside`: empties a damaged node's data directory without deleting anything.
+
+import ArgumentParser
+import Backups
+import CommandSupport
+
+struct SetAside: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "set-aside",
+        abstract: "Set a stopped node's damaged data aside, so that its peers refill it.",
+        discussion: """
+            Moves the data into a folder within the data directory. At its next start, the node \
+            joins with a new ID and copies the data of the other nodes. If it was a voter, confirm \
+            the new ID with `quell voters replace`. If no other node has the data, use `quell \
+            restore` instead.
+
+            EXAMPLE
+              quell recover set-aside --data /var/lib/quell
+            """
+    )
+
+    @Option(name: .customLong("data"), help: "Data directory of the stopped node.")
+    var directory: String
+    @Flag(name: .long, help: "Print the result as JSON.")
+    var json = false
+
+    func run() throws {
+        let folder: String
+        do { folder = try StorageChild.setAside(directory) } catch {
+            throw Failure(.configuration, "\(error)")
+        }
+        note(
+            "quell: \(folder) may have opt-outs that reached no other node, and erasures do not "
+                + "reach it; see \"Damaged database pages\" in the manual"
+        )
+        if json {
+            return print(JSONText.object([("data", .text(directory)), ("folder", .text(folder))]))
+        }
+        print("moved the data to \(folder)")
+        print("start the node; if it was a voter, then run: quell voters replace NAME")
+    }
+}
