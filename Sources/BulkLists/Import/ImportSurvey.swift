@@ -70,7 +70,8 @@ package struct ImportSurvey {
         if options.json { return Terminal.write(line(found, reasons, reading, decisions)) }
         Terminal.write(reading.words)
         if let sample = reader.sample { Terminal.write("first address: \(sample)") }
-        let parts = reasons.map { "\($0.value) for \($0.key)" }.joined(separator: ", ")
+        let link: String = Terminal.words("with the reason", piped: "for")
+        let parts = reasons.map { "\($0.value) \(link) \($0.key)" }.joined(separator: ", ")
         Terminal.write(
             "\(found.people) people would be suppressed\(parts.isEmpty ? "" : ": " + parts); "
                 + "\(found.invalid) rows rejected, \(found.skipped.count) skipped"

@@ -93,7 +93,11 @@ struct HistoryReport {
                 line.reason, line.source ?? "", state, line.nodes.joined(separator: ","),
             ]
             table.add(cells, piped: indent + piped)
-            let details: [String] = notes + (remark.map { [$0] } ?? [])
+            var details: [String] = []
+            for text in notes where text != "provider other" {
+                details.append(text.hasPrefix("key ") ? "by API \(text)" : text)
+            }
+            if let remark { details.append(remark) }
             if !details.isEmpty { table.add(remark: details.joined(separator: ", "), piped: nil) }
         }
         if line.isConsent {

@@ -113,8 +113,9 @@ struct Deployment {
             let trial = activated.trial.map { trial in
                 ", \(trial.kind) \(trial.digest.prefix(12)) for \(trial.percent) %"
             }
+            let version: String = digest == first ? "its built-in version" : "version \(digest)"
             let state: String =
-                digest == "serves no more" ? "is deactivated" : "now runs version \(digest)"
+                digest == "serves no more" ? "is deactivated" : "now runs \(version)"
             print(
                 "\(activated.name) \(state)\(trial ?? ""), after \(millis) ms",
                 piped:
