@@ -134,6 +134,9 @@ package final class Forwarder {
                 if failure != nil || isOutdated { continue }
                 guard error.isPassing else {
                     guard includesAddresses else { throw Failure(error) }
+                    if let list, list.book.path == nil {
+                        throw Failure(.passing, "cannot read stored addresses: \(error)")
+                    }
                     // A key never gains a scope, but a tenant can begin to store addresses.
                     nextAddressRequest = .distantFuture
                     if case .refused(409, _, _) = error { nextAddressRequest = Date() + 30 }

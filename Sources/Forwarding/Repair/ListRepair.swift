@@ -58,6 +58,10 @@ package final class ListRepair {
         self.options = options
         files = RepairFiles(state: state)
         notes = try EntryNotes(state: state, list: scope.name, service, isDryRun: options.isDryRun)
+        // A restart must not make a forwarder look healthy, least of all one in every round.
+        failuresCount = Files.size(files.attempts)
+        conflictsCount = try files.linesCount(files.conflicts)
+        waitingCount = max(try files.linesCount(files.plan), 1) - 1
     }
 
     /// Prints the differences and returns whether there are any; throws if a list is unreadable.
@@ -75,9 +79,9 @@ package final class ListRepair {
         }
         note("\(round.entriesCount) entries compared, \(round.differences.count) differences")
         if round.unnamedCount > 0 {
-            note("\(round.unnamedCount) suppressed recipients have no known address")
+            note("\(round.unnamedCount) recipients are missing, and their addresses are unknown")
         }
-        return !round.differences.isEmpty
+        return !round.differences.isEmpty || round.unnamedCount > 0
     }
 
     var isDue: Bool { Date() >= nextRound || failuresCount == 0 && Files.size(files.confirmed) > 0 }
@@ -93,11 +97,13 @@ package final class ListRepair {
         notes.touched = []
         defer { notes.touched = nil }
         do {
+            try Files.append(files.attempts, [0x0A])
             try round.compare {
                 try followFeed()
                 return list.owedRecipients
             }
             try apply(&round, isErased: list.isErased)
+            files.remove(files.attempts)
             failuresCount = 0
             nextRound = Date() + options.intervalSeconds
         } catch {
@@ -148,6 +154,7 @@ package final class ListRepair {
         try files.write(conflicts.map { $0.line(bounceReason: reason) }, to: files.conflicts)
         conflictsCount = conflicts.count
         counts += [("conflicts", conflictsCount), ("waiting", waitingCount)]
+        counts.append(("without_address", round.unnamedCount))
         note("quell: repair: " + counts.map { "\($0.1) \($0.0)" }.joined(separator: ", "))
         let members: [(String, JSONText.Value)] = counts.map { ($0.0, .count($0.1)) }
         report([("event", .text("repaired")), ("plan", .maybe(plan))] + members)

@@ -8,7 +8,7 @@ import Wire
 /// Reads the export and histories for the mail of one forwarder.
 struct QuellList {
     /// What the export says about a recipient or domain with a record that the forwarder copies.
-    enum State: Comparable { case unwanted, bounced, wanted, erased }
+    enum State: Comparable { case unwanted, bounced, wanted, domainRule, erased }
 
     let nodes: Endpoints
     let scope: ListScope
@@ -147,6 +147,7 @@ struct QuellList {
             }
             guard exceptions.isEmpty || scope.mail.isStopped(by: row.record.excepting(exceptions))
             else { return .unwanted }
+            if row["domain"] != nil { return .domainRule }
             let reason: String? = row["reason"]?.string
             return reason == "erasure" ? .erased : reason == "hard_bounce" ? .bounced : .wanted
         }.max()

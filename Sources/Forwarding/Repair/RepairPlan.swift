@@ -3,6 +3,7 @@
 //     STATE.conflicts    unwanted entries that the forwarder must not delete
 //     STATE.plan         {"plan":ID}, and the changes that exceed --max-changes
 //     STATE.confirmed    that file after --confirm ID, until a round has applied it
+//     STATE.attempts     one byte for each round that has begun since the last complete one
 //
 // Each difference is a line of JSON that begins with the recipient hash, by which erasure finds it.
 
@@ -46,21 +47,23 @@ struct Difference {
     }
 }
 
-/// The three files of one forwarder.
+/// These files of one forwarder.
 package struct RepairFiles {
     let conflicts: String
     let plan: String
     let confirmed: String
+    let attempts: String
 
     package init(state: String) {
         conflicts = state + ".conflicts"
         plan = state + ".plan"
         confirmed = state + ".confirmed"
+        attempts = state + ".attempts"
     }
 
     /// Approves the plan that waits, and returns its number of changes.
     package func confirm(_ id: String) throws(Failure) -> Int {
-        guard Files.size(plan) > 0 else { throw Failure(.usage, "no plan waits in \(plan)") }
+        guard Files.size(plan) > 0 else { throw Failure(.usage, "\(plan) does not exist") }
         let bytes: [UInt8] = try Files.read(plan, limitBytes: .max)
         guard bytes.starts(with: Self.head(id)) else {
             throw Failure(.usage, "\(plan) has another plan; review it, and confirm its ID")
@@ -99,6 +102,12 @@ package struct RepairFiles {
         try Files.append(draft, bytes)
         try Files.move(draft, to: path)
         return id
+    }
+
+    func linesCount(_ path: String) throws(Failure) -> Int {
+        guard Files.size(path) > 0 else { return 0 }
+        let bytes: [UInt8] = try Files.read(path, limitBytes: .max)
+        return bytes.count { $0 == 0x0A }
     }
 
     func remove(_ path: String) { _ = unsafe unlink(path) }

@@ -31,8 +31,10 @@ struct RepairRound {
     var states: [RecipientHash: QuellList.State] = [:]
     var differences: [Difference] = []
     var entriesCount: Int = 0
-    /// Recipients who belong on the list, and whose address is unknown.
+    /// Recipients who are missing from the list, and whose address is unknown.
     var unnamedCount: Int = 0
+    /// Recipients whose address only the provider knows.
+    var listedOnly: Set<RecipientHash> = []
 
     /// Finds the differences; `owed` returns the recipients that the feed has yet to add.
     mutating func compare(owed: () throws -> Set<RecipientHash>) throws {
@@ -49,7 +51,7 @@ struct RepairRound {
         var samples: [String] = []
         for (hash, state) in states where state != .unwanted && !waiting.contains(hash) {
             let people: [String: RecipientHash] = book.people(hash)
-            if people.isEmpty, state != .erased { unnamedCount += 1 }
+            if people.isEmpty, state <= .wanted, !listedOnly.contains(hash) { unnamedCount += 1 }
             for (address, person) in people {
                 let key: UInt64 = notes.key(address, of: person)
                 guard notes.touched?.contains(key) != true, listed.insert(key).inserted else {
@@ -66,8 +68,8 @@ struct RepairRound {
         guard try !service.lookUp(samples).values.contains(true) else {
             throw Failure(
                 .unreachable,
-                "the listing of \(service.kind) is \(entriesCount == 0 ? "empty" : "incomplete"), "
-                    + "but a look-up finds an entry that it lacks"
+                "the listing of \(service.kind) is \(entriesCount == 0 ? "empty" : "incomplete"): "
+                    + "a look-up finds an entry that it lacks"
             )
         }
     }
@@ -81,8 +83,9 @@ struct RepairRound {
         var open: [Difference] = []
         for (one, texts) in zip(entries, hashes) {
             let all: [RecipientHash] = texts.map { RecipientHash(hex: $0) }
-            // No check allows what is not an address.
+            // An invalid address needs no import: every check denies it.
             guard let person = all.first else { continue }
+            if book.people(person).isEmpty { listedOnly.insert(person) }
             let key: UInt64 = notes.key(one.address, of: person)
             guard listed.insert(key).inserted, notes.touched?.contains(key) != true else {
                 continue

@@ -166,6 +166,8 @@ def test_stored_addresses_replace_the_file(fresh, tmp_path):
         with Repairer(one, mock, tmp_path, None) as forwarder:
             forwarder.rounds(1)
         assert set(mock.entries) == {BOB}
+        done = quell(*forwarder.words, "--dry-run", env=forwarder.env)
+        assert done.returncode == 1 and "1 recipients are missing" in done.stderr, done
         assert quell("addresses", "fill", "-", stdin=ADA, env=forwarder.env).returncode == 0
         mock.entries.clear()
         with forwarder:
@@ -180,6 +182,10 @@ def test_stored_addresses_replace_the_file(fresh, tmp_path):
             api.suppress(BOB, "*", "*", "erasure")
             eventually(lambda: BOB not in dead.read_text(), "the erasure")
             assert ADA in dead.read_text() and json.loads(dead.read_text().splitlines()[0])
+        with forwarder:
+            forwarder.rounds(1)
+            run(one, "addresses", "off", "--yes")
+            assert forwarder.process.wait(60) == 75
 
 
 def test_a_first_import(fresh, tmp_path):
@@ -198,6 +204,16 @@ def test_a_first_import(fresh, tmp_path):
         assert forwarder.dry_run() == {ADA: "delete"}
         mock.intercept = lambda _, path: path == LISTINGS["postmark"] and (401, {})
         assert "status 401" in run(one, *words, code=69).stderr
+
+
+def test_a_forwarder_that_dies_in_every_round(fresh, tmp_path):
+    with ProviderList("postmark") as mock:
+        forwarder = Repairer(one := fresh(), mock, tmp_path, PEOPLE)
+        mock.intercept = lambda *_: forwarder.process.kill()
+        for _ in range(3):
+            with forwarder:
+                forwarder.process.wait(60)
+    doctor_says(one, "does not complete its repair rounds")
 
 
 def test_a_lagging_and_a_stopped_forwarder(fresh):
