@@ -37,8 +37,8 @@ groups:
         # The causes that are left out have alerts of their own.
         expr: |
           max by (cause) (quell_health_findings_count{
-            cause!~"clock|backup_.*|certificate|clock|disk_space|function.*|joining|key_expiry",
-            cause!~"clock|forwarder_.*|local_writes|node_down|not_ready|not_writable|probation|reload"}) > 0
+            cause!~"backup_.*|certificate|clock|disk_space|function.*|joining|key_expiry",
+            cause!~"forwarder_.*|local_writes|node_down|not_ready|not_writable|probation|reload"}) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:
