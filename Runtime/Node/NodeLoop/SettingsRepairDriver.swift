@@ -183,6 +183,9 @@ final class SettingsRepairDriver {
     }
 
     private func filed(_ registers: [Register]) -> [Register] {
-        registers.map { node.signatories.filed($0, hasOthers: node.peers.seesFinalized) }
+        // The stored name depends on the founder, whose setting may be one of these.
+        var known: Signatories = node.signatories
+        for register in registers where known.founder == nil { known.keep(register) }
+        return registers.map { known.filed($0, hasOthers: node.peers.seesFinalized) }
     }
 }
