@@ -48,6 +48,7 @@ extension Checkpoint {
             try transaction.set(.eventsFrom, to: wallMillis(), in: tables.meta)
         }
         try transaction.set(.format, to: format, in: tables.meta)
+        _ = try transaction.settingsSum(tables)
         try transaction.beginSums(tables)
         try transaction.commit()
     }

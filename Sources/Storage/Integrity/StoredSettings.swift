@@ -117,7 +117,7 @@ extension WriteTransaction {
     }
 
     /// The sum that the table must have; a directory of format 5 without one gets it now.
-    fileprivate func settingsSum(_ tables: StateTables) throws(StorageError) -> UInt64? {
+    func settingsSum(_ tables: StateTables) throws(StorageError) -> UInt64? {
         var buffer: Unsealed = Unsealed()
         let found: Found = try read(MetaName.settingsSum.key, in: tables.meta, into: &buffer)
         if let sum = StoredSettings.sum(found, buffer) { return sum }

@@ -132,6 +132,7 @@ def test_scheduled_repair_compares_and_verifies_settings(fresh):
 def test_a_single_node_waits_for_an_operator(fresh):
     cluster = fresh()
     node, key = cluster.node, cluster.add_key("check")
+    eventually(lambda: node.status()["format"]["disk"] >= 5, "a disk format that has the sum")
     node.stop()
     kept = {name: value for name, value in settings(node).items() if b"/key-" not in name}
     replace_settings(node, kept)
@@ -144,7 +145,7 @@ def test_a_single_node_waits_for_an_operator(fresh):
     assert status_with(node, key) == 401
     assert repair(cluster, "--deep")[0] == 0
     # A new node must not wait for the lost write.
-    joiner(cluster, "n2", "z2", node.peer).wait_ready()
+    joiner(cluster, "n2", "z2", node.entry["peer"]).wait_ready()
 
 
 def test_deep_repair_mends_the_disk_of_a_running_peer(fresh, tmp_path):
