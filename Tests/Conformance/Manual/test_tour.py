@@ -1,9 +1,8 @@
 """The commands in README.md and Docs/getting-started run as printed, with the output shown there.
 
 All `console` blocks of a page are typed in order into one shell at a terminal, in a folder that
-looks like the repository without its tests.
-What differs from one run to the next (times, links, ids, pids, what a repair measured)
-is compared by its form, everything else word by word; ports are mapped to those of the page.
+looks like the repository without its tests. Times, links, IDs and column widths are compared by
+their form, everything else word by word; ports are mapped to those of the page.
 Commands that would install a system service are not run here. They must be the same lines that
 Tests/Live/debian.py runs from the deployment guide.
 """
@@ -37,8 +36,7 @@ VARIES = [
     (r"\b[0-9a-f]{12}\b", "VERSION"), (r"\d+ ms", "N ms"), (r"[\d.]+ us\t", "N us\t"),
     (r"\d+ bytes of JavaScript", "N bytes of JavaScript"), (r"built in [\d.]+ s", "built in N s"),
     (r"[\d.]+( of 2048)? KiB", r"N\1 KiB"),
-    (r"[\d.]+ s \(\d+ rows/s\)", "N s (N rows/s)"),
-    (r"\d+ bytes\tratio [\d.-]+\t\d+ round trips\t[\d.]+ s", "MEASURED")]
+    (r"[\d.]+ s \(\d+ rows/s\)", "N s (N rows/s)")]
 # A person types slower than a shell: these only ask, and are asked again until all has settled.
 QUESTIONS = ("quell check", "quell status", "quell stats", "quell repair --dry-run")
 SECONDS = 30
@@ -153,7 +151,7 @@ class Reader:
             self.rest()
         # A repair that finds nothing on the page only asks, too.
         may_repeat = command.startswith(QUESTIONS) or command == "quell repair" and all(
-            "\t0 differences" in line for line in expected[:-1])
+            line.split()[1] == "0" for line in expected[1:-1])
         end = time.monotonic() + SECONDS
         while True:
             printed = self.type(command)
