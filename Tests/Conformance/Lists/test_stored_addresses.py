@@ -3,6 +3,7 @@
 import csv
 import json
 import re
+import time
 
 import lmdb
 import pytest
@@ -10,6 +11,7 @@ import redis
 
 from api import FORM, Api, Page, one_click, problem, submit, visit
 from backups import backed_up
+from clock import clock_at
 from cluster import Cluster, address, call, eventually, quell, split
 from feeds import changes
 from mails import bounce, complaint, hand
@@ -335,3 +337,15 @@ def test_nothing_is_stored_before_finalization(fresh):
     cluster.start()
     for words in ("addresses", "on"), ("key", "add", "lists", "--scopes", "addresses"):
         assert "upgrade finalize" in run(cluster, *words, code=64).stderr
+
+
+def test_switching_off_deletes_an_address_with_a_future_date(fresh, tmp_path):
+    api = enabled(cluster := fresh())
+    api.node.stop()
+    api.node.run(env=clock_at(time.time() + 3 * 3_600, tmp_path))
+    api.suppress(who := address())
+    assert named(api) == {who}
+    api.node.stop()
+    api.node.run()
+    run(cluster, "addresses", "off")
+    eventually(lambda: rows_on_disk(api.node) == 0, "the address is deleted")
