@@ -21,9 +21,16 @@ enum FuzzLink {
         let most: Int = MangledLink.candidatesCount * Set(found.map(\.count)).count
         if found.count > most { return "\(found.count) texts to try" }
         for text in found {
-            let lengths = [LinkToken.characterCount, LinkToken.longCharacterCount]
-                .flatMap { [$0, $0 + LinkToken.tagCharacterCount] }
-                .flatMap { base in (0...8).map { base + ($0 * 32 * 4 + 2) / 3 } }
+            let bare: [Int] = [LinkToken.characterCount, LinkToken.longCharacterCount]
+            let forAddress: [Int] = [0, 43, 86, 128, 171, 214, 256, 299, 342]
+            var lengths: [Int] = []
+            for base in bare {
+                for added in forAddress {
+                    let count: Int = base + added
+                    lengths.append(count)
+                    lengths.append(count + LinkToken.tagCharacterCount)
+                }
+            }
             let isToken = lengths.contains(text.count) && text.allSatisfy(letters.contains)
             if !isToken { return "a text to try that is no token" }
             if text == bytes { return "the text itself is tried again" }
