@@ -16,6 +16,7 @@ import threading
 import pytest
 
 from certificates import Authority
+from clock import shim
 from cluster import address, call, eventually, quell
 from disks import Disk
 from faults import SEGMENTS, Fault, built
@@ -235,6 +236,14 @@ def other_public_url(site):
     site.restart(2)
 
 
+def wrong_clock(site):
+    site.env[2] = shim(site.folder) | {"CLOCKSHIM_AHEAD": "120"}
+    site.restart(2)
+    assert "`chronyc makestep` on n2" in (yield "the clock of n2 is")
+    del site.env[2]
+    site.restart(2)
+
+
 def lost_replica(site):
     site.lose_disk(4)
     site.follow((yield "n4 is unreachable"), "quell evict")
@@ -243,7 +252,7 @@ def lost_replica(site):
 SHORT = [stopped_voter, failing_disk, expiring_intermediate, failed_reload_on_a_cache_node,
          expiring_key, failing_backups]
 LONG = [new_disk, expired_renewal, pending_restart, failing_uploads, frozen_voter, lost_majority,
-        shared_zone, deleted_data, other_public_url, lost_replica, stalled_disk]
+        shared_zone, deleted_data, other_public_url, lost_replica, stalled_disk, wrong_clock]
 
 
 @contextlib.contextmanager
