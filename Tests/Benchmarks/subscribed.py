@@ -51,7 +51,7 @@ def http_rate(session, node, tag):
     """Times GET /v1/check."""
     start = "/v1/check?stream=marketing&topic=news" + (f"&tag={tag}" if tag else "")
     requests = write_requests(
-        session.dir / f"checks-{tag}.txt",
+        session.dir / f"checks-{node.pid}-{tag}.txt",
         [f"{start}&address={one.decode()}" for one in people.sample(session.marks, URLS)],
         header=f"Authorization: Bearer {node.cluster.api_key}")
 
