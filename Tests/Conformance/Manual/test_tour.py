@@ -130,7 +130,7 @@ class Reader:
 
     def leave_running(self, command):
         """Starts what stays in the foreground of another terminal; returns how to read it."""
-        log = self.folder / "terminal.log"
+        log = self.folder / f"terminal-{len(self.background)}.log"
         with open(log, "w", encoding="utf-8") as output:
             self.background.append(subprocess.Popen(
                 command, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
