@@ -42,7 +42,7 @@ struct NodeParts {
     /// Registers on the disk that nobody entitled has signed.
     let refused: [(register: Register, fault: RegisterFault)]
     let boot: Boot
-    let life: LifeWatch
+    let life: DowntimeGuard
     let firstRegisters: [Register]
 
     init(
@@ -83,7 +83,7 @@ struct NodeParts {
                 "this cluster has other voters, so peer_listen cannot be off; set an IP address"
             )
         }
-        life = LifeWatch(
+        life = DowntimeGuard(
             last: identity.lastNote,
             nowMillis: Clock.wallMilliseconds(),
             holds: config.holdsAfterDark,
@@ -297,7 +297,10 @@ public enum Node {
         node.signals = try Signals(on: parts.loop, [.terminate, .interrupt]) { [unowned node] _ in
             node.end(.signal)
         }
-        let desk = MailDesk(log: parts.log, review: ReviewFolder(parts.config.mailReviewFolder))
+        let desk = MailCoordinator(
+            log: parts.log,
+            review: ReviewFolder(parts.config.mailReviewFolder)
+        )
         for thread in threads {
             thread.begin(
                 ServingStart(

@@ -1,4 +1,5 @@
-// A message as bytes: what one sealed frame of a link carries (Docs/formats.md, Peer messages).
+// A message as bytes: what one sealed frame of a link carries (Docs/internals/formats.md, Peer
+// messages).
 //
 //     version u8 = 1 | kind u8 | body
 //

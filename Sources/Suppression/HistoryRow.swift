@@ -2,7 +2,7 @@
 //
 // Repair treats both tables as one ordered list. A row's position in that list is one byte for the
 // table (0 `history`, 1 `evidence`) followed by the row's key. Values are as on disk, without the
-// checksum (Docs/formats.md).
+// checksum (Docs/internals/formats.md).
 
 /// What a node knows about the erasures of a recipient that have all ended.
 public struct EndedErasures: Equatable, Sendable {

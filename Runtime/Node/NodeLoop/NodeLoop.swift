@@ -40,7 +40,7 @@ final class NodeLoop: Turn {
     let metrics: NodeMetrics
     /// Every register, and whose are believed.
     var signatories: Signatories
-    var keyDesk: KeyDesk
+    var keyDesk: KeyCoordinator
     let identity: Opened
     let firstRegisters: [Register]
     let log: NodeLog
@@ -82,15 +82,15 @@ final class NodeLoop: Turn {
     /// Function versions.
     let deploys: RolloutDoor
     /// Links to the nodes that keep marks, where this one keeps none.
-    private(set) var holders: HolderDoor?
+    private(set) var holders: CacheUpstream?
     /// The backup that is made here, if any.
-    private(set) lazy var backups = BackupDoor(on: self)
+    private(set) lazy var backups = BackupDriver(on: self)
     /// Cache nodes that ask this one.
-    private(set) lazy var guests = GuestDoor(on: self)
+    private(set) lazy var guests = CacheDownstream(on: self)
     /// There are some: looked at for each effect of the Core.
     var hasGuests = false
     /// What functions keep.
-    let state: StateDesk
+    let state: CounterDriver
     private(set) lazy var founder: ClusterBootstrap = ClusterBootstrap(on: self)
     private var ticker: EventLoop.Timer?
     /// What ends it in good order; there before anybody can see that the node answers.
@@ -123,7 +123,7 @@ final class NodeLoop: Turn {
     private(set) lazy var sweeper: RetentionSweeper = RetentionSweeper(on: self)
     private(set) lazy var counter: CountDriver = CountDriver(on: self)
     /// What the log has committed, on its way to whoever follows it.
-    var feed: FeedDesk
+    var feed: FeedCoordinator
     private(set) var digest: MarkDigest?
     /// Marks in the state at the last checkpoint.
     private(set) var marksCount: Int
@@ -146,7 +146,7 @@ final class NodeLoop: Turn {
     private let beganJoining: Bool
     private(set) lazy var joiner: JoinDriver = JoinDriver(on: self, isJoining: beganJoining)
     /// What is noted of this life, and was of the one before.
-    var life: LifeWatch
+    var life: DowntimeGuard
     /// Who is missing, and who waits for an operator.
     var absences = Absences(beganNanos: Clock.bootNanoseconds())
     /// Who knows more than the disks, and what this node tells them.
@@ -177,7 +177,7 @@ final class NodeLoop: Turn {
         answers = Array(repeating: [], count: parts.doors.count)
         metrics = parts.metrics
         signatories = parts.signatories
-        keyDesk = KeyDesk(parts.keyFile)
+        keyDesk = KeyCoordinator(parts.keyFile)
         identity = parts.identity
         firstRegisters = parts.firstRegisters
         log = parts.log
@@ -189,14 +189,14 @@ final class NodeLoop: Turn {
             endedMillis: parts.life.last?.wallMillis ?? 0,
             startedMillis: parts.life.beganMillis
         )
-        feed = FeedDesk(parts.identity)
+        feed = FeedCoordinator(parts.identity)
         progress = PeerProgress(own: parts.boot.own)
         beganJoining = parts.boot.isJoining
         life = parts.life
         life.learn(parts.catalog.eras)
         peers = PeerDoor(log: parts.log, release: parts.config.release) { _ in }
         deploys = RolloutDoor(functions, parts)
-        state = StateDesk(parts)
+        state = CounterDriver(parts)
         lastPersisted = parts.identity.nextLocalSequence - 1
         lastCommitted = lastPersisted
         let micros = parts.config.busyWaitMicros
@@ -232,7 +232,7 @@ final class NodeLoop: Turn {
                 try open(server, as: .metrics)
             }
             if config.isCache {
-                holders = try HolderDoor(on: self, ownIdentity, key)
+                holders = try CacheUpstream(on: self, ownIdentity, key)
                 peers.tellOther = { [unowned self] in holders?.send($0, to: $1) }
             } else {
                 peers.guests = guests

@@ -111,7 +111,7 @@ final class PeerDoor: PeerService {
     private var own = NodeID(raw: 0)
 
     /// Cache nodes: no members, and unknown to the Core.
-    var guests: GuestDoor?
+    var guests: CacheDownstream?
     /// Function versions for who is no member here: a cache node, or its holder.
     var tellOther: (RolloutMessage, NodeID) -> Void = { _, _ in }
 
@@ -461,7 +461,7 @@ extension NodeLoop {
             clusterID: catalog.clusterID,
             holdsAll: !config.isCache,
             protocolRange: config.isCache
-                ? HolderDoor.speaks(config.release) : config.release.speaks(in: catalog.format),
+                ? CacheUpstream.speaks(config.release) : config.release.speaks(in: catalog.format),
             // Nobody dials a cache node.
             address: config.isCache
                 ? [] : Array(addressText(config.advertiseHost, config.peerPort).utf8)

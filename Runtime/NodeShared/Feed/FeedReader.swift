@@ -478,7 +478,7 @@ extension ToldMark {
         return best
     }
 
-    /// With what the sender calls the person.
+    /// The same entry, with the recipient's external ID and other stored details.
     fileprivate func named(_ feed: LoopFeed, _ view: inout View) throws -> ToldMark {
         var ref = try view.ref(of: key)
         // Once the state has a write, only the state counts: an erasure may have deleted the ID.

@@ -1,6 +1,6 @@
 // The door for mails (DESIGN 10.4): what people, providers and servers write back.
 //
-//     mail ─► read apart (MailDesk) ─► who is meant, for each recipient ─► write ─► gate ─► answer
+//     mail ─► parse (MailCoordinator) ─► identify each recipient ─► write ─► gate ─► answer
 //
 //     250     durable on a majority of voters, stored for review, or nothing in it for us
 //     451     not durable, not read, nobody knows: the mail server keeps the mail and comes again
@@ -46,12 +46,12 @@ struct HandedMail {
 final class InboundMailService: LMTPService {
     let worker: WorkerContext
     private let writes: WriteQueue
-    private let desk: MailDesk
+    private let desk: MailCoordinator
     private let door: LoopDoor
     /// Mails that are being read, or whose suppressions are being written.
     private var letters: [Exchange: HandedMail] = [:]
 
-    init(worker: WorkerContext, writes: WriteQueue, desk: MailDesk, door: LoopDoor) {
+    init(worker: WorkerContext, writes: WriteQueue, desk: MailCoordinator, door: LoopDoor) {
         self.worker = worker
         self.writes = writes
         self.desk = desk

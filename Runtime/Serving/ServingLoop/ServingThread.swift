@@ -22,7 +22,7 @@ package struct ServingStart: Sendable {
     let catalog: Catalog
     let functions: FunctionRuntime
     let state: StateDoor
-    let desk: MailDesk
+    let desk: MailCoordinator
     let live: LiveConfig
     let opening: Opening
 
@@ -34,7 +34,7 @@ package struct ServingStart: Sendable {
         catalog: Catalog,
         functions: FunctionRuntime,
         state: StateDoor,
-        desk: MailDesk,
+        desk: MailCoordinator,
         live: LiveConfig,
         opening: Opening
     ) {

@@ -1,4 +1,4 @@
-// The messages of history repair, and their bytes (Docs/formats.md, Peer messages).
+// The messages of history repair, and their bytes (Docs/internals/formats.md, Peer messages).
 //
 // The node that runs the repair sends one request at a time. The answer repeats its number, and the
 // peer keeps no state between requests.

@@ -253,7 +253,7 @@ struct Checkpoint {
     ) throws(StorageError) -> ArraySlice<Place> {
         var at = order.startIndex
         var encoded: [UInt8] = []
-        var room = SliceRoom(leaves: leaves)
+        var room = TransactionBudget(leaves: leaves)
         var counts = try CountBatch(transaction, tables)
         let cursor = try transaction.cursor(tables.marks)
         while at < order.endIndex, !room.isUsedUp {

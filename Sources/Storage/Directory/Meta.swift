@@ -99,7 +99,7 @@ enum MetaName: String {
     }
 }
 
-/// The layouts of this version; see Docs/formats.md.
+/// The layouts of this version; see Docs/internals/formats.md.
 public enum Format {
     /// The newest one, N. Both files say which one they are written in, and what was found is
     /// written until `raise`, so that the version before can be started again.

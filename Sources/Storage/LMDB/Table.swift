@@ -1,4 +1,5 @@
-// The named databases of both environments. Docs/formats.md, part Disk, shows their bytes.
+// The named databases of both environments. Docs/internals/formats.md, part Disk, shows their
+// bytes.
 
 /// A named database: its name and the handle that LMDB gave it, open as long as the environment.
 struct Table: Sendable {

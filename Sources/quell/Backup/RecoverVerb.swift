@@ -55,7 +55,9 @@ struct Recover: ParsableCommand {
         }
 
         func run() throws {
-            if let from { return try GoingOn(name: from, lost: lost, options: options).run() }
+            if let from {
+                return try ForcedRecovery(name: from, lost: lost, options: options).run()
+            }
             let state = try options.call { client throws(ClientError) in try client.recovery() }
             if options.json { print(state.json) } else { state.say() }
             let needsAction = state.isClosed || state.isStuck || state.isDamaged

@@ -17,7 +17,7 @@ import Servers
 import Storage
 import Suppression
 
-final class GuestDoor {
+final class CacheDownstream {
     private unowned let node: NodeLoop
     private var machine: Holder
     private(set) var linked: [PeerLinkID: PeerIdentity] = [:]

@@ -6,7 +6,7 @@ import CommandSupport
 import Foundation
 
 /// One voter that goes on after a majority is gone for good.
-struct GoingOn {
+struct ForcedRecovery {
     let name: String
     /// Who is gone, as a script says it; nil: a person is asked.
     let lost: String?

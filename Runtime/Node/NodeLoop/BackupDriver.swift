@@ -25,7 +25,7 @@ import Token
 import Wire
 
 /// Makes one backup at a time; a second instance makes the interim increments (OwnBackups.swift).
-final class BackupDoor: BackupControl {
+final class BackupDriver: BackupControl {
     private enum Phase {
         case idle
         /// Without a caller it is one of the node's own.
@@ -67,7 +67,7 @@ final class BackupDoor: BackupControl {
     /// When the state of this node last prevented a scheduled backup; nil once it is retried.
     private var preventedNanos: UInt64?
     /// Nil without scheduled increments, and in that second instance.
-    private var interim: BackupDoor?
+    private var interim: BackupDriver?
     /// Since when a full backup has held up the regular increments.
     private var delayedNanos: UInt64?
 
@@ -82,7 +82,7 @@ final class BackupDoor: BackupControl {
         if interimPlace == nil, node.config.backupIncrementNanos < node.config.backupEveryNanos {
             var beside: BackupPlace = place
             beside.isInterim = true
-            interim = BackupDoor(on: node, interimPlace: beside)
+            interim = BackupDriver(on: node, interimPlace: beside)
         }
     }
 

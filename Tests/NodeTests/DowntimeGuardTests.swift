@@ -9,25 +9,30 @@ import Testing
 private let minute: UInt64 = 60_000
 private let start: UInt64 = 1_700_000_000_000
 
-private func watch(after: UInt64, holds: Bool = true, isAlone: Bool = false) -> LifeWatch {
+private func watch(after: UInt64, holds: Bool = true, isAlone: Bool = false) -> DowntimeGuard {
     let last = LifeNote(wallMillis: start, wholeMillis: start - minute)
-    return LifeWatch(last: last, nowMillis: start + after, holds: holds, isAlone: isAlone)
+    return DowntimeGuard(last: last, nowMillis: start + after, holds: holds, isAlone: isAlone)
 }
 
 private func instant(_ seconds: UInt64) -> Instant {
     Instant(bootNanos: seconds * 1_000_000_000, wallMillis: start + seconds * 1_000)
 }
 
-@Suite struct LifeWatchTests {
+@Suite struct DowntimeGuardTests {
     @Test("a restart is no absence; ten minutes are, and a clock before the last note")
     func absence() {
         #expect(!watch(after: 9 * minute).wasOff)
         #expect(watch(after: 11 * minute).wasOff)
         #expect(watch(after: 11 * minute).offMillis == 11 * minute)
         let last = LifeNote(wallMillis: start, wholeMillis: 0)
-        let early = LifeWatch(last: last, nowMillis: start - minute, holds: true, isAlone: false)
+        let early = DowntimeGuard(
+            last: last,
+            nowMillis: start - minute,
+            holds: true,
+            isAlone: false
+        )
         #expect(early.wasOff && early.isHeld)
-        #expect(!LifeWatch(last: nil, nowMillis: start, holds: true, isAlone: false).wasOff)
+        #expect(!DowntimeGuard(last: nil, nowMillis: start, holds: true, isAlone: false).wasOff)
     }
 
     @Test("held only where it is configured and others vote, until that very absence is accepted")
@@ -78,7 +83,7 @@ private func instant(_ seconds: UInt64) -> Instant {
         var life = watch(after: 180 * minute, holds: false)
         let dark = DarkTime(wholeMillis: start - minute, endedMillis: start + 180 * minute)
         #expect(life.dark == dark)
-        func next(after: UInt64) -> LifeWatch {
+        func next(after: UInt64) -> DowntimeGuard {
             let seconds = after * 60
             let proven = start + after * minute
             for through in [UInt64(6), 7] {
@@ -90,7 +95,7 @@ private func instant(_ seconds: UInt64) -> Instant {
                 )
                 guard let note else { continue }
                 let now = note.wallMillis + minute
-                return LifeWatch(last: note, nowMillis: now, holds: false, isAlone: false)
+                return DowntimeGuard(last: note, nowMillis: now, holds: false, isAlone: false)
             }
             return life
         }

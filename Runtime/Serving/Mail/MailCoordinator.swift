@@ -27,7 +27,7 @@ struct MailOrder: Sendable {
 }
 
 /// The queue of the thread that has mails read.
-package final class MailDesk: Sendable {
+package final class MailCoordinator: Sendable {
     private struct Content {
         var orders: [MailOrder] = []
         var hasThread = false

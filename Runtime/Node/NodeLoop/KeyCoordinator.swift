@@ -12,7 +12,7 @@ import Suppression
 import Token
 
 /// A plain value of the node loop.
-struct KeyDesk {
+struct KeyCoordinator {
     var file: ClusterKeyFile
     /// What was read last, good or not; nil before the first look.
     var text: [UInt8]?

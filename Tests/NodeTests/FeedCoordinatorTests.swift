@@ -45,13 +45,13 @@ private func said(_ last: UInt64, counter: UInt64) -> Cluster.Confirmation {
     )
 }
 
-@Suite struct FeedDeskTests {
+@Suite struct FeedCoordinatorTests {
     /// An edge node, which has no vote.
-    private func desk() -> FeedDesk {
-        FeedDesk(own: origin(9), cuts: FeedCuts(), late: [], start: 0, last: 0)
+    private func desk() -> FeedCoordinator {
+        FeedCoordinator(own: origin(9), cuts: FeedCuts(), late: [], start: 0, last: 0)
     }
 
-    private func pull(_ desk: inout FeedDesk, at sequence: UInt64, before: Mark?) {
+    private func pull(_ desk: inout FeedCoordinator, at sequence: UInt64, before: Mark?) {
         var lifted = mark(dot(2, 1))
         lifted.merge(Mark(covering: [dot(2, 1)]))
         let note = Change.note(.merged(Merged(.mark(key, lifted), dots: [dot(2, 1), dot(2, 2)])))

@@ -24,7 +24,7 @@ import Suppression
 import Wire
 
 /// What one life knows of the time before it, and tells the next.
-struct LifeWatch {
+struct DowntimeGuard {
     /// The last note of the life before; nil for none.
     let last: LifeNote?
     /// When this life began.

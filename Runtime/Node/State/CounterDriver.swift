@@ -18,7 +18,7 @@ import Suppression
 import Synchronization
 
 /// The node loop's part.
-final class StateDesk {
+final class CounterDriver {
     private enum Phase {
         case none, running, ending
     }

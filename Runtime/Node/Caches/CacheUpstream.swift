@@ -20,7 +20,7 @@ import NodeShared
 import Servers
 import Suppression
 
-final class HolderDoor: PeerService {
+final class CacheUpstream: PeerService {
     /// The first version of the peer protocol whose nodes know what a cache node says.
     ///
     /// One that speaks older ones alone has no link with it, and both say why.
@@ -243,7 +243,7 @@ final class HolderDoor: PeerService {
         node.waiters[ticket] = .serving(loop: write.loop, write.caller)
         let id = Recipient(high: .random(in: .min ... .max), low: .random(in: .min ... .max))
         let handed = HandedWrite(
-            stamp: write.stamp ?? RequestStamp(id: id, body: HolderDoor.ownBody),
+            stamp: write.stamp ?? RequestStamp(id: id, body: CacheUpstream.ownBody),
             policy: .strict,
             offersUndo: write.offersUndo,
             actor: write.actor,
@@ -282,7 +282,7 @@ final class HolderDoor: PeerService {
             switch effect {
             case .send(let link, .write(let write, let isAgain)):
                 // Under a client's own key it may be the person who stops again, after a consent.
-                let isOurs = write.stamp.body == HolderDoor.ownBody
+                let isOurs = write.stamp.body == CacheUpstream.ownBody
                 send(.write(write, isAgain: isAgain && isOurs), over: link)
             case .send(let link, .lookup(let number, let people)):
                 lookups[PeerLinkID(link)] = (number, Clock.kernelNanoseconds())

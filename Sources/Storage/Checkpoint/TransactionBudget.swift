@@ -10,7 +10,7 @@
 internal import Suppression
 
 /// What is left of one transaction.
-struct SliceRoom {
+struct TransactionBudget {
     private var leavesCount: Int
     private var last: UInt = 0
 

@@ -49,7 +49,7 @@ package struct FeedNews: Sendable {
 }
 
 /// The node loop's state of the change feed.
-package struct FeedDesk {
+package struct FeedCoordinator {
     private struct Late {
         let key: MarkKey
         /// The consent's log number.
