@@ -115,7 +115,7 @@ import Testing
         let pause = text(.chosen, "choice=pause")
         #expect(pause.contains("will not send you mail about <b dir=\"auto\">marketing</b> for 30"))
         let all = text(.chosen, "choice=all")
-        #expect(all.contains("no more mail of this kind"))
+        #expect(all.contains("will stop sending you mail of this kind"))
         for page in [some, pause, all] {
             #expect(page.contains("<div role=\"status\">"))
             #expect(page.contains("\(Response.undoPlace)"))
