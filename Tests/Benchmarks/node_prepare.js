@@ -34,11 +34,11 @@ async function prepare({ stream, topic, tag, addresses }) {
     valkey.smIsMember(list, all), valkey.smIsMember(`${stream}:*`, all),
     valkey.smIsMember("domains", distinct)]);
   const blocked = new Set(distinct.filter((_, at) => isBlocked[at]));
-  for (let at = 0; at < all.length; at++) {
-    if (leftStream[at] && !left[at]) left[at] = !await valkey.sIsMember(`except:${list}`, all[at]);
-  }
+  const unsure = all.filter((_, at) => leftStream[at] && !left[at]);
+  const isExcepted = unsure.length ? await valkey.smIsMember(`except:${list}`, unsure) : [];
+  const stopped = new Set(unsure.filter((_, at) => !isExcepted[at]));
   const results = all.map((address, at) =>
-    left[at] || blocked.has(domains[at]) || rule(address) === "deny"
+    left[at] || stopped.has(address) || blocked.has(domains[at]) || rule(address) === "deny"
       ? { address, decision: "deny" } : allowed(address, list, tag));
   await valkey.hIncrBy("tags", tag, results.filter((result) => result.url).length);
   return { results };
