@@ -192,7 +192,11 @@ struct PeopleReader: Sendable {
                 person = try exported(cells, into: &batch)
                 if person == nil { throw address.isEmpty ? .noAddress : .notAddress }
             } else {
-                if isAudience { preferLiterals() }
+                if isAudience || cells.isAddressExport { preferLiterals() }
+                // Quell's own export spells each address exactly, so no other mailbox is meant.
+                if cells.isAddressExport, found[0].isLiteral {
+                    found.removeAll { $0.isAlternative }
+                }
                 findOthers(cells)
             }
         }

@@ -176,3 +176,13 @@ def test_an_exception_to_a_pause_imports_back(fresh, stream):
     api.suppress(reader, stream=stream, topic="*", reason="pause")
     assert "another source" in run(one, "import", "-", code=65, stdin=rows).stderr
     assert api.decision(reader) == "deny"
+
+
+def test_an_address_export_suppresses_no_other_spelling(own):
+    api = Api(own.node)
+    rows = "".join(f"{cell},marketing,news,unsubscribe,,,\n"
+                   for cell in ("<-bob@exact.example>", "'q@exact.example", "a%41b@exact.example"))
+    run(own, "import", "-", stdin="email,stream,topic,reason,since,until,ref\n" + rows)
+    for meant, other in (("-bob", "bob"), ("'q", "q"), ("a%41b", "aAb")):
+        results = api.check_many([f"{meant}@exact.example", f"{other}@exact.example"])
+        assert [result["decision"] for result in results] == ["deny", "allow"], meant
