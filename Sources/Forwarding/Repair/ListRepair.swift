@@ -81,6 +81,12 @@ package final class ListRepair {
         if round.unnamedCount > 0 {
             note("\(round.unnamedCount) recipients are missing, and their addresses are unknown")
         }
+        if round.uncomparedCount > 0 {
+            note(
+                "\(round.uncomparedCount) erased recipients and domain rules were not compared; "
+                    + "they need their addresses in the file of --addresses"
+            )
+        }
         return !round.differences.isEmpty || round.unnamedCount > 0
     }
 

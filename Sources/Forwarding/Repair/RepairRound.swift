@@ -33,6 +33,8 @@ struct RepairRound {
     var entriesCount: Int = 0
     /// Recipients who are missing from the list, and whose address is unknown.
     var unnamedCount: Int = 0
+    /// Erased recipients and domain rules for which no address is known.
+    var uncomparedCount: Int = 0
     /// Recipients whose address only the provider knows.
     var listedOnly: Set<RecipientHash> = []
 
@@ -51,7 +53,9 @@ struct RepairRound {
         var samples: [String] = []
         for (hash, state) in states where state != .unwanted && !waiting.contains(hash) {
             let people: [String: RecipientHash] = book.people(hash)
-            if people.isEmpty, state <= .wanted, !listedOnly.contains(hash) { unnamedCount += 1 }
+            if people.isEmpty, !listedOnly.contains(hash) {
+                if state <= .wanted { unnamedCount += 1 } else { uncomparedCount += 1 }
+            }
             for (address, person) in people {
                 let key: UInt64 = notes.key(address, of: person)
                 guard notes.touched?.contains(key) != true, listed.insert(key).inserted else {

@@ -241,3 +241,11 @@ def test_a_fresh_history_needs_a_majority(fresh):
     for node in three.nodes[1:]:
         node.kill()
     problem(api.send("GET", path + "&fresh=true"), 503)
+
+
+def test_a_dry_run_counts_what_it_cannot_compare(fresh, tmp_path):
+    Api((one := fresh()).node).suppress(ADA, "*", "*", "erasure")
+    with ProviderList("postmark") as mock:
+        forwarder = Repairer(one, mock, tmp_path, [BOB])
+        done = quell(*forwarder.words, "--dry-run", env=forwarder.env)
+    assert "1 erased recipients and domain rules were not compared" in done.stderr
