@@ -224,7 +224,9 @@ def shared_zone(site):
 
 def deleted_data(site):
     shutil.move(site.home(2) / "quell-data", site.folder / "deleted")
-    site.follow((yield "n2 cannot find its data"), "systemctl", 2)
+    finding = yield "n2 cannot find its data"
+    assert site.run([1], "status").returncode == 1
+    site.follow(finding, "systemctl", 2)
     site.follow(site.finding("n2 has a new disk"), "quell voters")
 
 

@@ -49,10 +49,12 @@ final class HealthWatch {
         var report: HealthReport = HealthReport()
         let caches: [HealthFinding] = links.filter { !$0.peer.holdsAll }
             .flatMap { node.notices.health(over: $0.id)?.findings ?? [] }
-        report.findings = HealthWatch.ordered(ownFindings + caches)
+        let own: [HealthFinding] = ownFindings
+        report.findings = HealthWatch.ordered(own + caches)
+        let hasData: Bool = !own.contains { $0.cause == "data_missing" }
         // A new cluster has no tenant yet, and its voters work all the same.
         let isWritable: Bool = node.unwritable == nil || node.unwritable == .noCatalog
-        if node.isSeated, isWritable, !isDiskStalled {
+        if node.isSeated, isWritable, hasData, !isDiskStalled {
             report.votingGeneration = node.voters.generation
         }
         let linked: Set<NodeID> = Set(node.linkedPeers.map(\.node))
