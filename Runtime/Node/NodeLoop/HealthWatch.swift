@@ -51,10 +51,10 @@ final class HealthWatch {
             .flatMap { node.notices.health(over: $0.id)?.findings ?? [] }
         let own: [HealthFinding] = ownFindings
         report.findings = HealthWatch.ordered(own + caches)
-        let hasData: Bool = !own.contains { $0.cause == "data_missing" }
+        let hasFiles: Bool = !own.contains { $0.cause == "data_missing" }
         // A new cluster has no tenant yet, and its voters work all the same.
         let isWritable: Bool = node.unwritable == nil || node.unwritable == .noCatalog
-        if node.isSeated, isWritable, hasData, !isDiskStalled {
+        if node.isSeated, isWritable, hasFiles, !isDiskStalled {
             report.votingGeneration = node.voters.generation
         }
         let linked: Set<NodeID> = Set(node.linkedPeers.map(\.node))
