@@ -14,6 +14,7 @@ from urllib.parse import urlencode
 from milter import MailServer, port_of
 from statements import said
 
+from .changes import OTHERS
 from .model import PEOPLE, TEMPORARY, TRANSACTIONAL, Record, domain_of
 from .tenant import FORWARDED, checkboxes, owner_field, successful
 from .testbed import VOTERS
@@ -444,7 +445,9 @@ def provider_repair(tenant, node):
             "--secret", f"@{tenant.file('listed', ','.join(['key', *listed]))}",
             "--addresses", tenant.audience, "--stream", FORWARDED[0], "--topic", FORWARDED[1],
             "--class", "marketing", "--state", tenant.folder / "none", exit_codes=(0, 1))
-        return {who: action for action, who in map(str.split, lines.splitlines())}
+        # The model does not follow the rows that only lengthen an import.
+        return {who: action for action, who in map(str.split, lines.splitlines())
+                if who not in OTHERS}
 
     model = tenant.model
     wanted = [who for who in PEOPLE if any(

@@ -2,6 +2,7 @@
 
 import re
 import subprocess
+import threading
 from collections import defaultdict
 from urllib.parse import urlencode
 
@@ -13,6 +14,8 @@ from .wire import Http, request
 
 KEY_SCOPES = ["check", "suppress", "consent", "import", "export", "link", "changes"]
 TAG = "spring"
+ADMIN_CALLS = threading.Semaphore(16)
+"""A closed connection counts against the admin listener's 64 until the node has noticed."""
 FORWARDED = ("m", "news")
 """The stream and topic whose suppressions the forwarder copies."""
 
@@ -189,7 +192,8 @@ class Tenant:
 
     def admin_call(self, node, *parts):
         key = self.testbed.nodes[node].cluster.admin_key
-        return successful(self.send(node, request(key, *parts), "admin")).json()
+        with ADMIN_CALLS:
+            return successful(self.send(node, request(key, *parts), "admin")).json()
 
     def admin(self, route, node="n1", **body):
         return self.admin_call(node, "POST", f"/v1/{route}", {"tenant": self.name, **body})
