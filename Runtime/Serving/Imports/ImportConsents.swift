@@ -78,8 +78,7 @@ extension Proof {
     ///
     /// Every kind of undo is stored as a consent too, but it only corrects one write.
     func isRecipientsConsent(_ ring: TokenKeyRing) -> Bool {
-        guard let text = try? ring.openEvidence(evidence, of: key),
-            let json = try? JSONValue(parsing: text)
+        guard let json = lines(ring).first
         else { return false }
         let others: [String] = ["undo", "import taken back", "imported exception", "probation"]
         return !others.contains(json["method"]?.string ?? "")

@@ -48,7 +48,12 @@ extension WorkerContext {
             for start in stride(from: 0, to: step.count, by: Limits.preferenceDraftsCount) {
                 var part: [Draft] = Array(step[start...].prefix(Limits.preferenceDraftsCount))
                 for case (let at, .consent(let record, let covers, _)) in part.enumerated() {
-                    let sealed: [UInt8] = try tenant.sealed(evidence: evidence, of: record)
+                    let sealed: [UInt8] = try self.sealed(
+                        evidence: evidence,
+                        of: record,
+                        covering: covers,
+                        tenant
+                    )
                     let stored: [UInt8] = catalog.attributed(sealed, to: key, isBulk: false)
                     part[at] = .consent(record, covers: covers, evidence: stored)
                 }

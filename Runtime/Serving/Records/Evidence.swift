@@ -68,6 +68,38 @@ extension KnownTenant {
     }
 }
 
+extension WorkerContext {
+    /// Sealed evidence of a consent; that of an exception names the covered writes, if they fit.
+    ///
+    /// Times alone cannot tell the audit whether a consent saw an opt-out that raced with it.
+    func sealed(
+        evidence: [UInt8],
+        of record: MarkKey,
+        covering writes: [Dot],
+        _ tenant: KnownTenant
+    ) throws -> [UInt8] {
+        // The undo of an import names the writes in its evidence since the same format.
+        if record.reason.isException, catalog.has(.importWrites) {
+            let ids: JSONValue = .array(writes.map { JSONValue.string($0.historyID) })
+            let text: [UInt8] = evidence + Array("\n\(ids.text)".utf8)
+            if text.count <= Suppression.Limits.evidenceBytes,
+                let whole = try? tenant.sealed(evidence: text, of: record)
+            {
+                return whole
+            }
+        }
+        return try tenant.sealed(evidence: evidence, of: record)
+    }
+}
+
+extension Proof {
+    /// The evidence, and then perhaps the covered write IDs; empty if it cannot be opened.
+    func lines(_ ring: TokenKeyRing) -> [JSONValue] {
+        guard let text = try? ring.openEvidence(evidence, of: key) else { return [] }
+        return text.split(separator: 0x0A).compactMap { try? JSONValue(parsing: Array($0)) }
+    }
+}
+
 extension JSONWriter {
     /// The consents that a mark was lifted by, with what each rests on; nothing where there is
     /// none.
@@ -89,9 +121,7 @@ extension JSONWriter {
 
     /// What a consent rests on; null where that cannot be opened.
     mutating func evidence(of proof: Proof, _ ring: TokenKeyRing) {
-        do {
-            value(try JSONValue(parsing: try ring.openEvidence(proof.evidence, of: proof.key)))
-        } catch { null() }
+        value(proof.lines(ring).first ?? .null)
     }
 }
 

@@ -185,14 +185,16 @@ struct HistoryRoute {
             all.append(line)
         }
         let known: RecipientRecords = try worker.view.records(of: person, now: worker.now())
+        let ring: TokenKeyRing? = worker.catalog.tenant(person.tenant)?.ring
+        proofs.sort { $0.millis < $1.millis }
         for (at, one) in all.enumerated() {
             all[at].actor = try actor(of: one)
             all[at].domain = domain
             guard let write = one.suppression else { continue }
             all[at].millis = write.dateMillis(of: one.key, after: proofs)
             for (key, mark) in known.exceptions(to: one.key) where mark.covers(one.dot) {
-                let later: [Proof] = proofs.filter { $0.key == key && $0.mayCover(write) }
-                all[at].exceptions.append((key.scope, later.map(\.millis).min() ?? 0))
+                let first: Proof? = proofs.first { $0.key == key && $0.mayCover(write, ring) }
+                all[at].exceptions.append((key.scope, first?.millis ?? 0))
             }
         }
         all.sort { ($0.millis, $0.dot, $0.key) < ($1.millis, $1.dot, $1.key) }

@@ -7,6 +7,7 @@ import NodeCatalog
 import NodeShared
 import Storage
 import Suppression
+import Token
 import Wire
 
 extension SuppressingDot {
@@ -22,12 +23,13 @@ extension SuppressingDot {
 
 extension Proof {
     /// Whether this consent can be the one that made its exception cover a write.
-    func mayCover(_ write: SuppressingDot) -> Bool {
+    func mayCover(_ write: SuppressingDot, _ ring: TokenKeyRing?) -> Bool {
         guard millis >= write.writtenMillis else { return false }
         // The undo of an import says how far it extended the exception.
-        guard let json = try? JSONValue(parsing: ConsentAuthor.removed(from: evidence)),
-            json["import"] != nil, let covers = json["covers"]?.array
-        else { return true }
+        let undo: JSONValue? = try? JSONValue(parsing: ConsentAuthor.removed(from: evidence))
+        var named: JSONValue? = undo?["import"] == nil ? nil : undo?["covers"]
+        if named == nil, let ring { named = lines(ring).dropFirst().first }
+        guard let covers = named?.array else { return true }
         let run: Substring = Dot(origin: write.dot.origin, sequence: 0).historyID.dropLast()
         return covers.compactMap(\.string).contains { id in
             id.hasPrefix(run) && UInt64(id.dropFirst(run.count)) ?? 0 >= write.dot.sequence

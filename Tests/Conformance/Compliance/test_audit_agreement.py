@@ -3,11 +3,12 @@
 import itertools
 import json
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from api import Api
 from cluster import address, eventually, quell
 from fn import admin
-from subscriber import put
+from subscriber import put, read
 
 SCOPES = [("*", "*"), ("marketing", "*"), ("marketing", "news"), ("marketing", "offers"),
           ("transactional", "*"), ("transactional", "receipts")]
@@ -133,3 +134,20 @@ def test_a_late_consent_to_a_repeated_opt_out(cluster):
     cluster.settle()
     assert api.consent(reader, [first]).status == 200
     assert audit(cluster, rows) == (1, rows, "")
+
+
+def test_an_exception_that_missed_a_simultaneous_opt_out(cluster):
+    """Only the second consent covers that opt-out, although the first may be dated after it."""
+    api, rows = Api(cluster.node), []
+    with ThreadPoolExecutor(1) as pool:
+        for _ in range(60):
+            api.suppress(reader := address(), topic="*")
+            version = read(api, reader)["version"]
+            racing = pool.submit(put, api, reader, {"news": True}, version)
+            api.suppress(reader, topic="*")
+            assert racing.result().status in (200, 409) and api.decision(reader) == "deny"
+            rows.append((reader, moment(), "marketing", "news"))
+            assert put(api, reader, {"news": True}).status == 200
+    assert history(api, reader)["history"][-1]["evidence"] == {"method": "settings page"}
+    code, found, errors = audit(cluster, rows)
+    assert (code, len(found), errors) == (1, len(rows), "")
