@@ -24,16 +24,20 @@ extension PersonHistory {
     /// Whether a suppression that was removed at an unknown time was still there at a moment.
     ///
     /// A complete history has every consent, and only a later consent to its record removes it.
+    /// Otherwise, one that a later write replaced lasted at least until the record's next change.
     func outlasts(_ one: HistoryLine, millis: UInt64) -> Bool {
-        let written: UInt64 = one.written.flatMap(Timestamp.parse) ?? one.millis
-        guard one.lifted == nil, wholeSince.flatMap(Timestamp.parse) ?? .max <= written
-        else { return false }
+        let written: UInt64 = one.writtenMillis
+        let isWhole: Bool = wholeSince.flatMap(Timestamp.parse) ?? .max <= written
+        guard one.lifted == nil, isWhole || !one.isLifted else { return false }
         let record: [String?] = [one.stream, one.topic, one.reason, one.domain]
-        let next: HistoryLine? = lines.first {
-            $0.isConsent && ($0.at == nil || $0.millis >= written)
-                && [$0.stream, $0.topic, $0.reason, $0.domain] == record
+        let later: [HistoryLine] = lines.filter { (line: HistoryLine) -> Bool in
+            guard [line.stream, line.topic, line.reason, line.domain] == record else {
+                return false
+            }
+            if line.isConsent { return line.at == nil || line.millis >= written }
+            return !isWhole && line.writtenMillis > written
         }
-        return next?.millis ?? 0 > millis
+        return later.map(\.writtenMillis).min() ?? 0 > millis
     }
 
     private func gap(after one: HistoryLine) -> String {
@@ -60,6 +64,8 @@ extension PersonHistory {
 }
 
 extension HistoryLine {
+    fileprivate var writtenMillis: UInt64 { written.flatMap(Timestamp.parse) ?? millis }
+
     /// When a suppression ends, or was lifted before that; nil for never, and where no node knows.
     var endMillis: UInt64? {
         // Lifted at an unknown time, before its own end.
