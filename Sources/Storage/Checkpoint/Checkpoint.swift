@@ -52,6 +52,8 @@ struct Checkpoint {
     private var passage: (before: Mark, after: Mark, asks: Bool?) = (Mark(), Mark(), nil)
     /// Marks came as sums since the watermark was last raised.
     private var hasLearned = false
+    /// When the node opened a state that had no write yet; nil if it had some.
+    private let emptyAtMillis: UInt64?
     /// Changes enter the feed: not while a directory that began empty is filled.
     var isFed = true
     /// Counts that have risen since the checkpointer last reported them.
@@ -71,6 +73,7 @@ struct Checkpoint {
         self.watermark = watermark
         self.held = held
         self.wallMillis = wallMillis
+        emptyAtMillis = held.isEmpty ? wallMillis() : nil
     }
 
     /// Merges changes that follow the watermark, in order.
@@ -213,7 +216,9 @@ struct Checkpoint {
     ) throws(StorageError) {
         let since = try transaction.number(.historyFrom, in: tables.meta)
         guard hasLearned || since == nil else { return }
-        try transaction.set(.historyFrom, to: wallMillis(), in: tables.meta)
+        // A new node also has every change from before its first checkpoint.
+        let from: UInt64 = min(hasLearned ? .max : emptyAtMillis ?? .max, wallMillis())
+        try transaction.set(.historyFrom, to: from, in: tables.meta)
     }
 
     private func write(

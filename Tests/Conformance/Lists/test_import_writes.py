@@ -114,6 +114,17 @@ def test_an_undo_by_tag_sees_past_an_undone_import(fresh):
     assert decisions(api, alone, rewritten, people[0]) == ["allow", "deny", "deny"]
 
 
+def test_a_new_node_has_the_history_of_its_first_write(fresh):
+    """An undo by tag keeps every record whose history may be incomplete."""
+    one, reader = fresh(), address()
+    post(one.node, [reader], NEWS)
+    one.settle()
+    told = Api(one.node).ok("GET", f"/v1/history?address={reader}")
+    audit_log = quell("trail", "--json", "--cluster", one.file).stdout.splitlines()
+    first_setting = json.loads(audit_log[0])
+    assert told["whole_since"] <= first_setting["at"] <= told["history"][0]["at"]
+
+
 def later():
     """A time that is after everything so far, and before everything that follows."""
     first = moment()[:23]
