@@ -617,7 +617,8 @@ groups:
             low for the number of records. First: `quell repair --deep`.
 
       - alert: QuellJoinStands
-        expr: quell_join_lacking_changes > 0 and changes(quell_join_lacking_changes[15m]) == 0
+        expr: quell_join_lacking_changes > 0 and changes(quell_join_lacking_changes[5m]) == 0
+        for: 10m
         labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }} is joining the cluster but makes no progress'

@@ -506,3 +506,14 @@ tests:
         eval_time: 12m
         exp_samples:
           - {labels: '{alertname="QuellAdminPortOpen", instance="n1"}', value: 1}
+
+  - name: a join is stuck, not merely scraped for the first time
+    interval: 1m
+    input_series:
+      - {series: 'quell_join_lacking_changes{instance="stuck"}', values: '900x20'}
+      - {series: 'quell_join_lacking_changes{instance="slow"}', values: '900-10x20'}
+      - {series: 'quell_join_lacking_changes{instance="quick"}', values: '900 0x19'}
+    promql_expr_test:
+      - expr: group by (instance) (last_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 16m
+        exp_samples: [{labels: '{instance="stuck"}', value: 1}]
