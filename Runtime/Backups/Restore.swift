@@ -87,7 +87,7 @@ public struct Restored: Sendable {
     public let wholeText: String
     /// Messages about missing, skipped and damaged sources.
     public internal(set) var remarks: [String] = []
-    /// False if a backup was missing or unreadable, or a salvage may have lost rows.
+    /// False if a backup was missing or unreadable, or a data directory was damaged.
     public internal(set) var isComplete: Bool = true
 }
 
@@ -129,7 +129,7 @@ extension RestoreOrder {
                 "\($0) is damaged; its records and settings may be incomplete or outdated"
             }
             restored.remarks += losses
-            restored.isComplete = found.isComplete && losses.isEmpty
+            restored.isComplete = found.isComplete && damaged.isEmpty
             return restored
         } catch {
             if isBegun { forget() }

@@ -23,7 +23,7 @@ struct RestoreVerb: ParsableCommand {
             opt-outs, so it fails closed until you run `quell recover accept`.
 
             Exit code 2: the data directory was created, but a backup is missing or unreadable, or \
-            a data directory has damaged pages, so opt-outs may be missing. 65: a backup is \
+            a data directory is damaged, so opt-outs may be missing. 65: a backup is \
             damaged or was encrypted for another recovery key; nothing was created.
 
             EXAMPLE

@@ -229,11 +229,11 @@ def test_a_damaged_node_is_backed_up_and_restored(lone, tmp_path):
     assert "may be missing" in made.stderr and (tmp_path / "damaged.qbk").exists(), made
     assert cluster.node.stop() in (0, None)
     keys = cluster.dir / "keys"
-    for source in (tmp_path / "damaged.qbk", cluster.node.data):
+    for source, code in ((tmp_path / "damaged.qbk", 0), (cluster.node.data, 2)):
         done = quell("restore", tmp_path / "old.qbk", source, "--data", tmp_path / "new",
                      "--keys", tmp_path / "keys", "--old-cluster-key", keys / "cluster.key",
                      "--recovery-key", keys / "recovery.key", "--json")
-        assert done.returncode == 0 and json.loads(done.stdout)["marks"] == 21, done
+        assert done.returncode == code and json.loads(done.stdout)["marks"] == 21, done
         shutil.rmtree(tmp_path / "new")
         shutil.rmtree(tmp_path / "keys")
 
