@@ -73,6 +73,12 @@ public struct BackupChains {
         return roots.lastIndex(of: root).map { links[$0] }
     }
 
+    /// The newest full backup, and the increments that build on it without a gap.
+    var newestChain: [Link] {
+        guard let root: Int = links.lastIndex(where: { $0.head.parent == nil }) else { return [] }
+        return links.indices.filter { roots[$0] == root }.map { links[$0] }
+    }
+
     /// The backups without a gap before them.
     var wholeLinks: [Link] { links.indices.filter { roots[$0] != nil }.map { links[$0] } }
 

@@ -8,6 +8,7 @@ import Suppression
 public enum BackupFolder {
     /// A file that cannot be read as a backup, and why.
     public typealias Strange = (path: String, fault: BackupFault)
+    typealias Listing = (found: [BackupChains.Link], strange: [Strange])
 
     /// Whether the path is a directory.
     public static func isFolder(_ path: String) -> Bool {

@@ -15,14 +15,19 @@ final class HeadCache: Sendable {
 
     private let entries: Mutex<[String: Entry]> = Mutex([:])
 
-    /// The head of a file; its `witness` is empty.
-    func head(of path: String) throws(BackupFault) -> BackupHead {
+    /// The inode, size and time of a file.
+    static func stamp(of path: String) -> [Int]? {
         var about = stat()
-        guard unsafe stat(path, &about) == 0 else { throw .unreadable }
-        let stamp: [Int] = [
+        guard unsafe stat(path, &about) == 0 else { return nil }
+        return [
             Int(truncatingIfNeeded: about.st_ino), about.st_size, about.st_mtim.tv_sec,
             about.st_mtim.tv_nsec,
         ]
+    }
+
+    /// The head of a file; its `witness` is empty.
+    func head(of path: String) throws(BackupFault) -> BackupHead {
+        guard let stamp: [Int] = HeadCache.stamp(of: path) else { throw .unreadable }
         if let known: Entry = entries.withLock({ $0[path] }), known.stamp == stamp {
             return known.head
         }

@@ -105,11 +105,10 @@ package struct BackupPlace: Sendable {
     /// Only increments are made, beside a full backup.
     package var isInterim: Bool = false
     let memory = BackupMemory()
+    package let watch: BackupWatch = BackupWatch()
 
     /// The directory's backups; their heads have no witness.
-    func backups(
-        of clusterID: UInt64
-    ) throws -> (found: [BackupChains.Link], strange: [BackupFolder.Strange]) {
+    func backups(of clusterID: UInt64) throws -> BackupFolder.Listing {
         let all = try BackupFolder.backups(in: folder, of: clusterID, read: memory.heads.head)
         memory.heads.keep(only: all.found)
         return all
@@ -119,7 +118,7 @@ package struct BackupPlace: Sendable {
     func due(of clusterID: UInt64, nowMillis: UInt64, warn: (String) -> Void) throws -> Due {
         if isUploaded { unsafe mkdir(folder, 0o700) }
         guard BackupFolder.isFolder(folder) else { throw unwritable }
-        let (found, strange) = try backups(of: clusterID)
+        let (found, strange) = try watch.inspect(self, clusterID: clusterID)
         if let (path, fault) = strange.first {
             warn("\(path) \(fault) (1 of \(strange.count))")
         }
@@ -155,8 +154,9 @@ package struct BackupPlace: Sendable {
     func write(_ make: (_ hand: ([UInt8]) throws -> Void) throws -> Void) throws {
         let node: String? = isUploaded ? nodeName : nil
         let head: BackupHead
+        let path: String
         do {
-            (head, _) = try BackupFile.store(
+            (head, path) = try BackupFile.store(
                 draft: "\(folder)/quell-\(nodeName)\(isInterim ? ".interim" : "").part",
                 name: { "\(folder)/\(BackupFolder.name(of: $0, in: folder, node: node))" },
                 make: make
@@ -164,10 +164,11 @@ package struct BackupPlace: Sendable {
         } catch let error as DiskError {
             throw StorageError.unsupported("\(error): check `backup` and its directory")
         }
+        watch.wrote(path)
         guard !isInterim else { return }
         memory.chainInUse.lock()
         defer { memory.chainInUse.unlock() }
-        let chains: BackupChains = BackupChains(try backups(of: head.clusterID).found)
+        let chains = BackupChains(try watch.inspect(self, clusterID: head.clusterID).found)
         // Interim increments need the uploaded chain, until a newer full backup is uploaded.
         let base: BackupChains.Link? = chains.tip(ofFull: memory.uploadedFull.withLock { $0 })
         let expired: [String] = chains.expired(keeping: keepCount)

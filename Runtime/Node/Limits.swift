@@ -23,6 +23,8 @@ enum Limits {
     static let backupSilenceNanos: UInt64 = 60_000_000_000
     /// How long a full backup may delay an increment: little of the 150 s that may be lost.
     static let interimBackupNanos: UInt64 = 5_000_000_000
+    /// Between backups that replace lost files: an hour, in case a program keeps moving them away.
+    static let replacementBackupNanos: UInt64 = 3_600_000_000_000
     /// Between the scheduled backups of a damaged node, which are full ones: an hour.
     static let incompleteBackupNanos: UInt64 = 3_600_000_000_000
     /// Nanoseconds between two looks at what is durable, and two words of the own clock.

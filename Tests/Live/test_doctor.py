@@ -182,11 +182,16 @@ def expiring_key(site):
 
 def failing_backups(site):
     spool = site.folder / "spool"
+    site.running[3].send_signal(signal.SIGSTOP)
     spool.rename(site.folder / "unmounted")
     spool.touch()
+    site.running[3].send_signal(signal.SIGCONT)
     site.hasten_backup("first")
     assert "on n3" in (yield f"{spool} cannot be written")
+    site.running[3].send_signal(signal.SIGSTOP)  # or it might create an empty directory
     spool.unlink()
+    (site.folder / "unmounted").rename(spool)
+    site.running[3].send_signal(signal.SIGCONT)
 
 
 def failing_uploads(site):

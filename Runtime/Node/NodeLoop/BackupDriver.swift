@@ -70,6 +70,9 @@ final class BackupDriver: BackupControl {
     private var interim: BackupDriver?
     /// Since when a full backup has held up the regular increments.
     private var delayedNanos: UInt64?
+    private var isWatching: Bool = false
+    /// The earliest time at which lost files start a backup ahead of the schedule.
+    private var replacementNanos: UInt64 = 0
 
     init(on node: NodeLoop, interimPlace: BackupPlace? = nil) {
         self.node = node
@@ -88,6 +91,9 @@ final class BackupDriver: BackupControl {
 
     /// When the newest complete backup in the directory was made.
     var madeMillis: UInt64? { [schedule?.madeMillis, interim?.madeMillis].compactMap { $0 }.max() }
+
+    /// The files in the directory that are damaged, or that record a missing backup.
+    var lostNames: [String] { place.watch.lostNames }
 
     private var isIdle: Bool { if case .idle = phase { true } else { false } }
 
@@ -150,6 +156,7 @@ final class BackupDriver: BackupControl {
             let cluster: UInt64 = node.catalog.clusterID
             uploader = BackupUploader(node.config, place: place, clusterID: cluster, log: node.log)
         }
+        watchFiles(now: now)
         advance(now: now, mayBegin: interim?.isIdle ?? true)
         guard let interim else { return }
         // A client can stretch even an increment for as long as it likes.
@@ -162,6 +169,17 @@ final class BackupDriver: BackupControl {
         delayedNanos = isDelayed ? delayedNanos ?? now : nil
         interim.uploader = uploader
         interim.advance(now: now, mayBegin: isDelayed && isOverdue && (isLong || isIdle))
+    }
+
+    private func watchFiles(now: UInt64) {
+        if !isWatching, schedule != nil, node.catalog.sketchKey != nil {
+            isWatching = true
+            place.watch.start(place, clusterID: node.catalog.clusterID)
+        }
+        guard place.watch.isBackupNeeded, isIdle, now >= replacementNanos else { return }
+        replacementNanos = now + Limits.replacementBackupNanos
+        node.log.warning("the newest backup is missing or damaged; making another")
+        schedule?.hurry()
     }
 
     private func advance(now: UInt64, mayBegin: Bool) {

@@ -31,7 +31,7 @@ final class DeepVerification {
     /// Those that the running pass answers; nil while none runs.
     private var served: [NodeID: UInt32]?
     /// What the last verification of all pages found outside `marks`, by table.
-    private var corruptRows: [String: Int] = [:]
+    private(set) var corruptRows: [String: Int] = [:]
 
     init(on node: NodeLoop) { self.node = node }
 

@@ -173,6 +173,13 @@ final class HealthWatch {
             let next: String = "check it with `iostat -x 1 5` and `journalctl -k` on \(name)"
             add(.bad, "disk_stalled", "the disk of \(name) does not finish a write", next)
         }
+        let tables: String = node.desk.deep.corruptRows.keys.sorted().joined(separator: ", ")
+        if !tables.isEmpty {
+            let next: String =
+                "check its disk, run `systemctl restart quell` on \(name), then "
+                + "`quell repair --deep`; if they remain, see `quell recover set-aside --help`"
+            add(.bad, "corrupt_rows", "\(name) has corrupt rows (\(tables))", next)
+        }
         if isDataInMemory {
             let problem: String = "\(name) keeps \(directory) in memory, and loses it at a reboot"
             add(.advice, "data_in_memory", problem, "move it to a disk, and set `data`")
@@ -237,6 +244,16 @@ final class HealthWatch {
         if let why: String = node.backups.lastFailure, !node.isJoining {
             let next: String = "correct that, then wait 10 minutes or run `systemctl restart quell`"
             add(.warning, "backup_failed", "a scheduled backup on \(name) failed (\(why))", next)
+        }
+        let lost: [String] = node.backups.lostNames
+        if let first: String = lost.first {
+            let folder: String = node.config.backupFolder
+            let more: String = lost.count > 1 ? " and \(lost.count - 1) more" : ""
+            let problem: String = "backups of \(name) were deleted or damaged (\(first)\(more))"
+            let next: String =
+                "check the storage; when `quell backup --check \(folder)` lists a new backup, "
+                + "delete the named file and any other *.damaged file there"
+            add(.warning, "lost_backups", problem, next)
         }
         if node.backups.uploader?.progress.isFailing == true {
             // The command's output may contain credentials, so it stays in the node's log.

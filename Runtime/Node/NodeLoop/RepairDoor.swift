@@ -45,7 +45,7 @@ final class RepairDoor: RepairControl {
     private var findingsCount = 0
     /// The store has not finished a pass since it started or last found damage.
     private var isMending = true
-    private let deep: DeepVerification
+    let deep: DeepVerification
     private var nextNanos: UInt64?
     /// When a damaged node next tries to repair itself.
     private var retryNanos: UInt64 = 0

@@ -1,0 +1,142 @@
+// Notices when files in a node's backup directory are deleted or damaged.
+//
+// A file is read in full when its inode, size or time has changed, and once if it is in the newest
+// chain and this process did not write it. A damaged file is renamed to *.damaged, so that neither
+// an increment nor a restore builds on it. If the newest chain becomes shorter, an empty *.missing
+// file records that. The node reports both kinds of file until an operator deletes them.
+
+import EventLoop
+import Foundation
+import Glibc
+import Storage
+import Synchronization
+
+/// Inspects the directory before each scheduled backup, and on its own thread between them.
+package final class BackupWatch: Sendable {
+    /// The last file of the newest chain.
+    private struct Tip {
+        let path: String
+        /// When the chain's full backup and this file were made.
+        let millis: (full: UInt64, last: UInt64)
+
+        init?(_ chains: BackupChains) {
+            guard let full = chains.newestFull, let last = chains.tip() else { return nil }
+            path = last.path
+            millis = (full.head.madeMillis, last.head.madeMillis)
+        }
+    }
+
+    private struct Seen {
+        var files: [String: (stamp: [Int], isVerified: Bool)] = [:]
+        var tip: Tip?
+    }
+
+    /// Locked during file operations, so the node loop must not use it.
+    private let seen: Mutex<Seen> = Mutex(Seen())
+    private let lost: Mutex<[String]> = Mutex([])
+    private let needsBackup: Atomic<Bool> = Atomic(false)
+
+    /// The names of the files that are damaged, or that record a missing backup.
+    package var lostNames: [String] { lost.withLock { $0 } }
+
+    /// Whether the newest chain has lost a file, and no backup was made since.
+    package var isBackupNeeded: Bool { needsBackup.load(ordering: .relaxed) }
+
+    /// Starts the thread, which runs until the process exits.
+    package func start(_ place: BackupPlace, clusterID: UInt64) {
+        Thread { [self] in
+            nameThread("backup-watch")
+            yieldToOthers()
+            let pauses: ClosedRange<UInt64> = Limits.backupWatchSeconds
+            var seconds: UInt64 = 0
+            while true {
+                sleep(UInt32(min(max(seconds, pauses.lowerBound), pauses.upperBound)))
+                let start: UInt64 = Clock.bootNanoseconds()
+                // The backup then meets the same error, and reports it.
+                do { try inspect(place, clusterID: clusterID) } catch {
+                    let hadBackup: Bool = seen.withLock { $0.tip != nil }
+                    if hadBackup { needsBackup.store(true, ordering: .relaxed) }
+                }
+                let nanos: UInt64 = max(Clock.bootNanoseconds(), start) - start
+                seconds = nanos * Limits.backupWatchPauseFactor / 1_000_000_000
+            }
+        }.start()
+    }
+
+    /// Records a file that the node has just written and verified.
+    func wrote(_ path: String) {
+        needsBackup.store(false, ordering: .relaxed)
+        guard let stamp: [Int] = HeadCache.stamp(of: path) else { return }
+        seen.withLock { $0.files[path] = (stamp, true) }
+    }
+
+    /// Renames damaged files, records missing ones, and returns the remaining backups.
+    @discardableResult
+    func inspect(_ place: BackupPlace, clusterID: UInt64) throws -> BackupFolder.Listing {
+        try seen.withLock { (seen: inout Seen) throws -> BackupFolder.Listing in
+            var all: BackupFolder.Listing = try place.backups(of: clusterID)
+            // A listing can miss both chains while a new one replaces the old, so it is repeated.
+            if lostTip(seen, in: all) != nil { all = try place.backups(of: clusterID) }
+            var hasRenamed: Bool = false
+            while try renameDamaged(in: all, &seen) {
+                hasRenamed = true
+                all = try place.backups(of: clusterID)
+            }
+            if let path: String = lostTip(seen, in: all) {
+                needsBackup.store(true, ordering: .relaxed)
+                let chain: String = path + "-chain.missing"
+                let hasMarker: Bool = lostNames.contains { $0.hasSuffix(".missing") }
+                if !hasRenamed, !hasMarker { try Data().write(to: URL(fileURLWithPath: chain)) }
+            }
+            seen.tip = Tip(BackupChains(all.found))
+            var names: [String] = try FileManager.default.contentsOfDirectory(atPath: place.folder)
+            names = names.filter { $0.hasSuffix(".qbk.damaged") || $0.hasSuffix("-chain.missing") }
+            names += unrecognizable(in: all).map(BackupFolder.fileName)
+            let sorted: [String] = names.sorted()
+            lost.withLock { $0 = sorted }
+            return all
+        }
+    }
+
+    private func unrecognizable(in all: BackupFolder.Listing) -> [String] {
+        all.strange.filter { $0.fault == .damaged || $0.fault == .noBackup }.map { $0.path }
+    }
+
+    /// The file that was the newest to restore, if only older ones can be restored now.
+    private func lostTip(_ seen: Seen, in all: BackupFolder.Listing) -> String? {
+        guard let before: Tip = seen.tip else { return nil }
+        // Setting the clock back hides files, but loses none.
+        if all.strange.contains(where: { $0.path == before.path && $0.fault == .future }) {
+            return nil
+        }
+        guard let now = Tip(BackupChains(all.found)) else { return before.path }
+        return now.millis < before.millis ? before.path : nil
+    }
+
+    /// Returns whether the listing is now outdated.
+    private func renameDamaged(in all: BackupFolder.Listing, _ seen: inout Seen) throws -> Bool {
+        let newest: Set<String> = Set(BackupChains(all.found).newestChain.map { $0.path })
+        let before = seen.files
+        var damaged: [String] = unrecognizable(in: all).filter { before[$0] != nil }
+        seen.files = [:]
+        for (path, _) in all.found {
+            let stamp: [Int] = HeadCache.stamp(of: path) ?? []
+            var isVerified: Bool = before[path]?.isVerified ?? false
+            let hasChanged: Bool = (before[path]?.stamp ?? stamp) != stamp
+            if hasChanged || !isVerified && newest.contains(path) {
+                do throws(BackupFault) { _ = try BackupFile.check(path) } catch {
+                    damaged.append(path)
+                    continue
+                }
+                isVerified = true
+            }
+            seen.files[path] = (stamp, isVerified)
+        }
+        for path in damaged {
+            guard unsafe rename(path, path + ".damaged") == 0 || errno == ENOENT else {
+                throw StorageError.unsupported("\(path) is damaged: delete it")
+            }
+        }
+        return !damaged.isEmpty
+    }
+}
