@@ -36,7 +36,8 @@ struct ForwarderRoutes {
             topic: Array((try body.optional("topic") ?? "*").utf8)
         )
         let forwarder = ProviderForwarder(service, scope: scope, streamClass)
-        var values: [([UInt8], [UInt8])] = [(forwarder.statusName(of: tenant.id), status.bytes)]
+        let report: [UInt8] = status.bytes(atMillis: worker.now().wallMillis)
+        var values: [([UInt8], [UInt8])] = [(forwarder.statusName(of: tenant.id), report)]
         if !worker.catalog.forwarders(of: tenant.id).contains(forwarder) {
             values.append((ProviderForwarder.registerName(forwarder, of: tenant.id), [1]))
         }

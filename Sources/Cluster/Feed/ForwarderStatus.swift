@@ -1,8 +1,8 @@
 // What a forwarder to an email provider last reported about itself.
 //
-//     flags u8 (1 repairs, 2 lagging, 4 overdue) | conflicts u32 | waiting u32 | list
+//     flags u8 (1 repairs, 2 lagging, 4 overdue) | conflicts u32 | waiting u32 | time u64 | list
 //
-// The register's generation is the time of the report.
+// The register's generation cannot serve as the time, because it stays ahead after a wrong clock.
 
 package import Suppression
 
@@ -30,29 +30,31 @@ package struct ForwarderStatus: Equatable, Sendable {
     /// Nil for a register without a report.
     package init?(_ register: Register) {
         let bytes: [UInt8] = register.value
-        guard bytes.count >= 9 else { return nil }
+        guard bytes.count >= 17 else { return nil }
         repairs = bytes[0] & 1 != 0
         isLagging = bytes[0] & 2 != 0
         isOverdue = bytes[0] & 4 != 0
         conflictsCount = bytes[1..<5].reduce(0) { $0 << 8 | UInt32($1) }
         waitingCount = bytes[5..<9].reduce(0) { $0 << 8 | UInt32($1) }
-        list = String(decoding: bytes[9...], as: UTF8.self)
-        reportedMillis = register.generation
+        list = String(decoding: bytes[17...], as: UTF8.self)
+        reportedMillis = bytes[9..<17].reduce(0) { $0 << 8 | UInt64($1) }
     }
 
     /// The register's value.
-    package var bytes: [UInt8] {
+    package func bytes(atMillis millis: UInt64) -> [UInt8] {
         var bytes: [UInt8] = [repairs ? 1 : 0]
         if isLagging { bytes[0] |= 2 }
         if isOverdue { bytes[0] |= 4 }
         bytes.append(bigEndian: conflictsCount)
         bytes.append(bigEndian: waitingCount)
+        bytes.append(bigEndian: millis)
         return bytes + list.utf8
     }
 
-    /// Whether five reports in a row are missing.
+    /// Whether five reports in a row are missing, or the last is dated as far in the future.
     package func isStopped(nowMillis: UInt64) -> Bool {
-        nowMillis > reportedMillis && nowMillis - reportedMillis > 5_000 * Self.intervalSeconds
+        let distance: UInt64 = max(nowMillis, reportedMillis) - min(nowMillis, reportedMillis)
+        return distance > 5_000 * Self.intervalSeconds
     }
 
     /// Whether the next round can be expected to import a new entry of the provider's list.
