@@ -104,7 +104,12 @@ struct Voters: ParsableCommand {
                     try client.replaceVoter(name, by: node)
                 }
             }
-            options.say(done, "\(name) is bound to \(node), which catches up now")
+            let new: String = node == name ? "the new \(name)" : node
+            let words: String = Terminal.words(
+                "\(new) replaces the voter \(name), and votes once it has caught up",
+                piped: "\(name) is bound to \(node), which catches up now"
+            )
+            options.say(done, words)
         }
     }
 
