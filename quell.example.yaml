@@ -133,6 +133,9 @@ max_offline: 10m
 # What a node does when it starts after more than max_offline: `serve`, or `hold` to fail closed
 # until you run `quell recover accept`.
 max_offline_action: serve
+# What a node does when its data is too damaged to start: `exit` with 78, or `wait` until you run
+# `quell recover set-aside`.
+damaged_data_action: exit
 # Time between background repairs. 0 disables them.
 repair_interval: 60s
 # Records per second that a node rereads and verifies in the background. 0 disables that.

@@ -141,6 +141,18 @@ public enum Node {
     ///
     /// - Throws: `.configuration` when it could not start, `.broken` when it had to stop.
     public static func run(_ config: Config) throws(NodeFailure) {
+        var isDamaged: Bool = false
+        do { try run(config, isDamaged: &isDamaged) } catch {
+            LastFailure(in: config.dataDirectory).record(error.description)
+            guard isDamaged, config.waitsIfDamaged else { throw error }
+            let line: String = "quell: waiting for an operator: \(error.description)\n"
+            try? FileHandle.standardError.write(contentsOf: Data(line.utf8))
+            waitUntilSetAside(config.dataDirectory)
+            throw .passing("the damaged data was set aside; start the node again")
+        }
+    }
+
+    private static func run(_ config: Config, isDamaged: inout Bool) throws(NodeFailure) {
         ignoreBrokenPipe()
         Hangup.listen()
         Crash.nameCorruption(markerPath: SuspectDirectory(config.dataDirectory).markerPath)
@@ -175,6 +187,7 @@ public enum Node {
             case .corrupt:
                 // The next start, or a restore, then verifies every page.
                 SuspectDirectory(config.dataDirectory).mark()
+                isDamaged = true
                 throw .configuration(line)
             default: throw .configuration(line)
             }
@@ -294,6 +307,7 @@ public enum Node {
         parts.metrics.functions.withLock { $0 = functions.runtime }
         let node = NodeLoop(parts, keeper: keeper, view: view, functions: functions)
         report(parts)
+        LastFailure(in: parts.config.dataDirectory).clear()
         node.signals = try Signals(on: parts.loop, [.terminate, .interrupt]) { [unowned node] _ in
             node.end(.signal)
         }

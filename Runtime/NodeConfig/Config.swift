@@ -83,6 +83,8 @@ public struct Config: Sendable {
     public var holdsAfterDark: Bool
     /// D: off for longer, others may have gone on without this node.
     public var darkAfterNanos: UInt64
+    /// A node that cannot open its damaged data waits for an operator instead of exiting.
+    public var waitsIfDamaged: Bool
     /// Where the node's own backups go; empty for none.
     public var backupFolder: String
     /// Nanoseconds between two of them.
@@ -281,6 +283,11 @@ public struct Config: Sendable {
             .stalenessBound,
             default: "60s",
             in: Limits.stalenessNanos
+        )
+        waitsIfDamaged = try reader.choice(
+            .damagedDataAction,
+            default: "exit",
+            ["exit": false, "wait": true]
         )
         holdsAfterDark = try reader.choice(
             .afterDark,

@@ -94,6 +94,8 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case afterDark = "max_offline_action"
     /// How long is long.
     case darkAfter = "max_offline"
+    /// Whether a node that cannot open its damaged data exits, or waits for an operator.
+    case damagedDataAction = "damaged_data_action"
     /// Where the node puts backups of its own.
     case backup = "backup"
     /// How often.

@@ -96,8 +96,8 @@ public struct ClusterHealth: Sendable {
                 return one(.warning, "node_down", problem, next)
             }
             let next: String =
-                "\(start); if it stays down, check `journalctl -u quell`, its cluster.key and its "
-                + "peer port"
+                "\(start); if it stays down, `quell doctor` on that machine names the cause; "
+                + "also check `journalctl -u quell` and its peer port"
             return one(.bad, "node_down", "voter " + problem, next)
         }
         if let report = member.report { return report.findings }

@@ -3,6 +3,7 @@
 import ArgumentParser
 import Backups
 import CommandSupport
+import Node
 
 struct SetAside: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -29,6 +30,7 @@ struct SetAside: ParsableCommand {
         do { folder = try StorageChild.setAside(directory) } catch {
             throw Failure(.configuration, "\(error)")
         }
+        LastFailure(in: directory).clear()
         note(
             "quell: \(folder) may have opt-outs that reached no other node, and erasures do not "
                 + "reach it; see \"Damaged database pages\" in the manual"

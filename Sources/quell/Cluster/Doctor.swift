@@ -24,7 +24,8 @@ struct Doctor: ParsableCommand {
             Examines every node through any voter: connections between voters, how many \
             failures the cluster tolerates, clocks, disks, backups, certificates, link URLs and \
             expiring API keys. Each finding names the next step. On a node's machine, it also \
-            checks the configuration file and the permissions of key files.
+            checks the configuration file and the permissions of key files, and reports why \
+            the node has stopped.
 
             Exit code 0: no problem was found. 1: a problem was found. 2: a check could not be \
             run.
@@ -60,6 +61,8 @@ struct Doctor: ParsableCommand {
             guard let failure = error as? Failure else { throw error }
             found.append(.unseen("the cluster: \(failure.description)"))
         }
+        let dev: ClusterFile? = target.devCluster
+        found = found.map { $0.adapted(to: dev) }
         if json {
             let members: [(String, JSONText.Value)] = [
                 ("findings", .list(found.map(\.json))),
@@ -90,6 +93,9 @@ enum MachineCheck {
             let warnings: [String] = try Node.checkTLS(config, warningDays: days)
             found = [.good("\(path) can be used")] + warnings.map(Finding.warning)
         } catch { found = [.bad(error.description)] }
+        if let stopped = Finding.stoppedNode(config.name, directory: config.dataDirectory) {
+            found = [stopped] + found.filter { $0.kind != .good }
+        }
         let folder = (config.clusterKeyFile as NSString).deletingLastPathComponent
         found += keys(in: folder)
         found.append(disk(of: config))
@@ -128,8 +134,14 @@ enum MachineCheck {
     private static func disk(of config: Config) -> Finding {
         let directory: String = config.dataDirectory
         var facts = statvfs()
-        guard unsafe statvfs(directory, &facts) == 0 else {
-            return .unseen("\(directory): cannot be looked at; ask as its owner")
+        guard unsafe statvfs(directory + "/.", &facts) == 0 else {
+            let code: Int32 = errno
+            if code == EACCES { return .unseen("\(directory): permission denied; use sudo") }
+            let why: String = code == ENOENT ? "does not exist" : "is not a readable directory"
+            return .warning(
+                "\(directory) \(why): unless the node has yet to start for the first time, check "
+                    + "`data` and the mount"
+            )
         }
         if config.isDataInMemory {
             return .bad(

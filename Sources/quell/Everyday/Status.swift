@@ -94,7 +94,7 @@ struct Status: ParsableCommand {
         }
         if let line: String = comparison(seen) { print(line) }
         for row in seen.findings where row.kind == "bad" || row.cause == "voter_change" {
-            note(Finding(row).text)
+            note(Finding(row).adapted(to: target.devCluster).text)
         }
     }
 
@@ -125,7 +125,7 @@ struct Status: ParsableCommand {
         print("")
         let rows: [HealthRow] = seen.findings.filter { $0.kind != "advice" }
         let missed: [Finding] = seen.missed.map { Finding.bad("not reached: \($0)") }
-        Finding.show(missed + rows.map { Finding($0) })
+        Finding.show(missed + rows.map { Finding($0).adapted(to: target.devCluster) })
         if let line: String = comparison(seen) { print("Suppression records: \(line).") }
         if let text: String = seen.toleranceText { print(text) }
     }

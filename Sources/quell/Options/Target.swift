@@ -39,6 +39,12 @@ struct Target: ParsableArguments {
     /// The file that is looked into when no variable names a node.
     var clusterPath: String { cluster ?? Target.localPath }
 
+    /// The cluster of `quell dev`, if admin commands go to it.
+    var devCluster: ClusterFile? {
+        guard (try? selected(isAdmin: true))?.source == clusterPath else { return nil }
+        return try? ClusterFile.read(clusterPath)
+    }
+
     /// The public listeners.
     func publicDoors() throws(Failure) -> Endpoints {
         let nodes: Endpoints = try announced(isAdmin: false)
