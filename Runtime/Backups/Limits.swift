@@ -12,9 +12,9 @@ enum Limits {
     /// Milliseconds before a failed scheduled backup is retried; a tenth of that after a start.
     static let backupRetryMillis: UInt64 = 600_000
     /// Seconds between inspections of the backup directory; a large one gets the longer pauses.
-    static let backupWatchSeconds: ClosedRange<UInt64> = 2...300
-    /// How many times longer that pause is than the inspection, which so uses 0.2 % of a core.
-    static let backupWatchPauseFactor: UInt64 = 500
+    static let backupWatchSeconds: ClosedRange<UInt64> = 2...30
+    /// How many times longer that pause is than the inspection, which so uses 1 % of a core.
+    static let backupWatchPauseFactor: UInt64 = 100
     /// Milliseconds by which a backup may be dated in the future, because clocks of nodes differ.
     static let backupAheadMillis: UInt64 = 600_000
     /// Milliseconds from a backup's lease to its snapshot within which the node was not cut off.
