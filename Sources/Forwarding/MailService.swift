@@ -148,16 +148,6 @@ package final class MailService {
         }
     }
 
-    /// How the provider's events name this list; empty if they do not.
-    var listName: String {
-        switch kind {
-        case .ses: amazon?.region ?? ""
-        case .sendgrid: group == nil ? "global" : ""
-        case .mailgun: ""
-        case .postmark: String(server.path.split(separator: "/").dropLast().last ?? "")
-        }
-    }
-
     /// Seconds after its response within which the provider creates an entry.
     var delaySeconds: UInt32 { kind == .postmark ? 60 : 0 }
 

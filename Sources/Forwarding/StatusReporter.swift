@@ -29,7 +29,6 @@ struct StatusReporter {
                     json.field("stream", scope.stream)
                     json.field("topic", scope.topic)
                     json.field("class", scope.mailClass)
-                    json.field("list", String(service.listName.prefix(ForwarderStatus.listBytes)))
                     json.field("repair", status.repairs)
                     json.field("lagging", status.isLagging)
                     json.field("overdue", status.isOverdue)

@@ -9,7 +9,7 @@ extension Operation {
         json: .object(
             ["service": .service, "stream": .nameOrAll, "class": .listClass],
             optional: [
-                "topic": Shape.text.orNull, "list": Shape.text.orNull, "repair": Shape.flag.orNull,
+                "topic": Shape.text.orNull, "repair": Shape.flag.orNull,
                 "lagging": Shape.flag.orNull, "overdue": Shape.flag.orNull,
                 "conflicts": .whole(0...0xFFFF_FFFF), "waiting": .whole(0...0xFFFF_FFFF),
             ],

@@ -21,7 +21,7 @@ struct ForwarderRoutes {
         try worker.needMarks()
         let body: JSONValue = try call.json()
         try body.refuseOthers(than: [
-            "service", "stream", "topic", "class", "list", "repair", "lagging", "overdue",
+            "service", "stream", "topic", "class", "repair", "lagging", "overdue",
             "conflicts", "waiting",
         ])
         let status: ForwarderStatus = try status(in: body)
@@ -58,8 +58,6 @@ struct ForwarderRoutes {
         status.isOverdue = try body.flag("overdue")
         status.conflictsCount = try count("conflicts")
         status.waitingCount = try count("waiting")
-        let list: String = try body.optional("list") ?? ""
-        status.list = String(decoding: list.utf8.prefix(ForwarderStatus.listBytes), as: UTF8.self)
         return status
     }
 

@@ -23,13 +23,15 @@ import Wire
 final class FunctionService {
     let worker: WorkerContext
     let writes: WriteQueue
+    let jobs: JobQueue
     let functions: LoopFunctions
     /// What functions have staged and is not durable yet.
     var staged: [Exchange: StagedWrites] = [:]
 
-    init(worker: WorkerContext, writes: WriteQueue) {
+    init(worker: WorkerContext, writes: WriteQueue, jobs: JobQueue) {
         self.worker = worker
         self.writes = writes
+        self.jobs = jobs
         functions = worker.functions
     }
 

@@ -2,10 +2,12 @@
 //
 // Storing an echo would widen a suppression or undo a resubscription. The function marks the events
 // that can be echoes. The node leaves one out only if a forwarder to that provider copies a record
-// that the recipient has or had. If the list is repaired, the node leaves out all of them: a stale
-// node would guess wrongly, and the next round imports the real stops.
+// that the recipient has or had. An event does not name its account at the provider, so a repair
+// round may never see it. With repair, the node therefore stores the other events too, but first
+// confirms that it has every record that the forwarder can have copied.
 
 import Cluster
+import EventLoop
 import FunctionKit
 import NodeAPI
 import NodeCatalog
@@ -22,7 +24,7 @@ enum Echo {
     case removed
     /// The forwarder itself is only assumed.
     case assumed
-    /// A repair round decides.
+    /// The URL says that a repair round decides.
     case repaired
 
     var logLine: String {
@@ -48,7 +50,10 @@ struct EchoFilter {
     /// Those of the forwarders that also copy pauses.
     private let repairing: [ProviderForwarder]
 
-    /// Nil if every event is stored, as on a cache node, which has no records to compare.
+    /// Whether only a node that is up to date may decide that an event is no echo.
+    var needsCurrentRecords: Bool { !repairing.isEmpty }
+
+    /// Nil if every event is stored.
     init?(_ call: Call, _ tenant: KnownTenant, _ worker: WorkerContext) {
         let mode: [UInt8] = (call.parameter("forwarder") ?? []).map(\.lowercasedASCII)
         guard !mode.equals("none") else { return nil }
@@ -57,15 +62,12 @@ struct EchoFilter {
         let announced: [ProviderForwarder] = worker.catalog.forwarders(of: tenant.id)
             .filter { services.contains($0.service) }
         let isAssumed: Bool = announced.isEmpty && !mode.equals("copy") && !mode.equals("repair")
-        let isRepaired: Bool =
-            mode.equals("repair")
-            || !mode.equals("copy") && services.count == 1
-                && announced.contains {
-                    let status: ForwarderStatus = worker.catalog.status(of: $0, tenant.id)
-                    return status.willImport(nowMillis: worker.now().wallMillis)
-                        && $0.service.isAbout(list: status.list, call.body)
-                }
-        guard worker.cache == nil || isRepaired else { return nil }
+        let isRepaired: Bool = mode.equals("repair")
+        let repairing: [ProviderForwarder] = announced.filter {
+            worker.catalog.status(of: $0, tenant.id).repairs
+        }
+        // A cache node has no records to compare.
+        guard worker.cache == nil || isRepaired || !repairing.isEmpty else { return nil }
         // Another provider's list is filled by a user's own code, which announces nothing.
         guard
             !isAssumed || services.isEmpty
@@ -74,13 +76,15 @@ struct EchoFilter {
         self.worker = worker
         self.isAssumed = isAssumed
         self.isRepaired = isRepaired
-        repairing = announced.filter { worker.catalog.status(of: $0, tenant.id).repairs }
+        self.repairing = repairing
         forwarders = announced.isEmpty ? all.map { ProviderForwarder($0) } : announced
     }
 
     /// Nil if the event must be stored, which includes a recipient whose records are unreadable.
     func echo(about subject: RecordSubject) -> Echo? {
         if isRepaired { return .repaired }
+        guard worker.cache == nil else { return nil }
+        let seconds: UInt64 = worker.now().wallMillis / 1_000
         var found: Echo?
         for case let person? in [subject.person, subject.addressDomain?.person] {
             do {
@@ -91,7 +95,8 @@ struct EchoFilter {
                     if forwarders.contains(where: { $0.copies(key, in: known) }) {
                         found = .active
                     } else if key.reason == .pause, repairing.contains(where: { $0.mayCopy(key) }) {
-                        found = .active
+                        let isPaused: Bool = record.mark?.isSuppressed(atSeconds: seconds) == true
+                        found = isPaused ? Echo.active : found ?? Echo.removed
                     } else if found == nil, try wasPermanent(record) {
                         found = .removed
                     }
@@ -110,22 +115,24 @@ struct EchoFilter {
     }
 }
 
-extension ProviderForwarder.Service {
-    /// Whether the events in a body can only be about this list of the provider.
-    fileprivate func isAbout(list: String, _ body: [UInt8]) -> Bool {
-        func has(_ text: String) -> Bool {
-            let word: [UInt8] = Array(text.utf8)
-            return body.indices.contains { body[$0] == word[0] && body[$0...].starts(with: word) }
-        }
-        return switch self {
-        case .ses: has(":ses:\(list):") && !has("OnTenantSuppressionList")
-        case .sendgrid: list == "global" && !has("asm_group_id")
-        // The entry may be one for a single tag, which repair skips.
-        case .mailgun: false
-        case .postmark: (try? JSONValue(parsing: body))?["MessageStream"]?.string == list
-        }
-    }
+/// A webhook request that waits until a majority has confirmed that the node is up to date.
+final class EchoWait: StateJob {
+    private var wait: LeaseWait = LeaseWait(askedNanos: Clock.bootNanoseconds())
+    var resume: (_ isCurrent: Bool) -> Void = { _ in }
 
+    override func lookAgain() { isWaiting = false }
+
+    override func isForgotten(atNanos now: UInt64) -> Bool { false }
+
+    override func step(on worker: WorkerContext) -> Bool {
+        let outcome = wait.step(worker.view.lease, nowNanos: worker.now().bootNanos)
+        isWaiting = outcome == .waiting
+        if !isWaiting { resume(outcome == .current) }
+        return !isWaiting
+    }
+}
+
+extension ProviderForwarder.Service {
     /// Whether a body has the word with which this provider reports an entry of its list.
     ///
     /// The node looks for itself because the function ABI has no field for the provider.

@@ -16,6 +16,8 @@ struct StagedBatch {
     private(set) var unreadCount: Int = 0
     /// Effects that the node has left out as echoes.
     var echoCount: Int = 0
+    /// A majority has confirmed, after the request arrived, that the node is up to date.
+    var isNodeCurrent: Bool = false
     /// Sent in place of the function's response.
     var failure: Refused?
     /// The response with the highest status.

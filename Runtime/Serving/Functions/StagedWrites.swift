@@ -54,8 +54,39 @@ extension FunctionService {
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) -> Disposition {
+        let doubtful: [AddressEffect] = replies.effects.filter(\.unlessKnown)
+        let echoes: EchoFilter? = doubtful.isEmpty ? nil : EchoFilter(call, tenant, worker)
+        if let echoes, echoes.needsCurrentRecords, worker.cache == nil,
+            doubtful.flatMap({ people($0.address, tenant) })
+                .contains(where: { echoes.echo(about: $0) == nil })
+        {
+            guard jobs.hasRoom(for: tenant.id, into: &answer) else { return .answered }
+            let wait: EchoWait = EchoWait(exchange, tenant.id)
+            wait.resume = { [self] (isCurrent: Bool) in
+                var batch: StagedBatch = replies
+                batch.isNodeCurrent = isCurrent
+                if beginWrites(&batch, of: name, tenant, echoes, rule, exchange) { return }
+                worker.completeHTTP(exchange) { batch.respond(nil, rule, into: &$0) }
+            }
+            jobs[exchange] = wait
+            return .later
+        }
         var batch: StagedBatch = replies
-        let keys = meant(&batch, of: name, tenant, call)
+        if beginWrites(&batch, of: name, tenant, echoes, rule, exchange) { return .later }
+        batch.respond(nil, rule, into: &answer)
+        return .answered
+    }
+
+    /// False if the batch has nothing to write; the caller then responds.
+    private func beginWrites(
+        _ batch: inout StagedBatch,
+        of name: [UInt8],
+        _ tenant: KnownTenant,
+        _ echoes: EchoFilter?,
+        _ rule: RetryRule,
+        _ exchange: Exchange
+    ) -> Bool {
+        let keys = meant(&batch, of: name, tenant, echoes)
         if let failure = batch.failure { noteRefusal(name, failure.detail) }
         let drafts = keys.compactMap { key, atMillis, effect in
             stamped(key, atMillis, tenant).map { draft, stamp in
@@ -66,13 +97,10 @@ extension FunctionService {
         }
         functions.count(name, drafts.count, as: .staged)
         functions.count(name, keys.count - drafts.count, as: .ignored)
-        guard !drafts.isEmpty else {
-            batch.respond(nil, rule, into: &answer)
-            return .answered
-        }
+        guard !drafts.isEmpty else { return false }
         staged[exchange] = StagedWrites(name: name, batch: batch, rule: rule, drafts: drafts)
         goOnStaging(exchange)
-        return .later
+        return true
     }
 
     private func label(
@@ -150,13 +178,11 @@ extension FunctionService {
         _ batch: inout StagedBatch,
         of name: [UInt8],
         _ tenant: KnownTenant,
-        _ call: Call
+        _ echoes: EchoFilter?
     ) -> [(key: MarkKey, atMillis: UInt64, effect: AddressEffect)] {
         var keys: [(key: MarkKey, atMillis: UInt64, effect: AddressEffect)] = []
         var places: [MarkKey: [UInt64: Int]] = [:]
         var strayCount = 0
-        let mayEcho: Bool = batch.effects.contains(where: \.unlessKnown)
-        let echoes: EchoFilter? = mayEcho ? EchoFilter(call, tenant, worker) : nil
         for effect in batch.effects {
             var people = people(effect.address, tenant)
             guard !people.isEmpty else {
@@ -172,6 +198,14 @@ extension FunctionService {
                     return true
                 }
                 if people.isEmpty { batch.echoCount += 1 }
+                if !people.isEmpty, echoes.needsCurrentRecords, !batch.isNodeCurrent {
+                    batch.failure = Refused(
+                        .unavailable,
+                        "This node lacks current records, so it cannot tell a stop from an entry "
+                            + "that Quell forwarded. The other events were stored. Try a voter."
+                    )
+                    continue
+                }
             }
             guard !people.isEmpty, let (scope, reason) = record(for: effect, name, tenant, &batch)
             else { continue }

@@ -63,7 +63,7 @@ final class PublicService: HTTPService {
         checks = CheckService(worker: worker, jobs: jobs, state: state, loop: loop)
         records = RecordRoutes(worker: worker, writes: writes, jobs: jobs)
         imports = ImportService(worker: worker, writes: writes, jobs: jobs)
-        functions = FunctionService(worker: worker, writes: writes)
+        functions = FunctionService(worker: worker, writes: writes, jobs: jobs)
         feed = FeedService(worker: worker)
         challenges = worker.config.acmeFolder.map(ChallengeService.init)
         optOuts = OptOutRoute(worker: worker, writes: writes)

@@ -1,6 +1,6 @@
 // What a forwarder to an email provider last reported about itself.
 //
-//     flags u8 (1 repairs, 2 lagging, 4 overdue) | conflicts u32 | waiting u32 | time u64 | list
+//     flags u8 (1 repairs, 2 lagging, 4 overdue) | conflicts u32 | waiting u32 | time u64
 //
 // The register's generation cannot serve as the time, because it stays ahead after a wrong clock.
 
@@ -10,8 +10,6 @@ package import Suppression
 package struct ForwarderStatus: Equatable, Sendable {
     /// A forwarder reports every change of its status, and repeats it this often.
     package static let intervalSeconds: UInt64 = 120
-    /// Bytes of `list`: Postmark's stream IDs have at most 30.
-    package static let listBytes: Int = 64
 
     package var repairs: Bool = false
     /// It has not reached the end of the feed for several minutes.
@@ -21,8 +19,6 @@ package struct ForwarderStatus: Equatable, Sendable {
     package var conflictsCount: UInt32 = 0
     /// Changes in a plan that awaits confirmation.
     package var waitingCount: UInt32 = 0
-    /// How the provider's events name the list: a Postmark stream, an SES region, or `global`.
-    package var list: String = ""
     private var reportedMillis: UInt64 = 0
 
     package init() {}
@@ -36,7 +32,6 @@ package struct ForwarderStatus: Equatable, Sendable {
         isOverdue = bytes[0] & 4 != 0
         conflictsCount = bytes[1..<5].reduce(0) { $0 << 8 | UInt32($1) }
         waitingCount = bytes[5..<9].reduce(0) { $0 << 8 | UInt32($1) }
-        list = String(decoding: bytes[17...], as: UTF8.self)
         reportedMillis = bytes[9..<17].reduce(0) { $0 << 8 | UInt64($1) }
     }
 
@@ -48,17 +43,12 @@ package struct ForwarderStatus: Equatable, Sendable {
         bytes.append(bigEndian: conflictsCount)
         bytes.append(bigEndian: waitingCount)
         bytes.append(bigEndian: millis)
-        return bytes + list.utf8
+        return bytes
     }
 
     /// Whether five reports in a row are missing, or the last is dated as far in the future.
     package func isStopped(nowMillis: UInt64) -> Bool {
         let distance: UInt64 = max(nowMillis, reportedMillis) - min(nowMillis, reportedMillis)
         return distance > 5_000 * Self.intervalSeconds
-    }
-
-    /// Whether the next round can be expected to import a new entry of the provider's list.
-    package func willImport(nowMillis: UInt64) -> Bool {
-        repairs && !isOverdue && !isLagging && waitingCount == 0 && !isStopped(nowMillis: nowMillis)
     }
 }

@@ -7,6 +7,7 @@ from pathlib import Path
 from api import Api, problem
 from cluster import Cluster, address, eventually, quell
 from forwarders import program
+from provider_lists import resubscribe
 
 SENDGRID = {"event": "dropped", "reason": "Unsubscribed Address"}
 POSTMARK = {"RecordType": "SubscriptionChange", "Origin": "Customer", "SuppressSending": True}
@@ -84,19 +85,26 @@ def test_an_upgraded_tenant_may_have_a_forwarder(fresh: Callable[..., Cluster]) 
     assert "tenant forwarders" not in quell("doctor", "--cluster", one.file).stdout
 
 
-def test_a_repaired_list_is_left_to_the_next_round(fresh: Callable[..., Cluster]) -> None:
-    one = fresh()
-    run(one, "fn", "deploy", "--shipped", "webhook")
-    api, event = Api(one.node), {**POSTMARK, "MessageStream": "news"}
+def test_a_second_account_at_a_repaired_provider(fresh: Callable[..., Cluster]) -> None:
+    """No round sees its stops, so the node stores them, unless it may lack a copied record."""
+    three = fresh(nodes=3)
+    run(three, "fn", "deploy", "--shipped", "webhook")
+    api, event = Api(three.node), {**POSTMARK, "MessageStream": "news"}
+    api.ok("POST", "/v1/changes/forwarder", {
+        "service": "postmark", "stream": "marketing", "topic": "news", "class": "marketing",
+        "repair": True})
+    assert is_stored(api, event, "offers") and not is_stored(api, event)
     assert not is_stored(api, event, "offers", "?forwarder=repair")
-    for trouble in ({"waiting": 101}, {"overdue": True}, {"repair": False}, {}):
-        api.ok("POST", "/v1/changes/forwarder", {
-            "service": "postmark", "stream": "marketing", "topic": "news", "class": "marketing",
-            "list": "news", "repair": True, **trouble})
-        assert is_stored(api, event, "offers") == bool(trouble)
-    assert is_stored(api, {**event, "Origin": "Recipient"}, "offers")
-    other = {**event, "MessageStream": "other"}
-    assert is_stored(api, other, "offers")
-    api.suppress(paused := address(), reason="pause")
-    assert not is_stored(api, other, "offers", reader=paused)
-    assert "forwarder-status" not in run(one, "trail")
+    for reason in ("pause", "unsubscribe"):
+        Api(three.nodes[1]).suppress(reader := address(), reason=reason)
+        assert not is_stored(api, event, "offers", reader=reader)
+        resubscribe(api, reader)
+        assert not is_stored(api, event, "offers", reader=reader)
+    assert "forwarder-status" not in run(three, "trail")
+    for node in three.nodes[1:]:
+        node.kill()
+    doubtful, own = address(), address()
+    answer = api.send("POST", "/f/webhook", [
+        {**event, "email": doubtful}, {**event, "email": own, "Origin": "Recipient"}])
+    assert answer.status == 503 and "lacks current records" in answer.text
+    assert api.decision(own) == "deny" != api.decision(doubtful)
