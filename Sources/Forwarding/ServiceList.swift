@@ -89,7 +89,8 @@ package final class ServiceList: Destination {
         lifted = try LiftedAddresses(state: state, doors: book.doors)
         owed = try OwedMarks(path: state + ".owed", list: scope.name)
         permanent = try OwedMarks(path: state + ".permanent", list: "permanent")
-        reporter = StatusReporter(service: service, scope: scope, nodes: book.doors)
+        let id: UInt32 = try StatusReporter.savedID(state: state)
+        reporter = StatusReporter(id: id, service: service, scope: scope, nodes: book.doors)
         if let options {
             repair = try ListRepair(service, book, scope: scope, state: state, options: options)
         } else {

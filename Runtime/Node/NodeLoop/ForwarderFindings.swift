@@ -25,14 +25,15 @@ extension Catalog {
         let words = tenant.words(of: forwarder.scope)
         let stream: String = String(decoding: words?.stream ?? [], as: UTF8.self)
         let topic: String = String(decoding: words?.topic ?? [], as: UTF8.self)
-        let subject: String = "the \(forwarder.service) forwarder of \(name) (\(stream)/\(topic))"
+        let subject: String =
+            "the \(forwarder.service) forwarder \(forwarder.id) of \(name) (\(stream)/\(topic))"
         var found: [HealthFinding] = []
         func add(_ kind: HealthFinding.Kind, _ cause: String, _ problem: String, _ next: String) {
             found.append(HealthFinding(kind, cause, "\(subject) \(problem)", next: next))
         }
         if report.isStopped(nowMillis: nowMillis) {
             let next: String =
-                "start it, or run `quell tenant forwarders \(name) --remove \(forwarder.service)`"
+                "start it, or run `quell tenant forwarders \(name) --remove \(forwarder.id)`"
             add(.warning, "forwarder_stopped", "has not reported for over 10 minutes", next)
             return found
         }

@@ -9,7 +9,8 @@ extension Operation {
         json: .object(
             ["service": .service, "stream": .nameOrAll, "class": .listClass],
             optional: [
-                "topic": Shape.text.orNull, "repair": Shape.flag.orNull,
+                "topic": Shape.text.orNull, "id": .whole(0...0xFFFF_FFFF),
+                "repair": Shape.flag.orNull,
                 "lagging": Shape.flag.orNull, "overdue": Shape.flag.orNull,
                 "conflicts": .whole(0...0xFFFF_FFFF), "waiting": .whole(0...0xFFFF_FFFF),
             ],
@@ -32,6 +33,7 @@ extension Operation {
         query: [
             Parameter("tenant", .name, "The tenant.", isRequired: true),
             Parameter("service", .service, "Only the forwarders to this provider."),
+            Parameter("id", .text, "Only the forwarder with this ID."),
         ],
         answer: .forwarders,
         .notFound,
@@ -48,7 +50,7 @@ extension Shape {
         "forwarders": list(
             object([
                 "service": service, "stream": text, "topic": text, "class": listClass,
-                "repair": flag,
+                "id": Shape.whole(0...0xFFFF_FFFF), "repair": flag,
             ])
         ),
         "assumed": flag,

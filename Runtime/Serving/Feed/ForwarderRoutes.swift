@@ -13,6 +13,9 @@ import Wire
 
 /// The routes about one tenant's forwarders; each responds with the resulting list.
 struct ForwarderRoutes {
+    /// Forwarders of one tenant; every webhook with a possible echo reads them all.
+    private static let forwardersCount: Int = 1_000
+
     let worker: WorkerContext
     let writes: WriteQueue
     let tenant: KnownTenant
@@ -21,7 +24,7 @@ struct ForwarderRoutes {
         try worker.needMarks()
         let body: JSONValue = try call.json()
         try body.refuseOthers(than: [
-            "service", "stream", "topic", "class", "repair", "lagging", "overdue",
+            "service", "stream", "topic", "class", "id", "repair", "lagging", "overdue",
             "conflicts", "waiting",
         ])
         let status: ForwarderStatus = try status(in: body)
@@ -35,29 +38,35 @@ struct ForwarderRoutes {
             stream: Array(try body.required("stream").utf8),
             topic: Array((try body.optional("topic") ?? "*").utf8)
         )
-        let forwarder = ProviderForwarder(service, scope: scope, streamClass)
+        var forwarder = ProviderForwarder(service, scope: scope, streamClass)
+        forwarder.id = try number("id", in: body)
         let report: [UInt8] = status.bytes(atMillis: worker.now().wallMillis)
         var values: [([UInt8], [UInt8])] = [(forwarder.statusName(of: tenant.id), report)]
-        if !worker.catalog.forwarders(of: tenant.id).contains(forwarder) {
+        let known: [ProviderForwarder] = worker.catalog.forwarders(of: tenant.id)
+        if !known.contains(forwarder) {
+            guard known.count < Self.forwardersCount else {
+                throw Refused(.badRequest, "The tenant has too many forwarders; remove some.")
+            }
             values.append((ProviderForwarder.registerName(forwarder, of: tenant.id), [1]))
         }
         try write(values, call, exchange)
     }
 
-    private func status(in body: JSONValue) throws -> ForwarderStatus {
-        func count(_ name: String) throws -> UInt32 {
-            guard let value = body[name] else { return 0 }
-            guard let count = value.integer.flatMap({ UInt32(exactly: $0) }) else {
-                throw Refused(.badRequest, "`\(name)` must be a count.")
-            }
-            return count
+    private func number(_ name: String, in body: JSONValue) throws -> UInt32 {
+        guard let value = body[name] else { return 0 }
+        guard let number = value.integer.flatMap({ UInt32(exactly: $0) }) else {
+            throw Refused(.badRequest, "`\(name)` must be a number from 0 to \(UInt32.max).")
         }
+        return number
+    }
+
+    private func status(in body: JSONValue) throws -> ForwarderStatus {
         var status: ForwarderStatus = ForwarderStatus()
         status.repairs = try body.flag("repair")
         status.isLagging = try body.flag("lagging")
         status.isOverdue = try body.flag("overdue")
-        status.conflictsCount = try count("conflicts")
-        status.waitingCount = try count("waiting")
+        status.conflictsCount = try number("conflicts", in: body)
+        status.waitingCount = try number("waiting", in: body)
         return status
     }
 
@@ -65,10 +74,14 @@ struct ForwarderRoutes {
         let only: ProviderForwarder.Service? = try call.parameter("service").map {
             try service(named: String(decoding: $0, as: UTF8.self))
         }
+        let id: String? = call.parameter("id").map { String(decoding: $0, as: UTF8.self) }
         var removed: [ProviderForwarder?] = [nil]
         for one in worker.catalog.forwarders(of: tenant.id) where only ?? one.service == one.service
         {
-            removed.append(one)
+            if id == nil || id == String(one.id) { removed.append(one) }
+        }
+        guard id == nil || removed.count > 1 else {
+            throw Refused(.notFound, "The tenant has no forwarder with this ID.")
         }
         let names: [[UInt8]] = removed.map { ProviderForwarder.registerName($0, of: tenant.id) }
         try write(names.map { ($0, []) }, call, exchange)
@@ -86,6 +99,7 @@ struct ForwarderRoutes {
                 json.field("stream", String(decoding: words.stream, as: UTF8.self))
                 json.field("topic", String(decoding: words.topic, as: UTF8.self))
                 json.field("class", forwarder.streamClass.name)
+                json.field("id", Int(forwarder.id))
                 json.field("repair", worker.catalog.status(of: forwarder, tenant.id).repairs)
                 json.endObject()
             }

@@ -4,7 +4,7 @@ package import Wire
 
 /// A tenant's forwarders.
 package struct ForwarderList: Sendable {
-    /// The service, stream, topic and class of each.
+    /// The service, stream, topic, class and ID of each.
     package let rows: [[String]]
     /// None has announced itself, and the nodes assume that one runs.
     package let isAssumed: Bool
@@ -24,16 +24,23 @@ extension QuellClient {
         return true
     }
 
-    /// Lists a tenant's forwarders, after removing those of one service or, for `all`, every one.
+    /// Lists a tenant's forwarders, after removing those with an ID, those of a service, or `all`.
     package func forwarders(tenant: String, removing: String?) throws(ClientError) -> ForwarderList
     {
         var query: [(StaticString, String)] = [("tenant", tenant)]
-        if let removing, removing != "all" { query.append(("service", removing)) }
+        if let removing, removing != "all" {
+            let name: StaticString = UInt32(removing) == nil ? "service" : "id"
+            query.append((name, removing))
+        }
         let request = Request(removing == nil ? .get : .delete, "/v1/forwarders", query: query)
         let json: JSONValue = try ask(request)
         guard let items = json["forwarders"]?.array else { throw unexpected("forwarders") }
         let names: [String] = ["service", "stream", "topic", "class"]
-        let rows: [[String]] = items.map { item in names.map { item[$0]?.string ?? "" } }
+        let rows: [[String]] = items.map { (item: JSONValue) -> [String] in
+            let id: Int64 = item["id"]?.integer ?? 0
+            let words: [String] = names.map { item[$0]?.string ?? "" }
+            return words + [String(id)]
+        }
         return ForwarderList(rows: rows, isAssumed: json["assumed"]?.bool == true, json: json.text)
     }
 }

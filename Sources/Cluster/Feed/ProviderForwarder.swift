@@ -3,7 +3,7 @@
 // A forwarder has no key that can sign a setting, so its announcement is an unsigned register.
 // Each forwarder has its own register; two that start together cannot overwrite each other.
 //
-//     forwarder/TENANT/SERVICE/STREAM/TOPIC/CLASS     1, or empty after its removal
+//     forwarder/TENANT/SERVICE/STREAM/TOPIC/CLASS/ID  1, or empty after its removal
 //     forwarder/TENANT/none                           empty: an operator has confirmed the list
 //     forwarder-status/TENANT/SERVICE/...             ForwarderStatus.swift
 
@@ -20,6 +20,8 @@ package struct ProviderForwarder: Equatable, Sendable {
     package let scope: Scope
     /// The class of mail to which the provider applies its list.
     package let streamClass: StreamClass
+    /// Distinguishes forwarders of the same mail, such as those to two accounts.
+    package var id: UInt32 = 0
 
     /// Without a scope and a class, the forwarder copies everything that any forwarder can.
     package init(
@@ -35,13 +37,15 @@ package struct ProviderForwarder: Equatable, Sendable {
     /// Nil unless the register announces a forwarder that has not been removed.
     package init?(_ register: Register) {
         let words: [String] = ProviderForwarder.words(register)
-        guard words.count == 6, words[0] == "forwarder", !register.value.isEmpty,
+        guard words.count == 7, words[0] == "forwarder", !register.value.isEmpty,
             let service = Service(rawValue: words[2]),
             let stream = UInt32(words[3]), let topic = UInt32(words[4]),
+            let id = UInt32(words[6]),
             let streamClass = UInt8(words[5]).flatMap(StreamClass.init(rawValue:))
         else { return nil }
         let scope = Scope(stream: StreamID(raw: stream), topic: TopicID(raw: topic))
         self.init(service, scope: scope, streamClass)
+        self.id = id
     }
 
     /// The tenant of a register about forwarders; nil for any other register.
@@ -57,6 +61,7 @@ package struct ProviderForwarder: Equatable, Sendable {
     {
         let own: String? = forwarder.map {
             "\($0.service)/\($0.scope.stream.raw)/\($0.scope.topic.raw)/\($0.streamClass.rawValue)"
+                + "/\($0.id)"
         }
         return Array("forwarder/\(hexText(tenant.raw))/\(own ?? "none")".utf8)
     }

@@ -21,7 +21,7 @@ struct ForwardersVerb: ParsableCommand {
 
     @Argument(help: "Name of the tenant.")
     var name: String
-    @Option(name: .long, help: "Provider whose forwarders to remove, or `all`.")
+    @Option(name: .long, help: "The forwarders to remove: an ID, a provider, or `all`.")
     var remove: String?
     @OptionGroup var options: RegisterOptions
 
@@ -30,7 +30,7 @@ struct ForwardersVerb: ParsableCommand {
             try client.forwarders(tenant: name, removing: remove)
         }
         if options.json { return print(list.json) }
-        var table: Table = Table(["Provider", "Stream", "Topic", "Class"])
+        var table: Table = Table(["Provider", "Stream", "Topic", "Class", "ID"])
         for row in list.rows { table.add(row) }
         table.write()
         if list.isAssumed { return note(ForwardersVerb.advice(for: name)) }

@@ -218,13 +218,17 @@ def test_a_forwarder_that_dies_in_every_round(fresh, tmp_path):
 
 def test_a_lagging_and_a_stopped_forwarder(fresh):
     one = fresh()
-    Api(one.node).ok("POST", "/v1/changes/forwarder", {
-        "service": "ses", "stream": "marketing", "class": "marketing", "lagging": True})
-    doctor_says(one, "the ses forwarder of demo (marketing/*) is over 10 minutes behind")
+    path = "/v1/changes/forwarder"
+    body = {"service": "ses", "stream": "marketing", "class": "marketing", "id": 2}
+    Api(one.node).ok("POST", path, {**body, "id": 1, "lagging": True})
+    Api(one.node).ok("POST", path, body)
+    doctor_says(one, "the ses forwarder 1 of demo (marketing/*) is over 10 minutes behind")
     one.node.kill()
     one.node.run(env=shim(one.dir) | {"CLOCKSHIM_AHEAD": "660"})
-    doctor_says(one, "has not reported")
-    run(one, "tenant", "forwarders", "demo", "--remove", "ses")
+    eventually(lambda: Api(one.node).send("POST", path, body).status == 200, "the second reports")
+    doctor_says(one, "forwarder 1 of demo (marketing/*) has not reported")
+    left = run(one, "tenant", "forwarders", "demo", "--remove", "1").stdout
+    assert left == "ses\tmarketing\t*\tmarketing\t2\n"
     assert "forwarder" not in quell("doctor", "--cluster", one.file).stdout.replace(
         str(one.dir), "")
 

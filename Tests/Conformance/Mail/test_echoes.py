@@ -46,7 +46,7 @@ def test_only_an_announced_forwarder_has_echoes(
                 "--stream", "marketing", "--topic", "news", "--class", "marketing")
         eventually(lambda: not is_stored(api, SENDGRID), "the announcement arrives")
     listed = eventually(lambda: run(three, "tenant", "forwarders", "demo"), "the list")
-    assert listed == "sendgrid\tmarketing\tnews\tmarketing\n"
+    assert listed == "sendgrid\tmarketing\tnews\tmarketing\t" + (tmp_path / "state.id").read_text()
     assert not is_stored(api, SENDGRID, left="*")
     assert is_stored(api, SENDGRID, left="offers") and is_stored(api, POSTMARK)
     assert is_stored(api, SENDGRID, query="?forwarder=none")
