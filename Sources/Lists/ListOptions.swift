@@ -60,6 +60,8 @@ public struct ListOptions: Sendable {
     public var conditions: [ListCondition] = []
     /// A reason such as `GDPR` erases the recipient's data; otherwise it is left out.
     public var allowsErasure: Bool = false
+    /// A valid address means only that mailbox: `-carl@` is not also `carl@`.
+    public var isVerbatim: Bool = false
     /// A row `*@example.com` is a rule for the domain, not an address.
     public var takesDomainRules: Bool = false
     /// Messages name query parameters instead of command-line flags.

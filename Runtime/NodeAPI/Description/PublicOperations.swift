@@ -316,6 +316,7 @@ extension Operation {
             Parameter("all", .flag, "Suppress every row, whatever its columns say."),
             Parameter("where", .text, "`COLUMN=VALUE`: a value that means opt-out. Repeatable."),
             Parameter("allow_erasure", .flag, "Let a row's reason erase the recipient's data."),
+            Parameter("verbatim", .flag, "Suppress no second spelling of a valid address."),
             Parameter("skip_resubscribed", .flag, "Skip rows that are older than a consent."),
             Parameter("domain_rules", .flag, "Import rows such as `*@example.com` as rules."),
             Parameter("identify", .text, "Add `cluster`, `tenant` and `pepper` to the response."),

@@ -555,6 +555,7 @@ extension Call {
     /// Reads the parameters that say which rows are opt-outs.
     fileprivate func readChoices(into options: inout ListOptions) throws {
         options.namesParameters = true
+        options.isVerbatim = try isSwitchedOn("verbatim")
         options.takesAll = try isSwitchedOn("all")
         options.allowsErasure = try isSwitchedOn("allow_erasure")
         guard let fields else { return }

@@ -96,6 +96,8 @@ extension QuellClient {
     ) throws(ClientError) -> ImportAnswer {
         // The reader has left out the erasures that its caller did not allow.
         var scope: [(StaticString, String)] = [("allow_erasure", "true")]
+        // The reader has also listed every spelling that a row can mean.
+        scope.append(("verbatim", "true"))
         if skipsResubscribed { scope.append(("skip_resubscribed", "true")) }
         if takesDomainRules { scope.append(("domain_rules", "true")) }
         if let id { scope.append(("id", id)) }

@@ -61,6 +61,7 @@ struct ListedEntry: Equatable {
     func write(into json: inout JSONWriter, bounceReason: String) {
         let optOut: String = cause == .complaint ? "complaint" : "unsubscribe"
         json.field("address", address)
+        json.field("verbatim", true)
         json.field("reason", cause == .bounce ? bounceReason : optOut)
         json.key("created_at")
         json.time(millis: UInt64(entry.seconds) * 1_000)

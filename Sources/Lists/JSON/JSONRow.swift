@@ -134,6 +134,7 @@ struct JSONRow: Sendable {
         {
             picks[.overriddenReason] = nil
         }
+        cells.isVerbatim = members.contains { $0.name == "verbatim" && $0.value.bool == true }
         cells.hasOptOutDate = picks[.createdAt].map { $0.rank % 10 == 0 } ?? false
         for (role, pick) in picks { cells.set(role, pick.text.utf8.span) }
         // In another object there may be another person: `"owner":{"email":...}`.

@@ -51,6 +51,8 @@ struct RowCells: Sendable {
     var hasOptOutDate: Bool = false
     /// The row is one of `quell export --addresses`, and names its own stream and topic.
     var isAddressExport: Bool = false
+    /// The row has the JSON member `"verbatim":true`.
+    var isVerbatim: Bool = false
 
     /// Where the text of a cell lies; empty for a cell that is not there.
     subscript(_ role: CellRole) -> Range<Int> { places[role.rawValue] }
@@ -74,6 +76,7 @@ struct RowCells: Sendable {
     }
 
     mutating func removeAll() {
+        isVerbatim = false
         text.removeAll(keepingCapacity: true)
         places = InlineArray(repeating: 0..<0)
         if !otherAddresses.isEmpty { otherAddresses.removeAll(keepingCapacity: true) }
@@ -192,9 +195,10 @@ struct PeopleReader: Sendable {
                 person = try exported(cells, into: &batch)
                 if person == nil { throw address.isEmpty ? .noAddress : .notAddress }
             } else {
-                if isAudience || cells.isAddressExport { preferLiterals() }
                 // Quell's own export spells each address exactly, so no other mailbox is meant.
-                if cells.isAddressExport, found[0].isLiteral {
+                let isExact = cells.isAddressExport || cells.isVerbatim || states.options.isVerbatim
+                if isAudience || isExact { preferLiterals() }
+                if isExact, found[0].isLiteral {
                     found.removeAll { $0.isAlternative }
                 }
                 findOthers(cells)

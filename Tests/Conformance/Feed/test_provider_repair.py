@@ -206,6 +206,23 @@ def test_a_first_import(fresh, tmp_path):
         assert "status 401" in run(one, *words, code=69).stderr
 
 
+def test_an_entry_means_only_its_own_mailbox(fresh, tmp_path):
+    """In a first import, in a round, and in the import of a file that a round has written."""
+    api = Api((one := fresh()).node)
+    with ProviderList("postmark") as mock:
+        forwarder = Repairer(one, mock, tmp_path, PEOPLE)
+        mock.put("-" + ADA, at=LONG_AGO)
+        run(one, "import", mock.url, *forwarder.provider)
+        mock.put("'" + BOB, at=LONG_AGO, reason="SpamComplaint")
+        with forwarder:
+            assert forwarder.rounds(1)["imported"] == 1
+            resubscribe(api, "'" + BOB)
+            forwarder.rounds()
+    run(one, "import", forwarder.state.with_suffix(".conflicts"), "--stream", "marketing")
+    assert api.decision("-" + ADA) == api.decision("'" + BOB) == "deny"
+    assert api.decision(ADA) == api.decision(BOB) == "allow"
+
+
 def test_a_forwarder_that_dies_in_every_round(fresh, tmp_path):
     with ProviderList("postmark") as mock:
         forwarder = Repairer(one := fresh(), mock, tmp_path, PEOPLE)
