@@ -21,14 +21,16 @@ extension MailService {
     var lookUpCount: Int { group == nil ? min(addressesCount, 10) : addressesCount }
 
     /// The whole list as a temporary file for `quell import`.
-    package func download() throws -> ListFile {
+    ///
+    /// A bounce entry proves no dead address, so by default it stops no transactional mail. It does
+    /// not expire either, because no webhook will report that bounce again.
+    package func download(bouncesAs reason: String?) throws -> ListFile {
         _ = try check()
         return try ListFile(named: "the \(kind) list") { write in
             var count: Int = 0
             try forEachPage { entries in
                 count += entries.count
-                // As an import reads the provider's own export of this list.
-                try write(ListedEntry.list(entries, bounceReason: "hard_bounce"))
+                try write(ListedEntry.list(entries, bounceReason: reason ?? "import"))
             }
             if count == 0 { throw Failure(.rejectedRows, "\(kind) returned an empty list") }
         }

@@ -119,7 +119,8 @@ struct Import: ParsableCommand {
         if let undo = ImportUndoByID(self) { return try undo.run() }
         guard path != nil else { throw ValidationError("Missing expected argument '<file>'") }
         let list: ListFile =
-            try service?.list(at: file, secret: secret).download() ?? ListFile(file, choice)
+            try service?.list(at: file, secret: secret).download(bouncesAs: reason)
+            ?? ListFile(file, choice)
         defer { withExtendedLifetime(list) {} }
         if let match { try list.match(match) }
         path = list.path

@@ -199,6 +199,8 @@ def test_a_first_import(fresh, tmp_path):
         run(one, *words, "--dry-run")
         assert api.decision(ADA) == "allow"
         run(one, *words)
+        assert [api.check(who)["reason"] for who in (ADA, BOB)] == ["unsubscribe", "import"]
+        run(one, *words, "--reason", "hard_bounce")
         assert [api.check(who)["reason"] for who in (ADA, BOB)] == ["unsubscribe", "hard_bounce"]
         resubscribe(api, ADA)
         assert forwarder.dry_run() == {ADA: "delete"}
