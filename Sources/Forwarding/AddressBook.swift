@@ -23,7 +23,9 @@ package final class AddressBook {
     private let column: String?
     let doors: Endpoints
     /// Whether the tenant stores addresses and the API key may read them.
-    var usesStoredAddresses: Bool = false
+    var usesStoredAddresses: Bool = false {
+        didSet { if !usesStoredAddresses { stored = [:] } }
+    }
     private var addresses: [RecipientHash: [String]] = [:]
     private var stored: [RecipientHash: String] = [:]
     /// The recipients of each domain, by its hash; empty unless the tenant has domain rules.
@@ -43,6 +45,18 @@ package final class AddressBook {
             guard path == nil else { return }
             guard error.code != .unreachable else { throw error }
             throw Failure(.usage, "--service needs --addresses FILE or stored addresses: \(error)")
+        }
+    }
+
+    /// Forgets the stored addresses if the tenant has turned them off.
+    func confirmStoredAddresses() {
+        guard !stored.isEmpty else { return }
+        do throws(Failure) {
+            _ = try doors.call { client throws(ClientError) in
+                try client.recipients(after: nil, limit: 1, stream: nil, reason: nil)
+            }
+        } catch {
+            if error.code != .unreachable, error.code != .passing { usesStoredAddresses = false }
         }
     }
 

@@ -137,6 +137,7 @@ package final class Forwarder {
                     if let list, list.book.path == nil {
                         throw Failure(.passing, "cannot read stored addresses: \(error)")
                     }
+                    list?.book.usesStoredAddresses = false
                     // A key never gains a scope, but a tenant can begin to store addresses.
                     nextAddressRequest = .distantFuture
                     if case .refused(409, _, _) = error { nextAddressRequest = Date() + 30 }

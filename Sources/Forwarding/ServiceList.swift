@@ -130,7 +130,8 @@ package final class ServiceList: Destination {
             do { try book.read() } catch { note("quell: \(error)") }
             due.merge(owed.marks) { known, _ in known }
         }
-        if !isNoted { try owe(lines) }
+        // While a batch is retried, the feed cannot report that addresses were turned off.
+        if isNoted { book.confirmStoredAddresses() } else { try owe(lines) }
         isNoted = true
         searchStoredAddresses()
         // Only the following batches can show whether these additions are part of a bulk.

@@ -70,7 +70,9 @@ package final class ListRepair {
         try book.read()
         try round.compare { [] }
         for one in round.differences {
-            let (action, address) = (one.action.rawValue, one.address)
+            let action: String = one.action.rawValue
+            let isErased: Bool = round.states[one.person] == .erased
+            let address: String = isErased ? "erased:\(one.person.hex)" : one.address
             Terminal.write(
                 options.isJSON
                     ? JSONText.object([("action", .text(action)), ("address", .text(address))])

@@ -188,6 +188,22 @@ def test_stored_addresses_replace_the_file(fresh, tmp_path):
             assert forwarder.process.wait(60) == 75
 
 
+@pytest.mark.parametrize("is_retrying", [False, True])
+def test_addresses_are_forgotten_when_turned_off(fresh, tmp_path, is_retrying):
+    api = Api((one := fresh()).node)
+    run(one, "addresses", "on")
+    api.suppress(BOB)
+    (tmp_path / "people").write_text(ADA)
+    with ProviderList("postmark") as mock:
+        mock.intercept = lambda method, _: is_retrying and method == "POST" and (503, {})
+        with Repairer(one, mock, tmp_path, None, "--addresses", tmp_path / "people") as forwarder:
+            eventually(lambda: "POST" in mock.requests, "the forwarder knows the address")
+            run(one, "addresses", "off", "--yes")
+            forwarder.rounds()
+            mock.entries.clear()
+            assert forwarder.rounds()["without_address"] == 1 and not mock.entries
+
+
 def test_a_first_import(fresh, tmp_path):
     api = Api((one := fresh()).node)
     with ProviderList("postmark") as mock:
@@ -271,4 +287,7 @@ def test_a_dry_run_counts_what_it_cannot_compare(fresh, tmp_path):
     with ProviderList("postmark") as mock:
         forwarder = Repairer(one, mock, tmp_path, [BOB])
         done = quell(*forwarder.words, "--dry-run", env=forwarder.env)
+        (forwarder.folder / "people").write_text(ADA)
+        (name, action), = forwarder.dry_run().items()
+    assert re.fullmatch("erased:[0-9a-f]{32}", name) and action == "restore"
     assert "1 erased recipients and domain rules were not compared" in done.stderr
