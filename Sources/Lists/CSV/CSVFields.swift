@@ -65,6 +65,16 @@ struct CSVFields {
         return end
     }
 
+    /// Whether the quotes around this text belong to an address, as in `"a,b"@example.org`.
+    private func isLocalPart(_ bytes: Span<UInt8>, _ text: Range<Int>) -> Bool {
+        let sign: UInt8 = UInt8(ascii: "@")
+        guard !text.isEmpty, text.upperBound + 1 < end, bytes[text.upperBound + 1] == sign else {
+            return false
+        }
+        for place in text where bytes[place] == sign || bytes[place] < 0x20 { return false }
+        return true
+    }
+
     private mutating func quoted(_ bytes: Span<UInt8>) -> CSVField {
         let open = at
         at += 1
@@ -79,6 +89,7 @@ struct CSVFields {
                 let close = at
                 at += 1
                 let behind = findSeparator(bytes)
+                if isLocalPart(bytes, open + 1..<close) { return CSVField(range: open..<behind) }
                 for place in close + 1..<behind where bytes[place] != 0x20 {
                     return CSVField(range: open..<behind, quoting: .goesOn)
                 }
