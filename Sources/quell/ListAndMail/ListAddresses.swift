@@ -44,6 +44,7 @@ struct ListAddresses: ParsableCommand {
         var unnamed: UnnamedRecipients = UnnamedRecipients()
         var left: Int = limit ?? .max
         var after: String?
+        var exceptionsCount: Int = 0
         repeat {
             let count: Int = min(left, ListAddresses.pageCount)
             let page: RecipientPage = try nodes.insist(&connection, while: { true }) {
@@ -56,12 +57,19 @@ struct ListAddresses: ParsableCommand {
             if csv, after == nil { try write(["email,stream,topic,reason,since,until,ref"]) }
             try write(json ? page.entries.map(\.json) : csv ? csvLines(page) : tableLines(page))
             for entry in page.entries {
+                exceptionsCount += entry.records.count { $0.overrides != nil }
                 for record in entry.records { unnamed.add(record, address: entry.address) }
             }
             left -= page.entries.count
             after = page.next
         } while after != nil && left > 0
         unnamed.report()
+        if csv, exceptionsCount > 0 {
+            note(
+                "\(exceptionsCount) exceptions are left out, so their topics count as suppressed; "
+                    + "`quell export --include addresses,exceptions` has them"
+            )
+        }
     }
 
     private func csvLines(_ page: RecipientPage) -> [String] {
