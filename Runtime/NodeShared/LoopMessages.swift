@@ -127,6 +127,8 @@ package struct WriteMessage: Sendable {
     ///
     /// Of a reported hard bounce, the tag of its domain.
     package var actor: UInt64 = 0
+    /// When each imported suppression that expires began, in milliseconds since 1970.
+    package var starts: [MarkKey: UInt64] = [:]
     /// That domain, for the log.
     package var domain: String?
     /// The tag and provider of its suppressions.

@@ -54,7 +54,8 @@ extension NodeLoop {
             offersUndo: write.offersUndo,
             actor: write.actor,
             domain: write.domain,
-            label: write.label
+            label: write.label,
+            starts: write.starts
         ) { .serving(loop: write.loop, write.caller, undoable: $0) }
     }
 
@@ -82,6 +83,7 @@ extension NodeLoop {
         actor askedActor: UInt64,
         domain: String? = nil,
         label: CountLabel,
+        starts: [MarkKey: UInt64] = [:],
         waiter: ([Int]) -> Waiter
     ) {
         var remembered: Cluster.RememberedRequest?
@@ -107,7 +109,11 @@ extension NodeLoop {
         let repeated: [Draft] =
             asked.contains(where: \.mayEnd) ? withRepeatedBounces(asked) : asked
         let (drafts, actor) = probation.judgedBounce(repeated, actor: askedActor)
-        let standing = standing(drafts, offersUndo: offersUndo)
+        var standing = self.standing(drafts, offersUndo: offersUndo)
+        for at in standing.indices where !starts.isEmpty {
+            guard case .suppress(let key, _, _) = drafts[at] else { continue }
+            standing[at].exportedSinceMillis = starts[key] ?? 0
+        }
         let mayUndo: Bool = offersUndo && !drafts.contains(where: endsException)
         request(
             drafts,

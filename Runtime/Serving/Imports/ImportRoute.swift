@@ -354,6 +354,9 @@ final class ImportService {
         let standing = worker.view.standing(key, atSeconds: seconds)
         let isNew: Bool = standing == nil || endsException(key)
         if !isNew, postpone(record, standing, session) { return .already }
+        if end > 0, row.isExported, standing == nil, session.plan.origin?.keepsWriteTime == true {
+            session.starts[session.lastPart + 1, default: [:]][key] = millis
+        }
         let isFirst = session.stage(record, standing: standing)
         guard isFirst, isNew, session.noteNew(key) else { return .already }
         if consent != .absent, !row.isAlternative { session.beforeConsent.add(line: row.line) }
@@ -415,7 +418,14 @@ final class ImportService {
         session.refused.remove(part)
         let caller = Caller(door: .imports, exchange: session.exchange, part: part)
         let id: ImportID? = session.plan.origin?.id
-        writes.send(drafts, policy: .strict, caller: caller, importID: id, pending: .imported)
+        writes.send(
+            drafts,
+            policy: .strict,
+            caller: caller,
+            importID: id,
+            starts: session.starts[part] ?? [:],
+            pending: .imported
+        )
     }
 
     /// The gate has decided about a part.
@@ -424,6 +434,7 @@ final class ImportService {
         switch outcome {
         case .durable:
             session.inFlight[caller.part] = nil
+            session.starts[caller.part] = nil
             session.forgetAcknowledged()
             session.progressNanos = Clock.bootNanoseconds()
             finishIfDone(session)

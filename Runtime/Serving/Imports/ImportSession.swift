@@ -145,6 +145,8 @@ final class ImportSession {
     private(set) var staged = 0
     /// Sent and not acknowledged, by part.
     var inFlight: [UInt32: [Draft]] = [:]
+    /// When the exported pauses and soft bounces of each part began, in milliseconds since 1970.
+    var starts: [UInt32: [MarkKey: UInt64]] = [:]
     /// Refused for now: offered again.
     var refused: Set<UInt32> = []
     /// Why, the last time.

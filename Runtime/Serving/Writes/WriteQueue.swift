@@ -73,10 +73,11 @@ final class WriteQueue {
         by key: KnownKey? = nil,
         about domain: NamedDomain? = nil,
         importID: ImportID? = nil,
+        starts: [MarkKey: UInt64] = [:],
         label: CountLabel = CountLabel(),
         pending answer: PendingWrite.Answer
     ) {
-        let message = WriteMessage(
+        var message = WriteMessage(
             loop: worker.index,
             caller: caller,
             drafts: drafts,
@@ -88,6 +89,7 @@ final class WriteQueue {
             domain: domain?.name,
             label: label
         )
+        message.starts = starts
         unsent.append(.write(message))
         pending[caller] = PendingWrite(
             answer: answer,

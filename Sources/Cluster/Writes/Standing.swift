@@ -25,6 +25,8 @@ public struct Standing: Equatable, Sendable {
     public var keepsSince: Bool = false
     /// Whether a late soft bounce may record its own day, which needs format 5.
     public var keepsBounceDay: Bool = false
+    /// When an imported suppression began in the cluster that exported it; 0 if unknown.
+    package var exportedSinceMillis: UInt64 = 0
 
     /// Puts together what was looked up.
     public init(mark: Mark?, isStopped: Bool) {
@@ -52,7 +54,7 @@ public struct Standing: Equatable, Sendable {
         guard keepsSince,
             let earlier = mark?.suppressions.first(where: { $0.dot.origin == origin }),
             earlier.isLive(atSeconds: nowSeconds)
-        else { return 0 }
+        else { return exportedSinceMillis }
         return earlier.since.wallMillis
     }
 
