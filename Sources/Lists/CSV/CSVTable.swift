@@ -194,7 +194,10 @@ struct CSVTable {
         var isHex = true
         for at in inner {
             switch bytes[at] {
-            case UInt8(ascii: "@"): marks += 1
+            case UInt8(ascii: "@"):
+                marks += 1
+                // A local part in quotes may contain blanks and separators.
+                if bytes[inner.lowerBound] == 0x22, bytes[at - 1] == 0x22 { isWord = true }
             case 0x30...0x39, 0x41...0x46, 0x61...0x66: continue
             case 0x20, 0x09, 0x0A, 0x0D, UInt8(ascii: ","), UInt8(ascii: ";"), UInt8(ascii: "|"):
                 isWord = false
