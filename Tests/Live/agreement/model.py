@@ -111,6 +111,11 @@ class Model:
     def verdicts(self, scopes):
         return {(who, *scope): self.verdict(who, *scope) for scope in scopes for who in PEOPLE}
 
+    def on_repaired_list(self, stream, topic):
+        """The addresses that provider repair keeps on the list for this mail."""
+        return {who for who in PEOPLE for record in self.stops(who, stream, topic)
+                if record.reason == "pause" or not self.expires(record)}
+
     def is_stopped_for_good(self, address, stream, topic):
         """Whether one permanent record of the address already stops all of this marketing mail."""
         parts = [(s, t) for s, t in self.all_scopes()

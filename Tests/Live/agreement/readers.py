@@ -450,10 +450,11 @@ def provider_repair(tenant, node):
                 if who not in OTHERS}
 
     model = tenant.model
-    wanted = [who for who in PEOPLE if any(
-        one.reason == "pause" or not model.expires(one) for one in model.stops(who, *FORWARDED))]
+    wanted = model.on_repaired_list(*FORWARDED)
+    shown = {who: f"erased:{digest}" if model.writes.get(Record(who, "*", "*", "erasure")) else who
+             for digest, who in tenant.addresses.items()}
     found = planned([]) | {(who, "listed"): "differs" for who in planned(PEOPLE)}
-    return found, dict.fromkeys(wanted, "restore") | {
+    return found, {shown[who]: "restore" for who in wanted} | {
         (who, "listed"): "differs" for who in PEOPLE if who not in wanted}
 
 
