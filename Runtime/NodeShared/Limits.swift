@@ -51,6 +51,8 @@ package enum Limits {
     static let overlayUndoCount: Int = Suppression.Limits.overlayFullCount * 3 / 8
     /// Checks of a batch answered in one turn: about 0.5 ms.
     package static let checksPerTurnCount = 512
+    /// The fewest lookups that are made together; preparing that costs about one lookup.
+    static let batchedLookupsCount: Int = 8
     /// Questions of cache nodes that a serving loop reads for at once: 512 people each, some 2 ms.
     static let readingsPerLoopCount = 8
     /// Nanoseconds after which the node loop reads for a question that a serving loop did not.

@@ -321,6 +321,7 @@ package struct View: ~Copyable {
         decisions.removeAll(keepingCapacity: true)
         let memory = memory()
         let known: Decision = mayAllow(now) ? .allow : .unknown
+        var pending: [Int] = []
         for query in queries {
             guard let query else {
                 decisions.append(.deny)
@@ -331,7 +332,9 @@ package struct View: ~Copyable {
             var decision = answer == .absent ? known : .deny
             // A stranger's fingerprint may cost a newsletter, but not a receipt.
             if answer == .ask || query.streamClass != .marketing && answer == .denied {
-                decision = asked(query, memory, answer, now: now).decision
+                pending.append(decisions.count)
+                decisions.append(.unknown)
+                continue
             }
             if query.hasDomain, let domain = query.ofDomain, memory.filter.probe(domain) != .absent,
                 decision != .deny
@@ -343,6 +346,31 @@ package struct View: ~Copyable {
             }
             decisions.append(decision)
         }
+        lookUp(queries, at: pending, now: now) { decisions[$0] = $1.decision }
+    }
+
+    /// Calls `body` with the position and the verdict of each query that needs its records.
+    private mutating func lookUp(
+        _ queries: [Query?],
+        at positions: [Int],
+        now: Instant,
+        _ body: (Int, Verdict) -> Void
+    ) {
+        var denials: [Verdict?] = []
+        // If the snapshot cannot be renewed, each lookup fails closed by itself.
+        if positions.count >= Limits.batchedLookupsCount, (try? renew()) != nil {
+            let sought: [Query] = positions.compactMap { queries[$0] }
+            let seconds: UInt64 = now.wallMillis / 1_000
+            denials = reader.simpleDenials(of: sought, under: overlay, nowSeconds: seconds)
+        }
+        for (nth, at) in positions.enumerated() {
+            guard let query = queries[at] else { preconditionFailure("a lookup has a query") }
+            if nth < denials.count, let own = denials[nth] {
+                body(at, withDomainRules(own, query, now: now))
+            } else {
+                body(at, verdict(query, now: now))
+            }
+        }
     }
 
     /// The decision with reason and time, fail-closed: `allow` needs a lease within the bound and a
@@ -352,6 +380,11 @@ package struct View: ~Copyable {
     /// complete: then it was a stranger's fingerprint.
     package mutating func verdict(_ query: Query, now: Instant) -> Verdict {
         let own: Verdict = verdict(ofOneHash: query, now: now)
+        return withDomainRules(own, query, now: now)
+    }
+
+    @inline(__always)
+    private mutating func withDomainRules(_ own: Verdict, _ query: Query, now: Instant) -> Verdict {
         guard let domain = query.ofDomain else { return own }
         return DomainRules.verdict(own: own, domain: verdict(ofOneHash: domain, now: now))
     }
@@ -372,6 +405,8 @@ package struct View: ~Copyable {
     ) {
         let memory: MarkMemory = memory()
         let unmarked: Verdict = mayAllow(now) ? .allow : .unknown
+        let first: Int = verdicts.count
+        var pending: [Int] = []
         for case let query? in queries { memory.filter.prefetch(query.person.recipient) }
         for query in queries {
             guard let query else {
@@ -382,8 +417,10 @@ package struct View: ~Copyable {
             if let domain = query.ofDomain, memory.filter.probe(domain) != .absent {
                 isUnmarked = false
             }
-            verdicts.append((isUnmarked ? unmarked : verdict(query, now: now), true))
+            if !isUnmarked { pending.append(verdicts.count - first) }
+            verdicts.append((isUnmarked ? unmarked : Verdict.unknown, true))
         }
+        lookUp(queries, at: pending, now: now) { verdicts[first + $0].0 = $1 }
     }
 
     /// Asks again about what was allowed a while ago: somebody may have said stop meanwhile, and

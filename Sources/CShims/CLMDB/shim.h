@@ -14,6 +14,8 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "batch_search.h"
+
 /* O_DIRECT, whose value differs between processors. */
 static const int quell_o_direct = __O_DIRECT;
 
@@ -58,8 +60,7 @@ static inline void quell_advise_map(MDB_txn *reader, MDB_dbi table, int advice) 
     if (mdb_env_info(mdb_txn_env(reader), &map) != 0) return;
     if (mdb_cursor_open(reader, table, &cursor) != 0) return;
     if (mdb_cursor_get(cursor, &key, &value, MDB_FIRST) == 0) {
-        uintptr_t page = (uintptr_t)key.mv_data / about.ms_psize * about.ms_psize;
-        madvise((void *)(page - *(const size_t *)page * about.ms_psize), map.me_mapsize, advice);
+        madvise((void *)quell_map_start(key.mv_data, about.ms_psize), map.me_mapsize, advice);
     }
     mdb_cursor_close(cursor);
 }

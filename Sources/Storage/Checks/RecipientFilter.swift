@@ -420,6 +420,7 @@ enum Fingerprint {
         let tenant: UInt32
         let needsClass: UInt32
 
+        @inline(__always)
         init(_ query: Query) {
             topic = hash(query.person, Scope(stream: query.stream, topic: query.topic))
             stream = hash(query.person, Scope(stream: query.stream, topic: .any))

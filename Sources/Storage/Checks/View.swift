@@ -39,6 +39,24 @@ extension ReadTransaction {
         }
     }
 
+    /// For each query, the denial by the recipient's only record, or nil if it needs a lookup.
+    ///
+    /// This is faster than separate lookups. It never allows, and it ignores domain rules.
+    public func simpleDenials(
+        of queries: [Query],
+        under overlay: borrowing Overlay,
+        nowSeconds: UInt64
+    ) -> [Verdict?] {
+        var denials: [Verdict?] = Array(repeating: nil, count: queries.count)
+        forEachSoleMark(of: queries) { at, key, mark in
+            guard !key.reason.isException, overlay.marks(of: key.person).isEmpty else { return }
+            var judgement: Judgement = Judgement(queries[at], nowSeconds: nowSeconds)
+            judgement.consider(key, mark)
+            denials[at] = judgement.denial
+        }
+        return denials
+    }
+
     /// One mark as this loop knows it.
     public func mark(
         _ key: MarkKey,

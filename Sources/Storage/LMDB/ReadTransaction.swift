@@ -113,6 +113,27 @@ public enum StoredMark: Equatable, Sendable {
         try check(code, "mdb_cursor_get")
     }
 
+    /// Calls `body` with the position and record of most recipients who have exactly one record.
+    func forEachSoleMark(of queries: [Query], _ body: (Int, MarkKey, Mark) -> Void) {
+        precondition(isLive, "renew before reading")
+        guard !queries.isEmpty else { return }
+        var searches = unsafe [quell_search](repeating: quell_search(), count: queries.count)
+        for at in queries.indices {
+            unsafe searches[at].first = queries[at].person.tenant.raw
+            unsafe searches[at].second = queries[at].person.recipient.high
+        }
+        unsafe quell_search_all(cursor, "marks", &searches, queries.count)
+        for at in queries.indices {
+            guard unsafe searches[at].key.mv_size > 0 else { continue }
+            let person: Person = queries[at].person
+            let keyBytes = unsafe UnsafeBufferPointer<UInt8>(searches[at].key)
+            let valueBytes = unsafe UnsafeBufferPointer<UInt8>(searches[at].value)
+            deliver(unsafe keyBytes.span, unsafe valueBytes.span, person) { key, mark in
+                if let mark, key.person == person { body(at, key, mark) }
+            }
+        }
+    }
+
     /// Calls `body` with some marks of a tenant in key order; nil for a damaged one.
     ///
     /// - Parameters:
