@@ -49,6 +49,7 @@ final class WorkerContext {
     private(set) var catalog: Catalog
     /// The address that `recipient` has read last.
     private(set) var scratch = CanonicalAddress()
+    private var domainHashes: DomainHashCache = DomainHashCache()
     /// The listeners; nil before and after the thread serves.
     var http: (any HTTPResponder)?
     var resp: RESPServer?
@@ -128,7 +129,8 @@ final class WorkerContext {
     {
         guard let recipient = recipient(address, tenant) else { return nil }
         let person = Person(tenant: tenant.id, recipient: recipient)
-        return Query(person, place, domain: tenant.domainHash(of: scratch))
+        guard tenant.domainRules != .off else { return Query(person, place, domain: nil) }
+        return Query(person, place, domain: domainHashes.hash(of: scratch, tenant.digester))
     }
 
     /// The opaque id that a consent may name later; empty when the tenant's keys are gone.

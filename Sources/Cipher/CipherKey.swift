@@ -40,6 +40,15 @@ public struct CipherKey: Sendable {
         return run(sealing: false, sealed, header, nonce, onto: &plain) ? plain : nil
     }
 
+    /// HMAC-SHA-256 of a message, for a key that is not also used to encrypt.
+    public func authenticationCode(of message: [UInt8]) -> [UInt8] {
+        var code: [UInt8] = Array(repeating: 0, count: 32)
+        unsafe key.withUnsafeBytes { key in
+            unsafe quell_cipher_hmac(key.baseAddress, message, message.count, &code)
+        }
+        return code
+    }
+
     private func run(
         sealing: Bool,
         _ input: Span<UInt8>,

@@ -13,18 +13,20 @@ enum Base64URL {
 
     static func encode(_ bytes: [UInt8]) -> [UInt8] {
         var out: [UInt8] = []
-        out.reserveCapacity((bytes.count * 4 + 2) / 3)
-        var pending: UInt32 = 0
-        var bits: UInt32 = 0
-        for byte in bytes {
-            pending = pending << 8 | UInt32(byte)
-            bits += 8
-            while bits >= 6 {
-                bits -= 6
-                out.append(alphabet[Int(pending >> bits & 63)])
+        let table: [UInt8] = alphabet
+        precondition(table.count == 64)
+        out.append(atMost: (bytes.count * 4 + 2) / 3) { out in
+            for first in stride(from: 0, to: bytes.count, by: 3) {
+                let count: Int = bytes.count - first
+                var group: Int = Int(bytes[first]) << 16
+                if count > 1 { group |= Int(bytes[first + 1]) << 8 }
+                if count > 2 { group |= Int(bytes[first + 2]) }
+                out.put(byte: table[group >> 18])
+                out.put(byte: table[group >> 12 & 63])
+                if count > 1 { out.put(byte: table[group >> 6 & 63]) }
+                if count > 2 { out.put(byte: table[group & 63]) }
             }
         }
-        if bits > 0 { out.append(alphabet[Int(pending << (6 - bits) & 63)]) }
         return out
     }
 

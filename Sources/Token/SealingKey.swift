@@ -21,8 +21,7 @@ struct SealingKey: Sendable {
     static let overheadBytes = 28
 
     private let key: CipherKey
-    /// Already keyed, because that takes longer than the rest of sealing a link.
-    private let nonces: HMAC<SHA256>
+    private let nonces: CipherKey
 
     /// Derives both keys of a purpose.
     ///
@@ -32,7 +31,7 @@ struct SealingKey: Sendable {
     ///   - purpose: names the use; no two uses share one.
     init(master: [UInt8], context: [UInt8], purpose: String) {
         key = CipherKey(SealingKey.derive(master, context, purpose))
-        nonces = HMAC(key: SealingKey.derive(master, context, "\(purpose)-iv"))
+        nonces = CipherKey(SealingKey.derive(master, context, "\(purpose)-iv"))
     }
 
     static func derive(_ master: [UInt8], _ context: [UInt8], _ purpose: String) -> SymmetricKey {
@@ -58,15 +57,15 @@ struct SealingKey: Sendable {
     /// - Returns: nonce, ciphertext and tag.
     func seal(_ plain: [UInt8], header: [UInt8], attempt: UInt8 = 0) -> [UInt8] {
         var message: [UInt8] = []
-        message.reserveCapacity(4 + header.count + plain.count)
-        message.append(bigEndian: UInt32(header.count))
-        message.append(contentsOf: header)
-        message.append(contentsOf: plain)
-        if attempt > 0 { message.append(attempt) }
-        var mac: HMAC<SHA256> = nonces
-        mac.update(data: message)
-        let code = mac.finalize()
-        return seal(plain, header: header, nonce: Array(code.prefix(SealingKey.nonceBytes)))
+        message.append(atMost: 5 + header.count + plain.count) { out in
+            out.put(bigEndian: UInt32(header.count))
+            out.put(header.span)
+            out.put(plain.span)
+            if attempt > 0 { out.put(byte: attempt) }
+        }
+        var nonce: [UInt8] = nonces.authenticationCode(of: message)
+        nonce.removeLast(nonce.count - SealingKey.nonceBytes)
+        return seal(plain, header: header, nonce: nonce)
     }
 
     /// Seals under a fresh random nonce: the same secret twice gives two texts.

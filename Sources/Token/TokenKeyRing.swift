@@ -116,9 +116,11 @@ public struct TokenKeyRing: Sendable {
     }
 
     /// The key that seals.
-    func newest() throws(TokenError) -> TokenKey {
-        guard let key = keys.last(where: { !$0.isRetired }) else { throw .unknownKey }
-        return key
+    func newest() throws(TokenError) -> TokenKey { keys[try newestIndex()] }
+
+    private func newestIndex() throws(TokenError) -> Int {
+        for at in keys.indices.reversed() where !keys[at].isRetired { return at }
+        throw .unknownKey
     }
 
     /// A key whose word lifts marks: with a retired one a thief would seal such words.
@@ -168,19 +170,25 @@ public struct TokenKeyRing: Sendable {
     /// - Throws: `.unknownKey` when the ring is empty.
     public func mint(_ claims: LinkClaims) throws(TokenError) -> [UInt8] {
         precondition(claims.person.tenant == tenant)
-        let key = try newest()
-        let version = claims.ref.isEmpty ? LinkToken.version : LinkToken.longVersion
+        let newest: Int = try newestIndex()
+        var version = claims.ref.isEmpty ? LinkToken.version : LinkToken.longVersion
         let tag: TagHash = claims.label.tag
-        var header: [UInt8] = [version + (tag == .untagged ? 0 : LinkToken.tagVersions)]
-        if !claims.address.isEmpty { header[0] += LinkToken.addressVersions }
-        header.append(bigEndian: tenant.raw)
-        header.append(bigEndian: key.id)
+        if tag != .untagged { version += LinkToken.tagVersions }
+        if !claims.address.isEmpty { version += LinkToken.addressVersions }
+        var header: [UInt8] = []
+        header.append(atMost: LinkToken.headerBytes) { out in
+            out.put(byte: version)
+            out.put(bigEndian: tenant.raw)
+            out.put(bigEndian: keys[newest].id)
+        }
         var plain: [UInt8] = []
-        plain.append(bigEndian: claims.scope.stream.raw)
-        plain.append(bigEndian: claims.scope.topic.raw)
-        plain.append(bigEndian: claims.person.recipient.high)
-        plain.append(bigEndian: claims.person.recipient.low)
-        plain.append(claims.flags | claims.label.provider.rawValue)
+        plain.append(atMost: LinkToken.byteCount + LinkToken.refPartBytes) { out in
+            out.put(bigEndian: claims.scope.stream.raw)
+            out.put(bigEndian: claims.scope.topic.raw)
+            out.put(bigEndian: claims.person.recipient.high)
+            out.put(bigEndian: claims.person.recipient.low)
+            out.put(byte: claims.flags | claims.label.provider.rawValue)
+        }
         if !claims.ref.isEmpty {
             plain.append(UInt8(claims.ref.count))
             plain.append(contentsOf: claims.ref)
@@ -194,7 +202,7 @@ public struct TokenKeyRing: Sendable {
         }
         var token: [UInt8] = []
         for attempt in UInt8.min...UInt8.max {
-            let sealed = key.link.seal(plain, header: header, attempt: attempt)
+            let sealed = keys[newest].link.seal(plain, header: header, attempt: attempt)
             token = Base64URL.encode(header + sealed)
             if token.last != 0x2d, token.last != 0x5f { break }
         }

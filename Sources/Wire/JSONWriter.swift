@@ -74,8 +74,7 @@ public struct JSONWriter: ~Copyable {
     /// Names the next value.
     public mutating func key(_ name: String) {
         beginKey()
-        append(quoted: name.utf8.span)
-        bytes.append(UInt8(ascii: ":"))
+        append(quoted: name.utf8.span, isKey: true)
     }
 
     /// A string that the program knows.
@@ -129,6 +128,19 @@ public struct JSONWriter: ~Copyable {
     public mutating func null() {
         beginValue()
         append(plain: "null")
+    }
+
+    /// A number of 128 bits as a string of 32 hexadecimal digits.
+    public mutating func hex(high: UInt64, low: UInt64) {
+        beginValue()
+        bytes.append(atMost: 34) { out in
+            out.put(byte: UInt8(ascii: "\""))
+            for at in 0..<32 {
+                let rest: UInt64 = (at < 16 ? high : low) &<< UInt64(4 * (at % 16))
+                out.put(byte: hexDigit(UInt8(rest >> 60)))
+            }
+            out.put(byte: UInt8(ascii: "\""))
+        }
     }
 
     /// A point in time as an RFC 3339 string in UTC.
@@ -264,22 +276,26 @@ extension JSONWriter {
     private mutating func append(quoted text: StaticString, isKey: Bool = false) {
         text.withUTF8Buffer { buffer in
             let word = unsafe Span(_unsafeElements: buffer)
-            guard unsafe buffer.allSatisfy(\.isPlainInJSON) else {
-                append(quoted: word)
-                if isKey { bytes.append(UInt8(ascii: ":")) }
-                return
-            }
-            bytes.append(atMost: word.count + 3) { out in
-                out.put(byte: UInt8(ascii: "\""))
-                out.put(word)
-                out.put(byte: UInt8(ascii: "\""))
-                if isKey { out.put(byte: UInt8(ascii: ":")) }
-            }
+            append(quoted: word, isKey: isKey)
+        }
+    }
+
+    private mutating func append(quoted text: Span<UInt8>, isKey: Bool = false) {
+        guard text.isPlainInJSON else {
+            append(escaping: text)
+            if isKey { bytes.append(UInt8(ascii: ":")) }
+            return
+        }
+        bytes.append(atMost: text.count + 3) { out in
+            out.put(byte: UInt8(ascii: "\""))
+            out.put(text)
+            out.put(byte: UInt8(ascii: "\""))
+            if isKey { out.put(byte: UInt8(ascii: ":")) }
         }
     }
 
     /// Copies runs that need no care in one go; only quotes, controls and broken UTF-8 stop a run.
-    private mutating func append(quoted text: Span<UInt8>) {
+    private mutating func append(escaping text: Span<UInt8>) {
         bytes.append(UInt8(ascii: "\""))
         var start = 0
         var index = 0

@@ -35,6 +35,16 @@ import Testing
         }
     }
 
+    @Test("computes the same HMAC as Crypto")
+    func authenticates() {
+        var random = SplitMix(seed: 3)
+        for count in 0...500 {
+            let message = bytes(count, &random)
+            let expected = Array(HMAC<SHA256>.authenticationCode(for: message, using: secret))
+            #expect(CipherKey(secret).authenticationCode(of: message) == expected, "\(count)")
+        }
+    }
+
     @Test("opens nothing of which one bit is another, or that is cut")
     func refuses() {
         var random = SplitMix(seed: 2)

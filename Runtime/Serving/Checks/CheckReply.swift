@@ -79,7 +79,7 @@ struct CheckReply {
                 let ref: [UInt8] = refs?[at] ?? []
                 link = try maker.link(forLastAddress: address, of: query.person, ref: ref)
             }
-            body += at == 0 ? #"{"results":["#.utf8 : ",".utf8
+            if at == 0 { body += #"{"results":["#.utf8 } else { body.append(UInt8(ascii: ",")) }
             body.appendJSON { json in
                 json.beginObject()
                 json.members(of: verdict, address, isValid: isValid, worker.functions.causes)
@@ -200,12 +200,12 @@ extension JSONWriter {
 
     /// `recipient`, and with domain rules `also`, as `/v1/people` has them.
     fileprivate mutating func hashes(of query: Query?) {
-        let own: Recipient? = query?.person.recipient
-        field("recipient", own.map { hexText(UInt128($0.high) << 64 | UInt128($0.low)) })
+        key("recipient")
+        if let own = query?.person.recipient { hex(high: own.high, low: own.low) } else { null() }
         guard let domain = query?.ofDomain?.person.recipient else { return }
         key("also")
         beginArray()
-        string(hexText(UInt128(domain.high) << 64 | UInt128(domain.low)))
+        hex(high: domain.high, low: domain.low)
         endArray()
     }
 }
