@@ -272,6 +272,16 @@ def test_backfill_and_move_to_a_cluster_with_other_keys(fresh, tmp_path):
                        for side in (api, moved))
         assert here == there
     assert named(moved) == named(api)
+    (first,), (second,) = api.marks(odd[0]), moved.marks(odd[0])
+    assert (first["since"], first["until"]) == (second["since"], second["until"])
+    assert "1 exceptions are left out" in command(api, "addresses", "list", "--csv").stderr
+
+
+@pytest.mark.parametrize("text", ["{}", "{}\nb@b.example", "name,email\nAda,{}"])
+def test_backfill_of_a_quoted_address(own, text):
+    own.suppress(who := '"a,b"@b.example')
+    done = command(own, "addresses", "fill", "-", "--json", stdin=text.format(who))
+    assert json.loads(done.stdout)["stored"] == 1
 
 
 def test_erasure_and_switching_off_reach_a_node_that_was_offline(fresh, tmp_path):
