@@ -70,10 +70,13 @@ class Pgbench:
     mean: float
 
 
-def pgbench(postgres, clients, seconds):
-    """Inserts by `clients` connections, prepared statements; none may fail."""
+def pgbench(postgres, clients, seconds, pace=None):
+    """Inserts by `clients` connections, prepared statements; none may fail.
+
+    At a `pace` per second, the latency leaves out how late pgbench sent each insert."""
     printed = run([
         tool("pgbench", POSTGRES_BIN), *postgres.database, "-n", "-M", "prepared", "-c", clients,
+        *(["-R", pace] if pace else []),
         "-j", 1, "-T", max(1, round(seconds)), "-f", HERE / "insert.sql", "postgres"],
         60 + 2 * seconds)
     rate = re.search(r"^tps = ([\d.]+) \(without", printed, re.M)
@@ -81,4 +84,5 @@ def pgbench(postgres, clients, seconds):
     failed = re.search(r"^number of failed transactions: (\d+)", printed, re.M)
     if not rate or not mean or not failed or int(failed[1]):
         raise Failed(f"pgbench printed {printed[:500]!r}")
-    return Pgbench(float(rate[1]), float(mean[1]))
+    lag = re.search(r"^rate limit schedule lag: avg ([\d.]+)", printed, re.M)
+    return Pgbench(float(rate[1]), float(mean[1]) - (float(lag[1]) if pace else 0))
