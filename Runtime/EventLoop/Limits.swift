@@ -18,6 +18,15 @@ enum Limits {
     /// Waits in vain from which a vigil skips no more: 127 of 128 then, so that 1 ms costs 8 us.
     static let vigilMisses = 8
 
+    /// The highest score of `WritePace`: half as many long gaps in a row end busy waiting, so a
+    /// single pause of a client does not.
+    static let paceGapsCount: Int = 8
+
+    /// The longest gap between a client's back-to-back writes, in percent of the busy-wait time.
+    ///
+    /// The default of 400 us covers the four wake-ups between a response and the next write.
+    static let ownGapPercent: UInt64 = 40
+
     /// The longest text of an address: 45 of IPv6, a scope of 16, and a zero.
     static let addressTextBytes = 64
 

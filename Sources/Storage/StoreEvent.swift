@@ -51,6 +51,8 @@ public struct LogBatch: Equatable, Sendable {
     public let firstSequence: UInt64
     /// At least one.
     public let changes: [Change]
+    /// Whether the next batch is likely to follow so soon that the log writer should busy-wait.
+    public var expectsNext: Bool = false
 
     /// Numbers the changes from `firstSequence` on.
     public init(firstSequence: UInt64, changes: [Change]) {

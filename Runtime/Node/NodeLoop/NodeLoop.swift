@@ -113,6 +113,7 @@ final class NodeLoop: Turn {
     private var lastCommitted: UInt64
     /// For the disk or a voter that a write waits for, and for the write behind it.
     private let vigils: (answer: Vigil?, next: Vigil?)
+    private var pace: WritePace
     private(set) var checkpointed: UInt64
     private var shownThrough: UInt64
     private(set) var backlog = ImportBacklog()
@@ -201,6 +202,7 @@ final class NodeLoop: Turn {
         lastCommitted = lastPersisted
         let micros = parts.config.busyWaitMicros
         vigils = (Vigil(micros: micros), Vigil(micros: micros))
+        pace = WritePace(micros: micros)
         checkpointed = parts.identity.watermark
         shownThrough = parts.identity.watermark
         digest = parts.identity.digest
@@ -325,7 +327,12 @@ final class NodeLoop: Turn {
         finishIfDrained()
         let underWay = max(waiters.count, Int(lastPersisted - min(lastPersisted, lastCommitted)))
         if underWay > 0 {
-            loop.vigil = underWay <= Suppression.Limits.vigilChangesCount ? vigils.answer : nil
+            let isOwn: Bool = !waiters.isEmpty
+            pace.noteWrite(isOwn: isOwn, at: Clock.kernelNanoseconds())
+            let isFew: Bool = underWay <= Suppression.Limits.vigilChangesCount
+            loop.vigil = isFew && (isOwn || pace.isBackToBack) ? vigils.answer : nil
+        } else {
+            pace.noteIdle(at: Clock.kernelNanoseconds())
         }
     }
 
@@ -383,7 +390,9 @@ final class NodeLoop: Turn {
             metrics.logRecords.add(UInt64(count))
             isLogFull = false
             lastCommitted = through
-            if count <= Suppression.Limits.vigilChangesCount { loop.vigil = vigils.next }
+            if count <= Suppression.Limits.vigilChangesCount, pace.isBackToBack {
+                loop.vigil = vigils.next
+            }
             step(.committed(through: through))
             feed.commit(through: through)
         case .refused(let sequences, let error):
@@ -690,7 +699,9 @@ final class NodeLoop: Turn {
     func flushBatch() {
         guard !batch.isEmpty else { return }
         let last = batchFirst + UInt64(batch.count) - 1
-        let isTaken = store.append(LogBatch(firstSequence: batchFirst, changes: batch))
+        var logged: LogBatch = LogBatch(firstSequence: batchFirst, changes: batch)
+        logged.expectsNext = pace.isBackToBack
+        let isTaken = store.append(logged)
         batch = []
         if !isTaken { step(.refused(first: batchFirst, last: last)) }
     }

@@ -168,6 +168,7 @@ struct LogWriter {
     mutating func run() {
         var batches: [LogBatch] = []
         var rested = false
+        var expectsNext: Bool = false
         while outlet.isOpen {
             let next = queue.take(into: &batches)
             if !batches.isEmpty { commitAll(batches, trimThrough: next.trimThrough) }
@@ -176,10 +177,11 @@ struct LogWriter {
             let trimThrough = min(next.trimThrough, lastKeyed)
             if trimmed < trimThrough, next.trimsNow || rested { trimAll(through: trimThrough) }
             rested = false
+            expectsNext = batches.last?.expectsNext ?? expectsNext
             if !batches.isEmpty { continue }
             if next.closed { return }
             let backlog = trimmed < min(next.trimThrough, lastKeyed)
-            let isSoon = (1...Limits.vigilChangesCount).contains(group.count)
+            let isSoon = expectsNext && (1...Limits.vigilChangesCount).contains(group.count)
             group.removeAll(keepingCapacity: true)
             rested = !queue.wait(millis: backlog ? Limits.trimIdleMillis : -1, isSoon: isSoon)
         }
