@@ -101,7 +101,7 @@ struct TenantParts: Sendable {
     let id: TenantID
     let name: [UInt8]
     let isDeleted: Bool
-    let deletions: Deletions
+    var deletions: Deletions
     let digester: Digester
     var ring: TokenKeyRing
     var streams: NameTable<KnownStream> = NameTable()
@@ -110,6 +110,15 @@ struct TenantParts: Sendable {
     var settings: TenantSettings = TenantSettings()
     var domainRules: DomainRules = .off
     var isErased: Bool = false
+    var linkMasters: [UInt32: TokenMaster] = [:]
+
+    mutating func addTopic(_ topic: TopicID, named name: [UInt8], to stream: StreamID) {
+        let isDeleted: Bool = deletions.state(of: TenantItem(id, stream, topic)) != .present
+        let entry = KnownTopic(id: topic, name: name, isDeleted: isDeleted)
+        // Only the name: holding the stream would make `update` copy all its topics.
+        guard let parent = streams.first(where: { $0.id == stream })?.name else { return }
+        streams.update(parent) { $0.topics.set(entry, name: name) }
+    }
 }
 
 /// A legal sender with everything that its requests need.
@@ -132,6 +141,8 @@ package final class KnownTenant: Sendable {
     package let domainRules: DomainRules
     /// An admin has ordered its recipients' data to be erased.
     package let isErased: Bool
+    /// What each link key was derived from, by its ID.
+    let linkMasters: [UInt32: TokenMaster]
 
     init(_ parts: TenantParts) {
         id = parts.id
@@ -146,6 +157,26 @@ package final class KnownTenant: Sendable {
         settings = parts.settings
         domainRules = parts.domainRules
         isErased = parts.isErased
+        linkMasters = parts.linkMasters
+    }
+
+    /// The inverse of `init`.
+    var parts: TenantParts {
+        TenantParts(
+            id: id,
+            name: name,
+            isDeleted: isDeleted,
+            deletions: deletions,
+            digester: digester,
+            ring: ring,
+            streams: streams,
+            secrets: secrets,
+            linkSecretIDs: linkSecretIDs,
+            settings: settings,
+            domainRules: domainRules,
+            isErased: isErased,
+            linkMasters: linkMasters
+        )
     }
 
     /// The hash of an address's domain if checks must read it.
@@ -277,7 +308,10 @@ package final class Catalog: Sendable {
         let before: Catalog? = previous?.catalog
         let believed: [[UInt8]: Register] = signatories.believed
         var settings: OwnedSettings = before?.settings ?? OwnedSettings()
-        var owners = settings.update(previous?.changed ?? Set(believed.keys), from: believed)
+        var (owners, added) = settings.update(
+            previous?.changed ?? Set(believed.keys),
+            from: believed
+        )
         let shared: [Register] = settings.registers(of: .cluster)
         let clusterKeys = ClusterKeys(file, shared)
         let secret = opened ?? clusterKeys.secret
@@ -289,10 +323,26 @@ package final class Catalog: Sendable {
         } else if clusterKeys.isSealed {
             builder.unusable.append("cluster/secret")
         }
+        var tenants: TenantTable = before?.tenantTable ?? TenantTable()
         if let before, !before.hasSameBasis(as: builder, secret) {
             owners.formUnion(settings.owners)
+        } else if let before, builder.linkSecrets.count > before.linkSecrets.count {
+            let newCount: Int = builder.linkSecrets.count - before.linkSecrets.count
+            for old in before.allTenants {
+                if let new = old.adopting(builder.linkSecrets, newCount: newCount) {
+                    tenants.set(new, for: old.id)
+                } else {
+                    owners.insert(.tenant(old.id))
+                }
+            }
         }
-        var tenants: TenantTable = before?.tenantTable ?? TenantTable()
+        for (owner, registers) in added where !owners.contains(owner) {
+            if case .tenant(let id) = owner, let new = tenants.byID[id]?.adding(registers) {
+                tenants.set(new, for: id)
+            } else {
+                owners.insert(owner)
+            }
+        }
         var keys: KeyTable = before?.keyTable ?? KeyTable()
         var rejected: [SettingOwner: [String]] = before?.rejected ?? [:]
         rejected[.cluster] = builder.unusable
@@ -344,9 +394,11 @@ package final class Catalog: Sendable {
     }
 
     /// Whether the cluster's settings agree in everything that `CatalogBuilder.part` reads.
+    ///
+    /// The builder may have further link secrets.
     private func hasSameBasis(as builder: CatalogBuilder, _ secret: ClusterSecret?) -> Bool {
         self.secret == secret && eras.closed == builder.eras.closed
-            && linkSecrets.elementsEqual(builder.linkSecrets) {
+            && linkSecrets.elementsEqual(builder.linkSecrets.prefix(linkSecrets.count)) {
                 $0.id == $1.id && $0.isRetired == $1.isRetired && $0.secret == $1.secret
             }
     }
@@ -639,20 +691,11 @@ package struct CatalogBuilder {
             )
             tenants[tenant]?.streams.set(entry, name: entry.name)
         case .topic(let tenant, let stream, let id, let name):
-            let entry = KnownTopic(
-                id: id,
-                name: Array(name.utf8),
-                isDeleted: isDeleted(TenantItem(tenant, stream, id))
-            )
-            // Only the name: holding the stream would make `update` copy all its topics.
-            guard let parent = tenants[tenant]?.streams.first(where: { $0.id == stream })?.name
-            else { return }
-            tenants[tenant]?.streams.update(parent) {
-                $0.topics.set(entry, name: entry.name)
-            }
+            tenants[tenant]?.addTopic(id, named: Array(name.utf8), to: stream)
         case .tokenKey(let tenant, let id, let createdSeconds, let sealed):
             let opened = try secret.open(sealed, for: .tokenMaster, register: register.name)
             guard let master = TokenMaster(opened) else { throw .malformed }
+            tenants[tenant]?.linkMasters[id] = master
             let origin = linkSecrets.origin(of: master, tenant, id: id)
             if let origin, !register.final { tenants[tenant]?.linkSecretIDs.insert(origin.id) }
             tenants[tenant]?.ring.add(

@@ -66,11 +66,14 @@ struct OwnedSettings: Sendable {
             .compactMap { byName[$0] }
     }
 
-    /// Takes what is believed under these names now, and returns the owners that this changes.
+    /// Takes what is believed under these names now.
+    ///
+    /// - Returns: the owners of replaced or removed registers, and the new registers by owner.
     mutating func update(
         _ names: some Sequence<[UInt8]>,
         from believed: [[UInt8]: Register]
-    ) -> Set<SettingOwner> {
+    ) -> (changed: Set<SettingOwner>, added: [SettingOwner: [Register]]) {
+        var added: [SettingOwner: [Register]] = [:]
         var changed: Set<SettingOwner> = []
         for name in names where byName[name] != believed[name] {
             if let owner = byName[name].flatMap(SettingOwner.init) {
@@ -79,11 +82,13 @@ struct OwnedSettings: Sendable {
                 if parts[owner]?.names.isEmpty == true { parts[owner] = nil }
             }
             byName[name] = believed[name]
-            guard let owner = believed[name].flatMap(SettingOwner.init) else { continue }
-            changed.insert(owner)
+            guard let register = believed[name], let owner = SettingOwner(register) else {
+                continue
+            }
+            added[owner, default: []].append(register)
             if parts[owner] == nil { parts[owner] = Part(owner: owner) }
             parts[owner]?.names.insert(name)
         }
-        return changed
+        return (changed, added)
     }
 }

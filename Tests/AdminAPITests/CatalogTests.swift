@@ -140,6 +140,7 @@ private func text(of tenant: KnownTenant?) -> String {
         tenant.ring.keys.map { "\($0.id) \($0.isRetired)" }, secrets?.map(\.bytes[0]),
         tenant.linkSecretIDs.sorted(), tenant.secrets, tenant.settings.domains?.publicURL,
         tenant.domainRules, tenant.settings.retention, tenant.settings.softBounces,
+        tenant.settings.labels.map { "\($0.key) \($0.value.isHidden)" }.sorted(),
     ]
     return parts.map { "\($0 ?? "-")" }.joined(separator: " | ")
 }
@@ -218,6 +219,51 @@ private func compare(_ catalog: Catalog, with believed: [Register], _ secret: Cl
             mostTenants = max(mostTenants, catalog.allTenants.count)
         }
         #expect(mostTenants >= 2)
+    }
+
+    @Test("new topics, labels and link secrets give the tenant that a rebuild gives")
+    func updatesEqualRebuild() throws {
+        let author = Author(dice: SplitMix(seed: 1))
+        let file = try #require(ClusterKeyFile(text: Array(author.key.hex.utf8)))
+        let late = try #require(ClusterSecret(restoring: Author.bytes(2)))
+        let (id, stream) = (Author.tenants[0], StreamID(raw: 1))
+        func sealed(_ value: [UInt8], _ use: ClusterSecret.Purpose, _ make: ([UInt8]) -> Setting)
+            -> Setting
+        {
+            make(author.secret.seal(value, for: use, register: make([]).registerName))
+        }
+        let scope = Scope(stream: stream, topic: TopicID(raw: 2))
+        var settings: [Setting] = [
+            sealed(author.secret.pepper(of: id), .pepper) {
+                .tenant(id, name: "shop", sealedPepper: $0)
+            },
+            sealed(late.tokenMaster(of: id, id: 1).bytes, .tokenMaster) {
+                .tokenKey(id, id: 1, createdSeconds: 1, sealedMaster: $0)
+            },
+            .stream(id, stream, name: "news", streamClass: .marketing),
+            .topic(id, stream, TopicID(raw: 2), name: "twice"),
+            .topic(id, stream, TopicID(raw: 1), name: "twice"),
+            .deletion(TenantItem(id, stream, TopicID(raw: 3)), id: 1),
+            .topic(id, stream, TopicID(raw: 3), name: "deleted"),
+            .tenantValue(id, .labels(scope, json: Array(#"{"hidden":true}"#.utf8))),
+        ]
+        for number in 1...3 {
+            let setting: Setting = sealed(Author.bytes(number), .linkSecret) {
+                .linkSecret(id: UInt64(number), createdMillis: 1, isBackedUp: true, sealed: $0)
+            }
+            settings.append(setting)
+        }
+        var signatories = Signatories()
+        _ = signatories.keep(author.founding) { _ in true }
+        var catalog = Catalog(signatories, file, opened: nil)
+        for setting in settings {
+            signatories.keep(author.signed(setting, by: Author.founder, 1, final: false))
+            let previous = (catalog: catalog, changed: signatories.takeChanged())
+            catalog = Catalog(signatories, file, opened: catalog.secret, previous: previous)
+            let rebuilt = Catalog(signatories, file, opened: nil)
+            #expect(text(of: catalog.tenant(id)) == text(of: rebuilt.tenant(id)))
+        }
+        #expect(catalog.tenant(id)?.linkSecretIDs == [2])
     }
 
     @Test("a change rebuilds only its owner, and leaves the earlier catalog as it was")
