@@ -58,6 +58,11 @@ enum Limits {
     /// Own writes watched at a time on their way to every node: of 1,000 a second that take 5 ms
     /// each, more than all; at higher rates a sample of them.
     static let watchedWritesCount = 16
+    /// Settings of a first sync that a cache node verifies on its loop: about 40 ms.
+    static let inlineSyncCount: Int = 256
+    /// Messages that wait for a cache node's first catalog: two upstream nodes send a few hundred
+    /// parts of settings, and 8 heartbeats per second.
+    static let delayedMessagesCount: Int = 4_096
     /// Nanoseconds between two trials of a full disk.
     static let diskTrialNanos: UInt64 = 1_000_000_000
     /// Milliseconds between ticks of the node loop, and how coarse lease age and deadlines are: a

@@ -62,6 +62,9 @@ final class CacheUpstream: PeerService {
     /// Yes leaves once all loops know of it.
     private var agreed: [Agreed] = []
     private var registers: [Register] = []
+    /// The settings that each connection has sent; nil once one has sent all of them.
+    private var firstParts: [CacheLink: [Register]]? = [:]
+    private var firstSync: FirstSync?
     /// What holders have called durable.
     private var testimony: Testimony?
     /// This thread's last lookup on each connection; its answer brings the time of day.
@@ -140,7 +143,17 @@ final class CacheUpstream: PeerService {
 
     // MARK: the node loop's turn
 
-    func serveReady() { server?.serveReady() }
+    func serveReady() {
+        if let sync = firstSync, let built = sync.built {
+            firstSync = nil
+            node.signatories = built.signatories
+            node.renewCatalog(from: built.catalog)
+            for (link, message) in sync.delayed where linked[PeerLinkID(link)] != nil {
+                take(message, over: link)
+            }
+        }
+        server?.serveReady()
+    }
 
     func close() {
         server?.close()
@@ -150,6 +163,8 @@ final class CacheUpstream: PeerService {
 
     /// Once a tick.
     func tick() {
+        // Upstream nodes must not be replaced for a silence that this node causes.
+        guard firstSync == nil else { return }
         step(.ticked)
         if !isOpen, machine.asOfNanos != nil, node.deploys.machine.isSettled {
             isOpen = true
@@ -342,7 +357,25 @@ final class CacheUpstream: PeerService {
         }
     }
 
+    /// Whether a message must wait for the first catalog; the last of many settings starts it.
+    private func delays(_ message: CacheMessage, over link: CacheLink) -> Bool {
+        if case .registers(_, let part, let isLast) = message {
+            firstParts?[link, default: []].append(contentsOf: part)
+            if isLast, let all = firstParts.take()?[link], all.count > Limits.inlineSyncCount {
+                firstSync = FirstSync(all, after: node.signatories, node.keyDesk.file)
+            }
+        }
+        guard let count = firstSync?.delayed.count else { return false }
+        if count < Limits.delayedMessagesCount {
+            firstSync?.delayed.append((link, message))
+        } else {
+            server?.end(PeerLinkID(link))
+        }
+        return true
+    }
+
     private func take(_ message: CacheMessage, over link: CacheLink) {
+        if delays(message, over: link) { return }
         switch message {
         case .marks(let answer):
             let loop = Int(answer.number & (1 << Self.loopBits - 1))
@@ -391,6 +424,7 @@ final class CacheUpstream: PeerService {
     func unlinked(_ link: PeerLinkID, _ why: PeerEnd) {
         guard let peer = linked.removeValue(forKey: link) else { return }
         lookups[link] = nil
+        firstParts?[CacheLink(raw: link.raw)] = nil
         node.log.notice(
             "the connection to an upstream node closed",
             ["peer.name": String(decoding: peer.name, as: UTF8.self), "cause": "\(why)"]

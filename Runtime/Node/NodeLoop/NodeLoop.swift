@@ -649,9 +649,9 @@ final class NodeLoop: Turn {
     }
 
     /// What is believed has changed, or the keys that open it.
-    func renewCatalog() {
+    func renewCatalog(from built: Catalog? = nil) {
         let before = catalog
-        let previous = (catalog: before, changed: signatories.takeChanged())
+        let previous = (catalog: built ?? before, changed: signatories.takeChanged())
         settings.machine.changed(previous.changed)
         catalog = Catalog(signatories, keyDesk.file, opened: before.secret, previous: previous)
         isCatalogBehind = false
