@@ -22,16 +22,32 @@ package protocol CacheWaiter: AnyObject {
     var caller: Caller { get }
 }
 
+/// A single check that waits for an upstream node, without the bookkeeping of a batch.
+package final class CacheMiss {
+    package let query: Query
+    fileprivate let resume: (CacheMiss) -> Void
+    fileprivate var scan: ScanResult?
+    fileprivate var own: LoopCache.Heard?
+    fileprivate var domain: LoopCache.Heard?
+
+    fileprivate init(_ query: Query, _ resume: @escaping (CacheMiss) -> Void) {
+        self.query = query
+        self.resume = resume
+    }
+}
+
 /// The machine of one loop, and who waits for it.
 package final class LoopCache {
     /// Nanoseconds after which a scan is dropped whose request never came back for it.
     private static let scanKeptNanos: UInt64 = 10_000_000_000
 
-    private struct Heard {
+    fileprivate struct Heard {
         let verdict: Verdict
         /// Of this node's CLOCK_BOOTTIME; nil where nothing is proved.
         let asOfNanos: UInt64?
     }
+
+    private enum MissPart { case own, domain, scan }
 
     private struct Asking {
         var heard: [Query: Heard] = [:]
@@ -56,6 +72,8 @@ package final class LoopCache {
     private var waiting: [Caller: any CacheWaiter] = [:]
     /// Those who have heard about everybody.
     private var ready: [Caller] = []
+    private var misses: [Ticket: (miss: CacheMiss, part: MissPart)] = [:]
+    private var readyMisses: [CacheMiss] = []
     // The request that is judged now.
     private var asker: Caller?
     private var missed: Set<Query> = []
@@ -120,10 +138,16 @@ package final class LoopCache {
             missed.insert(query)
             return .unknown
         }
-        let staleness = heard.asOfNanos.map { now.bootNanos - min(now.bootNanos, $0) }
+        let (verdict, staleness) = aged(heard, &machine, now)
         note(staleness)
+        return verdict
+    }
+
+    /// An answer as it counts now: an allow needs a lease within the staleness bound.
+    private func aged(_ heard: Heard, _ machine: inout Cache, _ now: Instant) -> CacheHit {
+        let staleness = heard.asOfNanos.map { now.bootNanos - min(now.bootNanos, $0) }
         let isOld = staleness.map { $0 > machine.stalenessBoundNanos } ?? true
-        return isOld && heard.verdict.decision == .allow ? .unknown : heard.verdict
+        return (isOld && heard.verdict.decision == .allow ? .unknown : heard.verdict, staleness)
     }
 
     /// Begins to judge a request; its verdicts count only if `asks` then returns false.
@@ -211,6 +235,67 @@ package final class LoopCache {
     /// Keeps a request until then.
     package func wait(_ request: any CacheWaiter) { waiting[request.caller] = request }
 
+    // MARK: single checks
+
+    /// Asks about a check that `hit` has missed; `resume` is called in a later turn.
+    package func ask(_ query: Query, now: Instant, resume: @escaping (CacheMiss) -> Void) {
+        let miss: CacheMiss = CacheMiss(query, resume)
+        let queries: [Query?] = [query]
+        guard mayScan, policy.choosesScan(queries, missed: [0], in: machine, now: now.bootNanos)
+        else { return lookUp(miss, now.bootNanos) }
+        metrics.cacheMisses.add()
+        metrics.cacheScanned.add()
+        let ticket: Ticket = newTicket(for: miss, .scan)
+        step(.scan(ticket, queries, positions: [0], wantsReasons: true), now.bootNanos)
+    }
+
+    /// Resumes the checks whose answers have arrived.
+    package func resumeMisses() {
+        guard !readyMisses.isEmpty else { return }
+        let resumed: [CacheMiss] = readyMisses
+        readyMisses = []
+        for miss in resumed { miss.resume(miss) }
+    }
+
+    /// The verdict of a resumed check; nil if its scan left it open, and it will be resumed again.
+    package func result(of miss: CacheMiss, now: Instant) -> CacheHit? {
+        if let heard = miss.own {
+            // An entry is newer than the answer, and includes this node's own writes.
+            let own: CacheHit = hit(miss.query.ofRecipient, now: now) ?? aged(heard, &machine, now)
+            guard let query = miss.query.ofDomain else { return own }
+            guard let other = miss.domain else { return (.unknown, nil) }
+            let domain: CacheHit = hit(query, now: now) ?? aged(other, &machine, now)
+            return (
+                DomainRules.verdict(own: own.verdict, domain: domain.verdict),
+                own.stalenessNanos.flatMap { nanos in domain.stalenessNanos.map { max(nanos, $0) } }
+            )
+        }
+        let found: CachedVerdicts = machine.judge(
+            [miss.query],
+            scan: miss.scan,
+            wantsReasons: true,
+            now: now.bootNanos
+        )
+        if found.missed.isEmpty { return (found.verdicts[0], found.stalenessNanos) }
+        lookUp(miss, now.bootNanos)
+        return nil
+    }
+
+    private func lookUp(_ miss: CacheMiss, _ now: UInt64) {
+        step(.missed(newTicket(for: miss, .own), miss.query.ofRecipient), now)
+        guard let domain = miss.query.ofDomain else { return metrics.cacheMisses.add() }
+        step(.missed(newTicket(for: miss, .domain), domain), now)
+        // A hash that has an entry was answered at once.
+        metrics.cacheMisses.add(miss.own == nil && miss.domain == nil ? 2 : 1)
+    }
+
+    private func newTicket(for miss: CacheMiss, _ part: MissPart) -> Ticket {
+        ticketsCount += 1
+        let ticket: Ticket = Ticket(raw: ticketsCount)
+        misses[ticket] = (miss, part)
+        return ticket
+    }
+
     // MARK: the machine
 
     package func take(_ event: CacheEvent) { step(event, Clock.bootNanoseconds()) }
@@ -219,6 +304,7 @@ package final class LoopCache {
     package func resume(after other: Cache) {
         machine = other.sibling(after: machine)
         for ticket in tickets.keys { heard(ticket, .unknown, nil) }
+        for ticket in misses.keys { heard(ticket, .unknown, nil) }
         // Their scans are lost; when they are judged again, they start new ones.
         ready += scanning
         scanning = []
@@ -236,9 +322,10 @@ package final class LoopCache {
     /// - Returns: true when some request can go on at once.
     package func endTurn() -> Bool {
         step(.turned, Clock.bootNanoseconds())
-        metrics.cacheWaiting.set(tickets.count + machine.scanningCount)
+        let singlesCount: Int = misses.values.count(where: { $0.part != .scan })
+        metrics.cacheWaiting.set(tickets.count + singlesCount + machine.scanningCount)
         metrics.cachePeople.set(machine.peopleCount)
-        return !ready.isEmpty
+        return !ready.isEmpty || !readyMisses.isEmpty
     }
 
     /// Nobody waits for this request any more.
@@ -258,6 +345,10 @@ package final class LoopCache {
             case .send(let link, .scan(let number, let scan)):
                 _ = node.post(.scan(loop: loop, link, number: number, scan))
             case .scanned(let ticket, let result):
+                if let miss = misses.removeValue(forKey: ticket)?.miss {
+                    miss.scan = result
+                    readyMisses.append(miss)
+                }
                 guard let caller = scanTickets.removeValue(forKey: ticket) else { continue }
                 scanning.remove(caller)
                 scanned[caller] = (result, now)
@@ -271,6 +362,16 @@ package final class LoopCache {
     }
 
     private func heard(_ ticket: Ticket, _ verdict: Verdict, _ asOfNanos: UInt64?) {
+        if let (miss, part) = misses.removeValue(forKey: ticket) {
+            switch part {
+            case .own: miss.own = Heard(verdict: verdict, asOfNanos: asOfNanos)
+            case .domain: miss.domain = Heard(verdict: verdict, asOfNanos: asOfNanos)
+            case .scan: return readyMisses.append(miss)  // lost; `result` starts a lookup
+            }
+            let isComplete: Bool = miss.own != nil && (miss.domain != nil || !miss.query.hasDomain)
+            if isComplete { readyMisses.append(miss) }
+            return
+        }
         guard let (caller, query) = tickets.removeValue(forKey: ticket) else { return }
         askings[caller]?.heard[query] = Heard(verdict: verdict, asOfNanos: asOfNanos)
         askings[caller]?.missingCount -= 1

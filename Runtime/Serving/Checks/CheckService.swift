@@ -192,6 +192,7 @@ final class CheckService {
     /// Judges again whoever has waited for a holder.
     func goOnChecking() {
         guard let cache else { return }
+        cache.resumeMisses()
         for (caller, request) in cache.takeReady() {
             if let request = request as? any Waiting {
                 if !request.goOn(self) { cache.wait(request) }

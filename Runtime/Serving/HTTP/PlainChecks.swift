@@ -143,6 +143,15 @@ struct PlainChecks {
     }
 }
 
+/// A plain check that has been admitted.
+private struct PlainRequest {
+    let place: KnownTenant.Place
+    let asker: RecognisedKey
+    let tagged: TaggedCheck?
+    let tagName: [UInt8]?
+    let exchange: Exchange
+}
+
 extension PublicService {
     /// Serves a plain check; nil, and nothing has happened, for any other request.
     func plainCheck(
@@ -218,9 +227,7 @@ extension PublicService {
         // Read after the request's last byte: this is the `now` that the lease is held against.
         let asked: Instant = worker.now()
         let hit: CacheHit? = worker.cache?.hit(query, now: asked)
-        guard worker.cache == nil || hit != nil, asker.key.refusal(at: asked) == nil else {
-            return nil
-        }
+        guard asker.key.refusal(at: asked) == nil else { return nil }
         var tagged: TaggedCheck?
         var tagName: [UInt8]?
         if !tag.isEmpty {
@@ -229,11 +236,70 @@ extension PublicService {
             tagged = TaggedCheck(tenant: asker.tenant.id, scope: place.scope, tag: hash)
             tagName = name
         }
-        if hit != nil { worker.metrics.cacheHits.add() }
+        let request = PlainRequest(
+            place: place,
+            asker: asker,
+            tagged: tagged,
+            tagName: tagName,
+            exchange: exchange
+        )
+        if hit != nil {
+            worker.metrics.cacheHits.add()
+        } else if worker.cache != nil {
+            askUpstream(query, about: copy(address), for: request, now: asked)
+            return .later
+        }
+        return decide(request, about: address, query, hit, now: asked, into: &answer)
+    }
+
+    /// Responds to a miss on a cache node once the upstream node has answered.
+    private func askUpstream(
+        _ query: Query,
+        about address: [UInt8],
+        for request: PlainRequest,
+        now: Instant
+    ) {
+        worker.cache?.ask(query, now: now) { [unowned self] miss in
+            self.resume(request, about: address, after: miss)
+        }
+    }
+
+    private func resume(_ request: PlainRequest, about address: [UInt8], after miss: CacheMiss) {
+        // Rules and tags use the address that the worker has read last, so read it again.
+        guard let tenant = worker.catalog.tenant(request.asker.tenant.id), !tenant.isDeleted,
+            let query = worker.query(address.span, tenant, at: request.place)
+        else {
+            return worker.completeHTTP(request.exchange) {
+                $0.problem(.unauthorized, detail: "The tenant was deleted.")
+            }
+        }
+        let now: Instant = worker.now()
+        // Domain rules may have been enabled meanwhile.
+        guard query == miss.query else {
+            return askUpstream(query, about: address, for: request, now: now)
+        }
+        guard let hit = worker.cache?.result(of: miss, now: now) else { return }
+        worker.completeHTTP(request.exchange) { answer in
+            let text: [UInt8] = address
+            // A cache node counts no messages, so this always responds.
+            _ = self.decide(request, about: text.span, query, hit, now: now, into: &answer)
+        }
+    }
+
+    @inline(__always)
+    private func decide(
+        _ request: PlainRequest,
+        about address: Span<UInt8>,
+        _ query: Query,
+        _ hit: CacheHit?,
+        now asked: Instant,
+        into answer: inout HTTPAnswer
+    ) -> Disposition {
+        let (asker, tagged, exchange) = (request.asker, request.tagged, request.exchange)
         let verdict: Verdict = checks.verdict(
             query,
             hit?.verdict,
-            tag: tagName,
+            tag: request.tagName,
             by: asker.sender,
             now: asked
         )
