@@ -46,6 +46,22 @@ def test_every_tenant_is_copied_and_repaired(fresh, full):
         assert Api(node, newest).decision(readers["t7"], "*", "*") == "deny"
 
 
+def test_a_cache_node_starts_with_many_tenants(fresh):
+    """Another thread builds its first catalog; settings from before and after all arrive."""
+    cluster = fresh(caches=1)
+    cache, reader = cluster.caches[0], address()
+    cache.stop()
+    keys = add_tenants(cluster.node, 100)
+    Api(cluster.node, keys["t99"]).suppress(reader, "*", "*")
+    cache.run(wait=False)
+    with contextlib.closing(Admin(cluster.node)) as admin:
+        later = [admin.add_key("t7", f"later{number}") for number in range(40)]
+    cache.wait_ready()
+    assert Api(cache, keys["t99"]).decision(reader, "*", "*") != "allow"
+    for key in (*keys.values(), *later):
+        eventually(lambda key=key: allows(Api(cache, key)), "a key at the cache node")
+
+
 def allows(api):
     """Whether the node knows the key, and allows a stranger."""
     answer = api.send("GET", "/v1/check?stream=*&topic=*&address=stranger@example.org")

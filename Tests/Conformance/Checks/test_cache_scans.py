@@ -193,6 +193,29 @@ def test_domain_rules_and_exceptions(pair):
     eventually(are_hits, "hits")
 
 
+def test_concurrent_single_misses_answer_as_a_full_node(pair):
+    """Each gets the verdict of its own address and domain; without an upstream node, `unknown`."""
+    full, cache = pair
+    run(full, "tenant", "domain-rules", "demo", "on")
+    run(full, "suppress", "--domain", "single.example", "--stream", "*")
+    readers = [*strangers(30), "a@single.example", "b@single.example"]
+    for reader in readers[:30:3]:
+        Api(full).suppress(reader)
+
+    def single(reader):
+        return eventually(
+            lambda: (one := Api(cache).check(reader))["decision"] != "unknown" and one, "a verdict")
+    eventually(lambda: Api(cache).decision("first@single.example") == "deny", "the domain rule")
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        assert list(pool.map(single, readers)) == decided(full, readers)
+    full.pause()
+    try:
+        assert Api(cache).decision(address()) == "unknown"
+    finally:
+        full.signal(signal.SIGCONT)
+    assert single(address())["decision"] == "allow"
+
+
 def test_a_deployed_check_sees_scanned_recipients(pair, tmp_path):
     """It runs on the cache node, after the verdicts have arrived."""
     full, cache = pair
