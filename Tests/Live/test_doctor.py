@@ -194,6 +194,29 @@ def failing_backups(site):
     site.running[3].send_signal(signal.SIGCONT)
 
 
+def truncated_backups(site):
+    spool = site.folder / "spool"
+    site.hasten_backup("third")
+    for file in eventually(lambda: list(spool.glob("*-n3.qbk")), "a full backup"):
+        os.truncate(file, file.stat().st_size - 1)
+    assert f"`quell backup --check {spool}`" in (yield "backups of n3 were deleted or damaged")
+    eventually(lambda: list(spool.glob("*-n3.qbk")), "another full backup", 90)
+    for file in (*spool.glob("*.damaged"), *spool.glob("*.missing")):
+        file.unlink()
+
+
+def wrong_cluster_key(site):
+    (site.home(2) / "keys/cluster.key").write_text("ab" * 32)
+    site.restart(2)
+    site.refusal(2)
+    finding = yield "`quell doctor` on that machine"
+    # Not the node's own file, because the command would contact its `public_url`.
+    (file := site.folder / "local.yaml").write_text(f"data: {site.home(2)}/quell-data\n")
+    assert "cluster.key: does not decrypt" in site.run([1], "doctor", "--config", file).stdout
+    site.copy_key(2)
+    site.follow(finding, "systemctl", 2)
+
+
 def failing_uploads(site):
     site.remote.rename(site.folder / "away")
     site.hasten_backup("second")
@@ -259,7 +282,8 @@ def lost_replica(site):
 SHORT = [stopped_voter, failing_disk, expiring_intermediate, failed_reload_on_a_cache_node,
          expiring_key, failing_backups]
 LONG = [new_disk, expired_renewal, pending_restart, failing_uploads, frozen_voter, lost_majority,
-        shared_zone, deleted_data, other_public_url, lost_replica, stalled_disk, wrong_clock]
+        shared_zone, deleted_data, other_public_url, lost_replica, stalled_disk, wrong_clock,
+        truncated_backups, wrong_cluster_key]
 
 
 @contextlib.contextmanager

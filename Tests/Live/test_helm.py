@@ -199,3 +199,12 @@ def test_install_lost_volume_and_restore(pods: Pods, tmp_path: Path) -> None:
     assert verdict(pods, "quell-2", "ada@example.com") == "deny"
     # The change of voters may still be completing, and a node needs a lease from the new ones.
     eventually(lambda: verdict(pods, "quell-2", "grace@example.com") == "allow", "a lease")
+
+    # A pod with damaged data stays alive for `kubectl exec`.
+    assert pods.stop("quell-2") == 0
+    data = pods.volume("quell-2", "data") / "data"
+    os.truncate(data / "state.mdb", 8_192)
+    damaged = pods.start("quell-2")
+    eventually(lambda: "waiting for an operator" in pods.log("quell-2"), "the pod waits", 60)
+    assert quell("recover", "set-aside", "--data", data).returncode == 0
+    assert damaged.wait(timeout=60) == 75

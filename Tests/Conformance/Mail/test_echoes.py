@@ -5,6 +5,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from api import Api, problem
+from clock import Steps
 from cluster import Cluster, address, eventually, quell
 from forwarders import program
 from provider_lists import resubscribe
@@ -108,3 +109,22 @@ def test_a_second_account_at_a_repaired_provider(fresh: Callable[..., Cluster]) 
         {**event, "email": doubtful}, {**event, "email": own, "Origin": "Recipient"}])
     assert answer.status == 503 and "lacks current records" in answer.text
     assert api.decision(own) == "deny" != api.decision(doubtful)
+
+
+def test_a_report_from_the_future_does_not_keep_a_forwarder_alive(fresh, tmp_path: Path) -> None:
+    one, clock = fresh(), Steps(tmp_path)
+    one.node.stop()
+    one.node.run(env=clock.env)
+
+    def report() -> None:
+        Api(one.node).ok("POST", "/v1/changes/forwarder",
+                         {"service": "ses", "stream": "marketing", "class": "marketing"})
+
+    def is_stopped() -> bool:
+        return any(each["cause"] == "forwarder_stopped" for each in one.node.status()["findings"])
+    clock.set_ahead(86_400)
+    report()
+    clock.set_ahead(0)
+    eventually(is_stopped, "a stopped forwarder")
+    report()
+    eventually(lambda: not is_stopped(), "a running forwarder")
