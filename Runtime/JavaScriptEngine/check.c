@@ -71,15 +71,32 @@ static JSValue recipient(JSContext *context, const uint8_t *item) {
     return text(context, digits, sizeof digits);
 }
 
-static JSValue message(JSContext *context, const uint8_t *item) {
+/* The stream and topic of the previous message; most batches have only one of each. */
+typedef struct {
+    const uint8_t *bytes;
+    JSValue stream, topic;
+} Names;
+
+static void free_names(JSContext *context, Names *names) {
+    JS_FreeValue(context, names->stream);
+    JS_FreeValue(context, names->topic);
+}
+
+static JSValue message(JSContext *context, const uint8_t *item, Names *last) {
     uint8_t flags = call.request[48];
     JSValue values[] = {
         JS_NULL, JS_NULL, JS_DupValue(context, item[24] == 2 ? transactional : marketing),
         recipient(context, item), JS_NULL};
     if (flags & HAS_NAMES) {
         const uint8_t *names = call.request + little_endian(item + 30, 2);
-        if (names[0]) values[STREAM] = text(context, names + 2, names[0]);
-        if (names[1]) values[TOPIC] = text(context, names + 2 + names[0], names[1]);
+        if (names != last->bytes) {
+            free_names(context, last);
+            last->bytes = names;
+            last->stream = names[0] ? text(context, names + 2, names[0]) : JS_NULL;
+            last->topic = names[1] ? text(context, names + 2 + names[0], names[1]) : JS_NULL;
+        }
+        values[STREAM] = JS_DupValue(context, last->stream);
+        values[TOPIC] = JS_DupValue(context, last->topic);
     }
     if (flags & HAS_ADDRESSES) {
         const uint8_t *address = call.request + little_endian(item + 28, 2);
@@ -200,9 +217,10 @@ int answer_checks(JSContext *context, uint8_t *response, uint32_t capacity) {
     JSValue now = JS_NewFloat64(context, call.now_millis);
     JSValue arguments[] = {JS_NULL, object(context, JS_NewObject(context), NOW, 1, &now)};
     if (JS_IsException(arguments[1])) return THREW;
+    Names names = {NULL, JS_NULL, JS_NULL};
     /* The host discards the instance after a failure, so the early returns free nothing. */
     for (uint32_t at = 0; at < count; at++) {
-        arguments[0] = message(context, call.request + HEADER_BYTES + at * ITEM_BYTES);
+        arguments[0] = message(context, call.request + HEADER_BYTES + at * ITEM_BYTES, &names);
         if (has_context) arguments[0] = with_context(context, arguments[0], offsets + 2 * at);
         if (JS_IsException(arguments[0])) return THREW;
         JSValue verdict = settled(context, JS_Call(context, handler, handlers, 2, arguments));
@@ -219,5 +237,6 @@ int answer_checks(JSContext *context, uint8_t *response, uint32_t capacity) {
         length += sizeof detail;
     }
     JS_FreeValue(context, arguments[1]);
+    free_names(context, &names);
     return length;
 }

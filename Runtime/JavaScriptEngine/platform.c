@@ -32,6 +32,20 @@ void *sbrk(intptr_t bytes) {
     return (void *)(end - bytes);
 }
 
+/* Small freed blocks, by size, because each message of a batch allocates what the last one freed.
+ * They hold at most 9 KiB, and a reset empties them with the rest of memory. */
+enum { SIZE_STEP = 16, SIZE_COUNT = 8, SPARES_PER_SIZE = 16 };
+typedef struct Spare {
+    struct Spare *next;
+    uint16_t bytes, count;
+} Spare;
+static Spare *spares[SIZE_COUNT];
+
+static Spare **spares_for(size_t bytes) {
+    if (bytes > SIZE_STEP * SIZE_COUNT - sizeof(size_t)) return NULL;
+    return &spares[(bytes + sizeof(size_t) - 1) / SIZE_STEP];
+}
+
 static void *counted(JSMallocState *state, void *block) {
     if (!block) {
         call.ran_out_of_memory = true;
@@ -46,7 +60,12 @@ static void *counted(JSMallocState *state, void *block) {
 
 static void *allocate(JSMallocState *state, size_t bytes) {
     accounts = state;
-    return counted(state, malloc(bytes));
+    Spare **list = spares_for(bytes), *spare = list ? *list : NULL;
+    if (!spare || spare->bytes < bytes) return counted(state, malloc(bytes));
+    *list = spare->next;
+    state->malloc_count++;
+    state->malloc_size += spare->bytes + sizeof(size_t);
+    return spare;
 }
 
 static void release(JSMallocState *state, void *block) {
@@ -55,7 +74,11 @@ static void release(JSMallocState *state, void *block) {
     state->malloc_count--;
     state->malloc_size -= bytes + sizeof(size_t);
     if (wipes_freed_memory) explicit_bzero(block, bytes);
-    free(block);
+    Spare **list = wipes_freed_memory ? NULL : spares_for(bytes);
+    int count = list && *list ? (*list)->count : 0;
+    if (!list || count == SPARES_PER_SIZE) return free(block);
+    *(Spare *)block = (Spare){*list, bytes, count + 1};
+    *list = block;
 }
 
 static void *resize(JSMallocState *state, void *block, size_t bytes) {
@@ -65,7 +88,7 @@ static void *resize(JSMallocState *state, void *block, size_t bytes) {
     }
     if (!block) return allocate(state, bytes);
     size_t before = malloc_usable_size(block);
-    if (wipes_freed_memory && bytes > before) {
+    if ((wipes_freed_memory || spares_for(bytes)) && bytes > before) {
         void *larger = allocate(state, bytes);
         if (!larger) return NULL;
         memcpy(larger, block, before);
