@@ -231,7 +231,7 @@ extension PersonReport {
                 piped: title
             )
         }
-        HistoryReport.write(history, indent: "\t")
+        HistoryReport.write(history, isAccessReport: true)
         if Terminal.isInteractive { print() }
         if erased.isEmpty {
             print(answer)

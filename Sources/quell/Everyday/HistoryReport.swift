@@ -69,14 +69,14 @@ struct HistoryReport {
         }
     }
 
-    /// Prints the changes; `indent` precedes each line in a pipe.
-    static func write(_ history: PersonHistory, indent: String = "") {
+    /// Prints the changes.
+    static func write(_ history: PersonHistory, isAccessReport: Bool = false) {
         var table: Table = Table(["Time", "Event", "Mail", "Reason", "Source", "State", "Nodes"])
-        for line in history.lines { add(line, to: &table, indent: indent) }
+        for line in history.lines { add(line, to: &table, isAccessReport: isAccessReport) }
         table.write()
     }
 
-    private static func add(_ line: HistoryLine, to table: inout Table, indent: String) {
+    private static func add(_ line: HistoryLine, to table: inout Table, isAccessReport: Bool) {
         let place = "\(line.stream ?? "?"):\(line.topic ?? "?")"
         let time = line.at ?? "at an unknown time"
         let nodes = "on " + line.nodes.joined(separator: ",")
@@ -84,17 +84,21 @@ struct HistoryReport {
         let notes: [String] =
             line.authors + (line.domain.map { ["domain \($0)"] } ?? [])
             + line.exceptions.map { "except \($0.stream ?? "?"):\($0.topic ?? "?")" }
-            + [("tag", line.tag), ("provider", line.provider), ("written", line.written)]
+        let labels: [String] =
+            [("tag", line.tag), ("provider", line.provider), ("written", line.written)]
             .compactMap { name, value in value.map { "\(name) \(Terminal.column($0))" } }
-        let authors = notes.isEmpty ? "" : "\t" + notes.joined(separator: ", ")
+            .filter { $0 != "provider other" }
+        // An access report must be complete in a pipe too; other output keeps its released bytes.
+        let pipedNotes: [String] = isAccessReport ? notes + labels : notes
+        let authors = pipedNotes.isEmpty ? "" : "\t" + pipedNotes.joined(separator: ", ")
         func row(_ event: String, state: String, remark: String?, piped: String) {
             let cells: [String] = [
                 Table.time(line.at ?? "unknown"), event, RecordWords.mail(line.stream, line.topic),
                 line.reason, line.source ?? "", state, line.nodes.joined(separator: ","),
             ]
-            table.add(cells, piped: indent + piped)
+            table.add(cells, piped: (isAccessReport ? "\t" : "") + piped)
             var details: [String] = []
-            for text in notes where text != "provider other" {
+            for text in notes + labels {
                 details.append(text.hasPrefix("key ") ? "by API \(text)" : text)
             }
             if let remark { details.append(remark) }

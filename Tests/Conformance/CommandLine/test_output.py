@@ -1,5 +1,6 @@
 """Everyday commands print tables and plain words at a terminal, and released lines in a pipe."""
 
+import datetime
 import json
 import re
 
@@ -10,6 +11,7 @@ from releases import RELEASED, needs_released, released_format
 from terminal import at_terminal
 
 NEWS = "--stream marketing --topic news"
+SOON = f"{datetime.date.today() + datetime.timedelta(days=30)}T00:00:00Z"
 # Each command, and some of what a terminal shows, with ` | ` between columns.
 EVERYDAY = [
     ("status", "n1"), ("members", "n1"), ("voters list", "n1"), ("repair", ""),
@@ -19,7 +21,7 @@ EVERYDAY = [
     ("show ada@example.com", "has no suppression records"),
     (f"link ada@example.com {NEWS}", "List-Unsubscribe:"),
     (f"suppress ada@example.com {NEWS} --ref 17", "for marketing:news"),
-    ("suppress bob@example.com --stream marketing --reason pause --until 30d", "all marketing"),
+    (f"suppress bob@example.com --stream marketing --reason pause --until {SOON}", "all marketing"),
     (f"check ada@example.com bob@example.com cy@example.com {NEWS}", "cy@example.com | - | -"),
     ("show ada@example.com", "marketing:news | unsubscribe | suppressed"),
     (f"consent ada@example.com {NEWS} --method phone", "--observed"),
@@ -84,10 +86,13 @@ def test_in_a_pipe(fresh):
                 text = re.sub(pattern, word, text)
             yield code, text
 
+    different = {}
     for (command, part), ours, theirs in zip(
             EVERYDAY, session("ours", None), session("theirs", RELEASED), strict=True):
-        assert ours == theirs, command
+        if ours != theirs:
+            different[command] = (ours, theirs)
         assert ours[0] in (0, 1) or "Unknown" in part, command
+    assert not different, json.dumps(different, indent=1)
 
 
 # Releases before 0.3.0 lack some of these commands.
