@@ -58,8 +58,7 @@ faults: build
 	@Scripts/faults.sh
 
 live: build faults
-	@Scripts/setup.sh test-integration
-	@Scripts/setup.sh spark
+	@Scripts/setup.sh live
 	@QUELL_LIVE=full /usr/bin/python3 -m pytest Tests/Live -v -s
 
 fuzz: setup

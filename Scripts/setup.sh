@@ -4,7 +4,7 @@
 #     Scripts/setup.sh [--list] [TARGET]
 #
 # Targets: build (the default), package, check, test, test-integration, test-all, release-check,
-# spark and bench.
+# live, spark and bench.
 #
 # On Debian 12 and 13 the script prints the missing packages of Scripts/packages.txt and installs
 # them with apt. Without root it prints the command to run and stops. On other systems it installs
@@ -25,6 +25,7 @@ check) groups=(build lint blackbox) ;;
 test) groups=(build package lint blackbox live) ;;
 test-integration | release-check) groups=(build package blackbox live integration senders) ;;
 test-all) groups=(build package lint blackbox live integration senders) ;;
+live) groups=(build package blackbox live integration senders spark exporters) ;;
 spark) groups=(build blackbox senders spark) ;;
 bench) groups=(build bench senders) ;;
 *) fail "unknown target \`$target\`; the first lines of $0 list the targets" ;;
@@ -127,7 +128,7 @@ install_on_debian() {
 
     # Only services that are installed now get disabled: one that was there before may be in use.
     for service in redis-server nats-server nginx haproxy postgresql prometheus \
-        prometheus-alertmanager serf postfix opendkim; do
+        prometheus-{alertmanager,node-exporter,blackbox-exporter} serf postfix opendkim; do
         if [[ " ${missing[*]} " == *" $service"[\ -]* ]]; then services+=("$service"); fi
     done
     if [[ $(id -u) -ne 0 ]]; then
