@@ -256,7 +256,11 @@ final class RepairDoor: RepairControl {
             guard next.isLinked else {
                 var report = RepairReport(peer: next.node)
                 report.failure = .unreachable
-                order.reports.append((next.name, report))
+                // A node with a new disk has a new ID. `quell doctor` reports the former one.
+                let isFormer: Bool =
+                    next.state != .alive
+                    && order.all.contains { $0.name == next.name && $0.isLinked }
+                if !isFormer, !order.isSecondPass { order.reports.append((next.name, report)) }
                 orders[0] = order
                 continue
             }
@@ -284,7 +288,7 @@ final class RepairDoor: RepairControl {
     private func reported(_ report: RepairReport) {
         guard var order = orders.first, let current = order.current else { return }
         order.current = nil
-        if let at = order.reports.firstIndex(where: { $0.name == current.name }) {
+        if let at = order.reports.firstIndex(where: { $0.report.peer == current.node }) {
             order.reports[at].report.join(report)
         } else {
             order.reports.append((current.name, report))

@@ -68,16 +68,11 @@ struct Repair: ParsableCommand {
     }
 
     private func report(_ outcome: RepairOutcome, joiners: [String]) {
-        // A node with a new disk has a new ID, and its old ID is a member until it is replaced.
-        func isFormer(_ row: RepairRow) -> Bool {
-            row.failure != nil
-                && outcome.peers.contains { $0.peer == row.peer && $0.failure == nil }
-        }
         if json {
             print(outcome.json)
         } else {
             var table: Table = Table(["Peer", "Records that differed", "Sent", "Received", "Note"])
-            for row in outcome.peers where !isFormer(row) || !Terminal.isInteractive {
+            for row in outcome.peers {
                 let others: String = history(row)
                 let counts: [String] = [row.differences, row.pushed, row.pulled].map {
                     row.failure == nil ? "\($0)" : ""
@@ -87,12 +82,6 @@ struct Repair: ParsableCommand {
                 table.add([row.peer] + counts + [remark], piped: line(row) + others)
             }
             table.write()
-            for row in outcome.peers where isFormer(row) {
-                note(
-                    "\(row.peer) was compared, but its previous disk still counts as a member: "
-                        + "`quell doctor` names the command that removes it"
-                )
-            }
             if let damaged = outcome.damagedCount {
                 print("\(damaged) \(Terminal.words("rows", piped: "marks")) with a wrong checksum")
             }
@@ -100,7 +89,7 @@ struct Repair: ParsableCommand {
                 let what: String = Terminal.words("records, settings or files", piped: "records")
                 print("\(what) on disk were missing or changed")
             }
-            for row in outcome.peers where deep && row.isDiskIntact != true && !isFormer(row) {
+            for row in outcome.peers where deep && row.isDiskIntact != true {
                 let finding = row.isDiskIntact == nil ? "was not verified" : "had corrupt records"
                 print("\(row.peer) \(finding)")
             }

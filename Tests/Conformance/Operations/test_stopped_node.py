@@ -63,9 +63,10 @@ def test_a_damaged_voter_waits_and_is_replaced(fresh):
     assert quell("recover", "set-aside", "--data", node.data).returncode == 0
     assert child.wait(60) == 75
     node.run()
-    said = eventually(lambda: "previous disk" in (text := at_terminal("repair", *target)[1])
-                      and text, "a comparison with the new n2", 60, 0.5)
-    assert sum(line.startswith("n2  ") for line in said.splitlines()) == 1, said
+    done = eventually(lambda: (run := quell("repair", *target)).returncode == 0 and run,
+                      "a comparison with the new n2", 60, 0.5)
+    assert done.stdout.count("n2\t") == 1, done
+    eventually(lambda: "n2 has a new disk" in quell("doctor", *target).stdout, "advice", 60, 0.5)
     eventually(lambda: "the new n2 replaces" in at_terminal("voters", "replace", "n2", *target)[1],
                "the replacement", 60, 0.5)
 
