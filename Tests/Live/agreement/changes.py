@@ -12,13 +12,14 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 from urllib.parse import urlencode, urlparse
 
-from cluster import eventually
+from cluster import BINARY, background, eventually
 from mails import hand
+from provider_lists import ProviderList
 
 from .model import (
     PEOPLE, PRECEDENCE, REMOVED_BY_PREFERENCES, TRANSACTIONAL, Record, domain_of, opt_out_reason)
 from .tenant import FORWARDED, TAG, checkboxes, owner_field
-from .testbed import VOTERS
+from .testbed import DAY, VOTERS
 from .wire import Resp
 
 CHANGES, WEIGHTS = {}, {}
@@ -267,6 +268,29 @@ def provider_stop(tenant, step):
     if not any(record.owner in (step.who, domain_of(step.who)) and record.covers(*FORWARDED)
                for record in tenant.model.ever_permanent):
         tenant.model.add(step.who, "m", "*", "unsubscribe")
+
+
+@change(0)  # the runner adds it to all sequences at once, because a round takes seconds
+def repair_round(tenant, step):
+    """A new forwarder repairs a list that has only an opt-out whose webhook was lost."""
+    model, state, log = tenant.model, tenant.folder / "repair", tenant.folder / "repair.log"
+    with ProviderList("sendgrid") as mock, open(log, "wb") as output:
+        # However late the forwarder starts, the entry is newer than its state.
+        mock.put(step.who, at=int(time.time()) + tenant.testbed.days_ahead * DAY + 600)
+        words = [BINARY, "forward", "--service", "sendgrid", "--repair", "--json", "--to", mock.url,
+                 "--secret", f"@{tenant.file('repair.key', 'id:key')}", "--state", state,
+                 "--addresses", tenant.audience, "--stream", FORWARDED[0], "--topic", FORWARDED[1],
+                 "--class", "marketing", "--repair-every", "5s"]
+        with background(words, env=tenant.environment(step.voter), stdout=output):
+            eventually(lambda: '"repaired"' in log.read_text(), "a repair round", 120, 0.1)
+    model.add_import(step.who, *FORWARDED, "unsubscribe", "repair")
+    listed, wanted = set(mock.entries) - set(OTHERS), model.on_repaired_list(*FORWARDED)
+    assert listed == wanted, f"the provider lists {listed}, expected {wanted}"
+    # Its announcement would change which later events are echoes.
+    tenant.delete("forwarders", step.voter, id=int(state.with_suffix(".id").read_text()))
+    path = f"/v1/forwarders?tenant={tenant.name}"
+    eventually(lambda: all(len(tenant.admin_call(node, "GET", path)["forwarders"]) == 1
+                           for node in VOTERS), "the forwarder is removed")
 
 
 # Imports.

@@ -32,7 +32,7 @@ SCOPE_WEIGHTS = {
 def steps_of(seed):
     """Each sequence leaves out some kinds of change, so that the others meet more often."""
     rng = random.Random(seed)
-    names = [name for name in CHANGES if rng.random() < 0.65]
+    names = [name for name in CHANGES if WEIGHTS[name] and rng.random() < 0.65]
     voters = VOTERS[:rng.choice([1, 3])]
     return [
         Step(name, *rng.choices(PEOPLE, [6, 1, 2]),
@@ -99,8 +99,8 @@ class Sequence:
     def start(self):
         self.tenant.start()
 
-    def change(self, number, down=None):
-        step = self.steps[number]
+    def change(self, number, down=None, **choices):
+        step = self.steps[number]._replace(**choices)
         if down:
             voter = "n1" if step.voter == down else step.voter
             step = step._replace(voter=voter, node=voter)
@@ -117,6 +117,10 @@ class Sequence:
     def change_after_fault(self, number):
         if self.steps[number].change in NEED_ALL_NODES:
             self.change(number)
+
+    def repair(self, number):
+        self.change(number, change="repair_round", who=self.steps[number].pick(PEOPLE))
+        self.read("n1", [name for name, every in INTERVALS.items() if every == 1])
 
     def resume_days_later(self):
         self.log.append("40 days pass")
@@ -166,6 +170,7 @@ def play(cluster, seeds, wrong_readers=None):
         together(Sequence.start)
         first_backup = copies.back_up(testbed, "first")
         faults = faults_of(seeds[0])
+        repair_after = random.Random(f"repair {seeds[0]}").randrange(STEPS // 4, STEPS)
         for number in range(STEPS):
             if number == SKIP_DAYS_BEFORE_STEP:
                 for sequence in sequences:
@@ -180,6 +185,8 @@ def play(cluster, seeds, wrong_readers=None):
             else:
                 together(Sequence.change, number)
             together(Sequence.read_after, number)
+            if number == repair_after:
+                together(Sequence.repair, number)
         copies.start_copies(testbed, first_backup)
         together(Sequence.read_copies)
     return sequences
