@@ -64,7 +64,8 @@ struct QuellList {
     /// Reads a history for an entry, or for an address without one.
     func facts(_ history: JSONValue, for entry: ListedEntry?) -> EntryHistory {
         var facts: EntryHistory = EntryHistory()
-        if history["incomplete"] == nil, let since = history.millis("whole_since") {
+        // `incomplete` also lists writes that retention has deleted, which explain no newer entry.
+        if let since = history.millis("whole_since") {
             facts.completeSince = UInt32(clamping: (since + 999) / 1_000)
         } else {
             facts.completeSince = .max

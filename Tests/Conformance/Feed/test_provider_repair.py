@@ -8,7 +8,7 @@ import pytest
 
 from api import FORM, Api, problem, visit
 from clock import shim
-from cluster import BINARY, background, eventually, outlast, quell
+from cluster import BINARY, background, call, eventually, outlast, quell
 from forwarders import SECRET, Receiver
 from provider_lists import LISTINGS, LISTS, Entry, ProviderList, Repairer, resubscribe
 from subscriber import put, run
@@ -108,6 +108,21 @@ def test_what_cannot_be_proved_is_a_conflict(fresh, tmp_path):
         assert not any(b"ada@" in file.read_bytes() for file in forwarder.folder.glob("state*"))
         run(one, "import", forwarder.state.with_suffix(".conflicts"), "--stream", "marketing")
         assert api.decision(BOB) == api.decision(CY) == "deny"
+
+
+def test_a_lost_opt_out_after_the_history_has_expired(fresh, tmp_path):
+    api, ahead = Api((one := fresh()).node), 40 * 86_400
+    api.suppress(ADA)
+    resubscribe(api, ADA)
+    body = json.dumps({"tenant": "demo", "days": {"unsubscribe": 30}})
+    headers = {"Authorization": f"Bearer {one.admin_key}", "Content-Type": "application/json"}
+    assert call(one.node.admin, "POST", "/v1/retention", body, headers).status == 200
+    one.node.kill()
+    one.node.run(env=shim(one.dir) | {"CLOCKSHIM_AHEAD": str(ahead)})
+    eventually(lambda: "incomplete" in api.ok("GET", "/v1/history?address=" + ADA), "the expiry")
+    with ProviderList("sendgrid") as mock:
+        mock.put(ADA, at=int(time.time()) + ahead)
+        assert Repairer(one, mock, tmp_path, PEOPLE).dry_run() == {ADA: "import"}
 
 
 def test_an_opt_out_just_before_the_deletion(fresh, tmp_path):

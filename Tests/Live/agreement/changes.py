@@ -274,6 +274,8 @@ def provider_stop(tenant, step):
 def repair_round(tenant, step):
     """A new forwarder repairs a list that has only an opt-out whose webhook was lost."""
     model, state, log = tenant.model, tenant.folder / "repair", tenant.folder / "repair.log"
+    if not tenant.json(step.voter, "GET", f"/v1/history?address={step.who}")["whole_since"]:
+        return False  # with a truncated history, the entry's origin is uncertain
     with ProviderList("sendgrid") as mock, open(log, "wb") as output:
         # However late the forwarder starts, the entry is newer than its state.
         mock.put(step.who, at=int(time.time()) + tenant.testbed.days_ahead * DAY + 600)
