@@ -26,8 +26,20 @@ package final class BackupWatch: Sendable {
         }
     }
 
+    private enum Condition {
+        case unread, awaitsReading, unreadable, intact, damaged
+
+        /// Reads the whole file; an error such as a full table of descriptors proves no damage.
+        init(reading path: String) {
+            do throws(BackupFault) {
+                _ = try BackupFile.check(path)
+                self = .intact
+            } catch { self = error == .damaged || error == .noBackup ? .damaged : .unreadable }
+        }
+    }
+
     private struct Seen {
-        var files: [String: (stamp: [Int], isVerified: Bool)] = [:]
+        var files: [String: (stamp: [Int], condition: Condition)] = [:]
         var tip: Tip?
     }
 
@@ -36,7 +48,7 @@ package final class BackupWatch: Sendable {
     private let lost: Mutex<[String]> = Mutex([])
     private let needsBackup: Atomic<Bool> = Atomic(false)
 
-    /// The names of the files that are damaged, or that record a missing backup.
+    /// The names of the files that are damaged or unreadable, or that record a missing backup.
     package var lostNames: [String] { lost.withLock { $0 } }
 
     /// Whether the newest chain has lost a file, and no backup was made since.
@@ -59,15 +71,27 @@ package final class BackupWatch: Sendable {
                 }
                 let nanos: UInt64 = max(Clock.bootNanoseconds(), start) - start
                 seconds = nanos * Limits.backupWatchPauseFactor / 1_000_000_000
+                readLargeFiles()
             }
         }.start()
+    }
+
+    /// Holds no lock while it reads, so that increments do not wait.
+    private func readLargeFiles() {
+        for (path, file) in seen.withLock({ $0.files })
+        where file.condition == .awaitsReading || file.condition == .unreadable {
+            let condition: Condition = Condition(reading: path)
+            seen.withLock {
+                if $0.files[path]?.stamp == file.stamp { $0.files[path]?.condition = condition }
+            }
+        }
     }
 
     /// Records a file that the node has just written and verified.
     func wrote(_ path: String) {
         needsBackup.store(false, ordering: .relaxed)
         guard let stamp: [Int] = HeadCache.stamp(of: path) else { return }
-        seen.withLock { $0.files[path] = (stamp, true) }
+        seen.withLock { $0.files[path] = (stamp, .intact) }
     }
 
     /// Renames damaged files, records missing ones, and returns the remaining backups.
@@ -92,6 +116,8 @@ package final class BackupWatch: Sendable {
             var names: [String] = try FileManager.default.contentsOfDirectory(atPath: place.folder)
             names = names.filter { $0.hasSuffix(".qbk.damaged") || $0.hasSuffix("-chain.missing") }
             names += unrecognizable(in: all).map(BackupFolder.fileName)
+            names += seen.files.filter { $0.value.condition == .unreadable }
+                .map { BackupFolder.fileName($0.key) }
             let sorted: [String] = names.sorted()
             lost.withLock { $0 = sorted }
             return all
@@ -102,7 +128,7 @@ package final class BackupWatch: Sendable {
         all.strange.filter { $0.fault == .damaged || $0.fault == .noBackup }.map { $0.path }
     }
 
-    /// The file that was the newest to restore, if only older ones can be restored now.
+    /// The last file of the previous inspection, if a restore can no longer get that far.
     private func lostTip(_ seen: Seen, in all: BackupFolder.Listing) -> String? {
         guard let before: Tip = seen.tip else { return nil }
         // Setting the clock back hides files, but loses none.
@@ -119,24 +145,27 @@ package final class BackupWatch: Sendable {
         let before = seen.files
         var damaged: [String] = unrecognizable(in: all).filter { before[$0] != nil }
         seen.files = [:]
+        var budgetBytes: Int = Limits.backupInspectionBytes
         for (path, _) in all.found {
-            let stamp: [Int] = HeadCache.stamp(of: path) ?? []
-            var isVerified: Bool = before[path]?.isVerified ?? false
+            guard let stamp: [Int] = HeadCache.stamp(of: path) else { continue }
+            var condition: Condition = before[path]?.condition ?? .unread
             let hasChanged: Bool = (before[path]?.stamp ?? stamp) != stamp
-            if hasChanged || !isVerified && newest.contains(path) {
-                do throws(BackupFault) { _ = try BackupFile.check(path) } catch {
-                    damaged.append(path)
-                    continue
-                }
-                isVerified = true
+            if hasChanged || condition == .unread && newest.contains(path) {
+                let sizeBytes: Int = stamp[1]
+                budgetBytes -= sizeBytes
+                condition = budgetBytes >= 0 ? Condition(reading: path) : .awaitsReading
             }
-            seen.files[path] = (stamp, isVerified)
+            if condition == .damaged { damaged.append(path) }
+            seen.files[path] = (stamp, condition)
         }
+        var hasRenamed: Bool = false
         for path in damaged {
-            guard unsafe rename(path, path + ".damaged") == 0 || errno == ENOENT else {
+            if unsafe rename(path, path + ".damaged") == 0 {
+                hasRenamed = true
+            } else if errno != ENOENT {
                 throw StorageError.unsupported("\(path) is damaged: delete it")
             }
         }
-        return !damaged.isEmpty
+        return hasRenamed
     }
 }

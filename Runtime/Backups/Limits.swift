@@ -13,6 +13,8 @@ enum Limits {
     static let backupRetryMillis: UInt64 = 600_000
     /// Seconds between inspections of the backup directory; a large one gets the longer pauses.
     static let backupWatchSeconds: ClosedRange<UInt64> = 2...30
+    /// Bytes that an inspection verifies while a backup may be waiting; the rest follows later.
+    static let backupInspectionBytes: Int = 32 << 20
     /// How many times longer that pause is than the inspection, which so uses 1 % of a core.
     static let backupWatchPauseFactor: UInt64 = 100
     /// Milliseconds by which a backup may be dated in the future, because clocks of nodes differ.
