@@ -85,15 +85,17 @@ final class JobQueue {
 
     /// Whether a tenant may begin another long answer; says so where it may not.
     func hasRoom(for tenant: TenantID, into answer: inout HTTPAnswer) -> Bool {
-        let takers = jobs.values.map(\.tenant)
-        if TenantPlaces(count: Limits.jobsCount).hasRoom(for: tenant, takers: takers) {
-            return true
-        }
+        if hasRoom(for: tenant) { return true }
         answer.unavailable(
             "This tenant is using its share of the \(Limits.jobsCount) concurrent long responses "
                 + "of this worker thread. Wait for one to finish."
         )
         return false
+    }
+
+    func hasRoom(for tenant: TenantID) -> Bool {
+        let takers: [TenantID] = jobs.values.map(\.tenant)
+        return TenantPlaces(count: Limits.jobsCount).hasRoom(for: tenant, takers: takers)
     }
 }
 

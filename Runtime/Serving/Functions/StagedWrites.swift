@@ -57,10 +57,10 @@ extension FunctionService {
         let doubtful: [AddressEffect] = replies.effects.filter(\.unlessKnown)
         let echoes: EchoFilter? = doubtful.isEmpty ? nil : EchoFilter(call, tenant, worker)
         if let echoes, echoes.needsCurrentRecords, worker.cache == nil,
+            jobs.hasRoom(for: tenant.id),
             doubtful.flatMap({ people($0.address, tenant) })
                 .contains(where: { echoes.echo(about: $0) == nil })
         {
-            guard jobs.hasRoom(for: tenant.id, into: &answer) else { return .answered }
             let wait: EchoWait = EchoWait(exchange, tenant.id)
             wait.resume = { [self] (isCurrent: Bool) in
                 var batch: StagedBatch = replies
