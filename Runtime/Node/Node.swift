@@ -145,9 +145,7 @@ public enum Node {
         do { try run(config, isDamaged: &isDamaged) } catch {
             LastFailure(in: config.dataDirectory).record(error.description)
             guard isDamaged, config.waitsIfDamaged else { throw error }
-            let line: String = "quell: waiting for an operator: \(error.description)\n"
-            try? FileHandle.standardError.write(contentsOf: Data(line.utf8))
-            waitUntilSetAside(config.dataDirectory)
+            waitUntilSetAside(config.dataDirectory, cause: error.description)
             throw .passing("the damaged data was set aside; start the node again")
         }
     }
