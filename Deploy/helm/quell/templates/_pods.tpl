@@ -52,7 +52,7 @@ keys, key files, readiness path, mounts and volumes. */}}
 {{- define "quell.node" -}}
 {{- $values := .root.Values -}}
 {{- $config := dict "listen" "0.0.0.0" "metrics_listen" "0.0.0.0" "cluster_key" "/run/quell/keys/cluster.key" -}}
-{{- $_ := set $config "damaged_data_action" "wait" -}}
+{{- if not .config.storage_mode }}{{ $_ := set $config "damaged_data_action" "wait" }}{{ end -}}
 {{- $_ := set $config "public_url" (required "set publicUrl to the base URL of your unsubscribe links" $values.publicUrl) -}}
 {{- range $key, $_ := $values.config -}}
   {{- if regexMatch "^(base|http|admin|resp|peer|metrics)_port$" (lower $key) -}}
@@ -105,12 +105,12 @@ containers:
       - {name: http, containerPort: 8100}
       - {name: resp, containerPort: 8102}
       - {name: metrics, containerPort: 8107}
-    {{- /* A node opens its ports only after it has read its data. With damaged data it waits
-    for an operator, so this probe allows ten days. */}}
+    {{- /* A node opens its ports only after it has read its data. A voter with damaged data
+    waits for an operator, so its probe allows ten days. */}}
     startupProbe:
       httpGet: {path: /livez, port: metrics}
       periodSeconds: 1
-      failureThreshold: 864000
+      failureThreshold: {{ eq (get $config "damaged_data_action") "wait" | ternary 864000 1800 }}
     readinessProbe:
       httpGet: {path: {{ .ready | quote }}, port: metrics}
       periodSeconds: 2
