@@ -1,6 +1,7 @@
 """A node reports and replaces scheduled backups that were deleted or damaged."""
 
 import json
+import os
 
 from api import Api
 from backups import RECOVERY
@@ -15,6 +16,11 @@ def delete(file):
 def truncate(file):
     with open(file, "r+b") as stream:
         stream.truncate(file.stat().st_size - 40)
+
+
+def extend(file):
+    """A file this large is verified between inspections."""
+    os.truncate(file, 40 << 20)
 
 
 def overwrite(file, at=0):
@@ -60,7 +66,7 @@ def test_lost_backups_are_reported_and_replaced(fresh, tmp_path):
         assert done.returncode == 0 and "restored 1 marks" in done.stdout, done
         eventually(is_reported, "the finding", every=0.3)
 
-    for harm in (delete, truncate, overwrite, overwrite_body):
+    for harm in (delete, truncate, extend, overwrite, overwrite_body):
         folder = tmp_path / harm.__name__
         lose(harm, folder, is_running=harm != overwrite_body)
     next(folder.glob("*.damaged")).unlink()
