@@ -32,7 +32,9 @@ package enum Unready: Int {
         case .cloned: "another node is using this node's ID; see the log"
         case .evicted: evictedWords
         case .noCatalog: "no tenant, API key and token key yet"
-        case .doubted: "no lease: this data directory was restored from a copy; see `quell recover`"
+        case .doubted:
+            "no lease: this data directory has lost part of its log, or was "
+                + "restored from a copy; see `quell recover`"
         case .dark: "no lease: offline for long, and not all voters are back; see `quell recover`"
         case .damaged: "no lease: suppression records are damaged; run `quell repair`"
         case .damagedAlone:

@@ -19,6 +19,8 @@ extension Limits {
     /// Milliseconds of idleness before records below the watermark are deleted in a commit of their
     /// own; until then deletes ride along with appends and delay no acknowledgment.
     public static let trimIdleMillis: Int32 = 1_000
+    /// Milliseconds between the checks of an idle log writer that its segment still exists.
+    static let segmentCheckMillis: Int32 = 2_000
 
     /// Changes that one checkpoint merges. Even if no two share a page, 6 tables x 5 levels plus
     /// the 17 overflow pages of the largest change make 47 pages each: 96,256 < 131,071.

@@ -183,7 +183,12 @@ struct LogWriter {
             let backlog = trimmed < min(next.trimThrough, lastKeyed)
             let isSoon = expectsNext && (1...Limits.vigilChangesCount).contains(group.count)
             group.removeAll(keepingCapacity: true)
-            rested = !queue.wait(millis: backlog ? Limits.trimIdleMillis : -1, isSoon: isSoon)
+            let millis: Int32 = backlog ? Limits.trimIdleMillis : Limits.segmentCheckMillis
+            rested = !queue.wait(millis: millis, isSoon: isSoon)
+            guard rested else { continue }
+            do throws(StorageError) { try segments?.replaceLostSegment() } catch {
+                if error.latches { outlet.send(.failed(error)) }
+            }
         }
     }
 

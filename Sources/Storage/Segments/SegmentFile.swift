@@ -19,15 +19,35 @@ final class SegmentFile: Sendable {
     let path: String
     private let descriptor: Int32
     private let isDirect: Bool
+    private let directory: String
+    private let opened: (inode: ino_t, bytes: off_t)
 
     /// Opens a segment that exists.
     init(_ directory: String, _ number: Int) throws(StorageError) {
         self.number = number
         path = SegmentFile.path(directory, number)
         (descriptor, isDirect) = try SegmentFile.open(path, O_DSYNC)
+        self.directory = directory
+        var about = stat()
+        _ = unsafe stat(path, &about)  // after a failure, the file counts as lost
+        opened = (about.st_ino, about.st_size)
     }
 
     deinit { close(descriptor) }
+
+    /// Whether the file was deleted, renamed, replaced or truncated, as by log rotation.
+    ///
+    /// Writes to it would still succeed, but the next start would not find them.
+    var isLost: Bool {
+        var about = stat()
+        if unsafe stat(path, &about) == 0 {
+            return about.st_ino != opened.inode || about.st_size < opened.bytes
+        }
+        guard errno == ENOENT else { return false }
+        if unsafe access(directory, F_OK) == 0 { return true }
+        // A directory that was moved as a whole still has the file.
+        return unsafe fstat(descriptor, &about) == 0 && about.st_nlink == 0
+    }
 
     static func path(_ directory: String, _ number: Int) -> String {
         "\(directory)/\(number).log"

@@ -44,6 +44,14 @@ final class SegmentShelf: Sendable {
                     || entry.generation != newest && entry.last <= watermark
             }
         }
+
+        /// Forgets reusable segments whose files are lost, so that new files get their numbers.
+        mutating func removeLost() {
+            while let at = free, entries[at].file.isLost {
+                let file: SegmentFile = entries.remove(at: at).file
+                if unsafe unlink(file.path) == 0 || errno == ENOENT { numbers.remove(file.number) }
+            }
+        }
     }
 
     let directory: String
@@ -89,7 +97,10 @@ final class SegmentShelf: Sendable {
 
     /// Returns a segment that can be reused, or creates one if there is none.
     func takeFree() throws(StorageError) -> SegmentFile {
-        let free = work.withLock { work in work.free.map { work.entries[$0].file } }
+        let free = work.withLock { work -> SegmentFile? in
+            work.removeLost()
+            return work.free.map { work.entries[$0].file }
+        }
         if let free { return free }
         return try create()
     }

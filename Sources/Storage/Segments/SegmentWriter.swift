@@ -50,6 +50,7 @@ struct SegmentWriter: Sendable {
         let room = shelf.segmentBytes / Sector.byteCount
         let count = group.paddedCount
         precondition(count + Sector.perBlock <= room, "a group fits a segment")
+        try replaceLostSegment()
         if (current?.end ?? room) + count > room { try rotate() }
         guard var entry = current else { throw .other(call: "segment", code: 0) }
         do throws(StorageError) {
@@ -67,6 +68,11 @@ struct SegmentWriter: Sendable {
         last = through
         current = entry
         shelf.wrote(entry, committed: committed)
+    }
+
+    /// Continues in another segment if another program has removed the current one.
+    mutating func replaceLostSegment() throws(StorageError) {
+        if current?.file.isLost == true { try rotate() }
     }
 
     private mutating func rotate() throws(StorageError) {
