@@ -160,6 +160,8 @@ package final class BackupRun: Sendable {
             news = .failed("The client did not fetch the pieces of this backup.")
         } catch let error as StorageError {
             news = .failed(BackupRun.advice(error))
+        } catch let error as CocoaError {
+            news = .failed("\(error.filePath ?? order.directory): \(error.localizedDescription)")
         } catch { news = .failed("The backup failed verification: \(error).") }
         // If the directory cannot be deleted now, the next backup reports that.
         do { try BackupRun.remove(proof) } catch { return tell(news) }

@@ -152,6 +152,8 @@ public enum Node {
 
     private static func run(_ config: Config, isDamaged: inout Bool) throws(NodeFailure) {
         ignoreBrokenPipe()
+        // At a limit on file size, the write then fails and the node can report why.
+        _ = signal(SIGXFSZ, SIG_IGN)
         Hangup.listen()
         Crash.nameCorruption(markerPath: SuspectDirectory(config.dataDirectory).markerPath)
         boundLookups()

@@ -9,6 +9,7 @@ import functools
 import json
 import os
 import re
+import resource
 import shutil
 import signal
 import threading
@@ -217,6 +218,14 @@ def wrong_cluster_key(site):
     site.follow(finding, "systemctl", 2)
 
 
+def file_size_limit(site):
+    resource.prlimit(site.running[2].pid, resource.RLIMIT_FSIZE, (4_096, 4_096))
+    finding = yield "`quell doctor` on that machine"
+    (file := site.folder / "local.yaml").write_text(f"data: {site.home(2)}/quell-data\n")
+    assert "File too large" in site.run([1], "doctor", "--config", file).stdout
+    site.follow(finding, "systemctl", 2)
+
+
 def failing_uploads(site):
     site.remote.rename(site.folder / "away")
     site.hasten_backup("second")
@@ -244,7 +253,7 @@ def shared_zone(site):
         site.restart(3)
         site.prints(1, f"n3\talive\tvoter\t{zone}", "members")
     move("z1")
-    site.succeeds(1, "voters", "replace", "n3")
+    site.follow(site.finding("n3 is in zone z1, but writes still count it for z3"), "quell voters")
     finding = yield "n1 in z1, n2 in z2, n3 in z1"
     move("z3")
     site.follow(finding, "quell voters")
@@ -283,7 +292,7 @@ SHORT = [stopped_voter, failing_disk, expiring_intermediate, failed_reload_on_a_
          expiring_key, failing_backups]
 LONG = [new_disk, expired_renewal, pending_restart, failing_uploads, frozen_voter, lost_majority,
         shared_zone, deleted_data, other_public_url, lost_replica, stalled_disk, wrong_clock,
-        truncated_backups, wrong_cluster_key]
+        truncated_backups, wrong_cluster_key, file_size_limit]
 
 
 @contextlib.contextmanager

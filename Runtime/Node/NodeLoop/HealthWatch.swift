@@ -162,7 +162,8 @@ final class HealthWatch {
     private func examineDisk(_ add: Add) {
         let directory: String = node.config.dataDirectory
         var disk = statvfs()
-        if unsafe statvfs(directory + "/state.mdb", &disk) != 0 {
+        let hasLog: Bool = unsafe access(directory + "/log.mdb", F_OK) == 0
+        if unsafe statvfs(directory + "/state.mdb", &disk) != 0 || !hasLog {
             let next: String = "check the mount, then run `systemctl restart quell` on \(name)"
             add(.bad, "data_missing", "\(name) cannot find its data in \(directory)", next)
         } else if disk.f_bavail * 100 < disk.f_blocks * Limits.lowDiskPercent {
@@ -220,6 +221,15 @@ final class HealthWatch {
         }
         if listeners.restartKeys.now > 0 {
             add(.warning, "restart", "configuration changes on \(name) need a restart", restart)
+        }
+        // The zone of a single voter has no effect.
+        if node.voters.slots.count > 1, let slot: Int = node.voters.slot(of: node.identity.nodeID),
+            case let counted = node.voters.slots[slot].zone, counted != node.config.zone
+        {
+            let problem: String =
+                "\(name) is in zone \(node.config.zone), but writes still count it for \(counted)"
+            let next: String = "correct its `zone`, or run `quell voters replace \(name)`"
+            add(.warning, "zones", problem, next)
         }
         if node.catalog.clusterKeys.isRetired {
             let next: String = "copy the current `cluster.key` to \(name)"

@@ -133,6 +133,8 @@ final class NodeLoop: Turn {
     private var hasToldReady = false
     /// The log refused a write for want of space, and has taken none since.
     private(set) var isLogFull = false
+    /// The cause with which the node exits after its store has failed.
+    private var storeFailure: String = "see the log"
     /// When the full disk was last tried.
     private var triedNanos: UInt64 = 0
     /// Own writes that no majority of voters was known to hold when last asked.
@@ -407,6 +409,7 @@ final class NodeLoop: Turn {
         case .failed(let error):
             log.error("the store failed; no more writes are acknowledged", error)
             metrics.failed.set(1)
+            storeFailure = "\(error)"
             step(.failed)
         case .checkpointed(let through, let marks, let digest, let nanoseconds):
             metrics.checkpoint.record(nanoseconds: nanoseconds)
@@ -529,7 +532,7 @@ final class NodeLoop: Turn {
             progress.said(message)
             peers.send(message, to: node)
         case .readPage(let request): readPage(request)
-        case .halt: end(.failed("the disk failed; see the log line above"))
+        case .halt: end(.failed("the disk failed: \(storeFailure)"))
         }
     }
 

@@ -80,7 +80,10 @@ public struct ClusterHealth: Sendable {
         if hasNamesake, isVoter {
             guard isUp else {
                 let problem: String = "\(name) has a new disk and does not vote"
-                return one(.bad, "new_disk", problem, "run `quell voters replace \(name)`")
+                let next: String =
+                    "check its mount and `data`; if the old data is gone, "
+                    + "run `quell voters replace \(name)`"
+                return one(.bad, "new_disk", problem, next)
             }
             let next: String = "stop the one that `quell members` lists as a learner"
             return one(.bad, "same_name", "two running nodes are called \(name)", next)
