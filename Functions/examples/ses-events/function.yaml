@@ -3,7 +3,7 @@ name: ses-events
 version: 1.0.0
 kind: http
 callers:
-  - proof: header          # the connection's API key: a Quell key with the scope `suppress`
+  - proof: header          # the connection's API key: a Quell key with the scope `webhook`
     header: X-Quell-Key
 routes:
   - path: /f/ses-events/*
