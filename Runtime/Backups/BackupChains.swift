@@ -1,7 +1,7 @@
 // Arranges backups into chains of a full backup and its increments, using only their headers.
 //
-//     full ◄── increment ◄── increment          complete up to the time of the last increment
-//     full ◄── (missing) ◄── increment          complete up to the time of the full backup
+// A chain with no missing file is complete up to its last increment. If the first increment is
+// missing, the chain is complete only up to the full backup.
 //
 // An increment's header gives the time up to which its node had all writes. The files are complete
 // up to that time only if no earlier file of the chain is missing. Otherwise Wednesday's increment
@@ -21,7 +21,8 @@ public struct BackupChains {
 
     /// All backups, oldest first.
     public let links: [Link]
-    /// For each backup, the index of its chain's full backup; nil if the chain has a gap before it.
+    /// For each backup, the index of the full backup that it builds on; nil if a file between the
+    /// two is missing.
     private let roots: [Int?]
     /// The indices of the increments whose parent is missing.
     private let orphans: [Int]
@@ -31,9 +32,10 @@ public struct BackupChains {
         let links = found.sorted { $0.head.madeMillis < $1.head.madeMillis }
         let names = links.enumerated().map { ($1.head.identity, $0) }
         let places = Dictionary(names) { first, _ in first }
-        // A parent can have the later time, because the clocks of nodes differ. The search always
-        // ends, because parents are named by hashes, which cannot form a cycle. Results are cached
-        // in `known`, because a day of increments can be a chain of 1,440.
+        // Follows each backup's parents to its full backup. Sorting by time is not enough, because
+        // the clocks of nodes differ. The search always ends, because parents are named by hashes,
+        // which cannot form a cycle. `known` caches the results, because one day can add 1,440
+        // increments to a chain.
         var known: [Int: Int?] = [:]
         func root(_ start: Int) -> Int? {
             var (at, visited): (Int?, [Int]) = (start, [])
@@ -59,12 +61,13 @@ public struct BackupChains {
     /// The newest full backup.
     var newestFull: Link? { links.last { $0.head.parent == nil } }
 
-    /// The newest backup without a gap before it.
+    /// The newest backup for which all the files that it builds on exist.
     public var newestWhole: Link? { links.indices.last { roots[$0] != nil }.map { links[$0] } }
 
     /// The last backup in the chain of the given full backup, or else of the newest one.
     ///
-    /// It need not be the newest file: the chain before continues while a full backup is made.
+    /// The result need not be the newest file, because the previous chain still gets increments
+    /// while a new full backup is being made.
     func tip(ofFull identity: [UInt8]? = nil) -> Link? {
         let fulls: [Int] = links.indices.filter { links[$0].head.parent == nil }
         guard
@@ -79,7 +82,7 @@ public struct BackupChains {
         return links.indices.filter { roots[$0] == root }.map { links[$0] }
     }
 
-    /// The backups without a gap before them.
+    /// The backups for which all the files that they build on exist.
     var wholeLinks: [Link] { links.indices.filter { roots[$0] != nil }.map { links[$0] } }
 
     /// The backups have every write that was acknowledged before this time; 0 if unknown.
@@ -87,14 +90,15 @@ public struct BackupChains {
         links.indices.filter { roots[$0] != nil }.map { links[$0].head.wholeMillis }.max() ?? 0
     }
 
-    /// The index of the newest full backup whose chain is complete up to `wholeMillis`.
+    /// The index of the full backup whose chain is complete up to the latest time; on a tie, the
+    /// newest such backup.
     private var bestRoot: Int? {
         let best = wholeMillis
         return links.indices.filter { links[$0].head.wholeMillis == best }
             .compactMap { roots[$0] }.max()
     }
 
-    /// `wholeMillis` as text for messages.
+    /// The time up to which the backups have every acknowledged write, as text for messages.
     public var wholeText: String { BackupHead.text(ofWhole: wholeMillis) }
 
     /// A sentence for each backup that is missing.
@@ -107,7 +111,10 @@ public struct BackupChains {
         }
     }
 
-    /// Whether a missing backup matters: no complete chain reaches as far as the files after it.
+    /// Whether a restore may lose data because a backup file is missing.
+    ///
+    /// A missing file is harmless if an unbroken chain is at least as recent and as complete as the
+    /// increments that build on the missing file.
     var hasOpenGap: Bool {
         let madeMillis: UInt64 = newestWhole?.head.madeMillis ?? 0
         let reachMillis: UInt64 = wholeMillis
@@ -121,15 +128,17 @@ public struct BackupChains {
     /// The backups that a restore needs: the full backup of the most complete chain, all later
     /// files, and the chains of those files.
     ///
-    /// The increments that an older chain got during that full backup are left out once the newer
-    /// chain has passed them. Otherwise every restore would read two full backups.
+    /// An older chain still gets increments while the next full backup is being made. Those
+    /// increments are left out once the newer chain includes their writes, so that a restore need
+    /// not read two full backups.
     public var latest: BackupChains {
         let (best, reachMillis): (Int?, UInt64) = (bestRoot, wholeMillis)
         let since: UInt64 = best.map { links[$0].head.madeMillis } ?? 0
         func isPassed(_ at: Int) -> Bool {
             guard let best, let root: Int = roots[at], root < best else { return false }
             let head: BackupHead = links[at].head
-            // A node without a recent lease may have had writes that no other node has.
+            // Skip an increment only if its node was in contact with the voters. A node that was
+            // cut off may have backed up writes that no other node has.
             return head.madeMillis < head.wholeMillis + Limits.backupLeaseAgeMillis
                 && head.madeMillis + Limits.backupAheadMillis < reachMillis
         }

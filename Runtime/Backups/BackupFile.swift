@@ -76,7 +76,8 @@ public struct BackupFile {
         return file.head
     }
 
-    /// Stores the pieces that `make` produces, and verifies them on disk before naming the file.
+    /// Writes the bytes from `make` to a temporary file, verifies the file, and gives it its final
+    /// name.
     package static func store(
         draft: String,
         name: (BackupHead) -> String,

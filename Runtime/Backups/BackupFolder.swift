@@ -20,9 +20,9 @@ public enum BackupFolder {
     /// Returns a name such as `quell-2026-12-22T03-30-00Z.qbk` or
     /// `quell-2026-12-22T04-30-00.123Z-increment.qbk`.
     ///
-    /// A second full backup within one second has milliseconds too, or it would replace the first,
-    /// which increments may build on. Where several nodes may upload to one place, the time has
-    /// milliseconds and the node's name follows it.
+    /// If a full backup's name is already taken, the time gets milliseconds, so that the existing
+    /// file is not replaced. If several nodes may upload to one place, the name has both
+    /// milliseconds and the node's name.
     public static func name(of head: BackupHead, in folder: String, node: String? = nil) -> String {
         let time = head.madeText.replacingOccurrences(of: ":", with: "-")
         let long: String = "quell-" + time + (node.map { "-" + $0 } ?? "")

@@ -31,15 +31,16 @@ public struct BackupHead: Equatable, Sendable {
 
     /// The cluster's ID, as used on peer connections.
     public let clusterID: UInt64
-    /// When it was made, in milliseconds since 1970.
+    /// When the backup was made, in milliseconds since 1970.
     public let madeMillis: UInt64
     /// This backup's chain has every write that was acknowledged before this time; 0 if unknown.
     public let wholeMillis: UInt64
     /// The number of suppression records in this backup.
     public let marksCount: UInt64
-    /// Nil for a full backup.
+    /// The backup that this increment builds on; nil for a full backup.
     public let parent: Parent?
-    /// Authenticated `Testimony` of the durable writes, which only nodes can verify.
+    /// An authenticated list of durable writes (`Testimony`), with which nodes detect that their
+    /// disks were rolled back.
     package private(set) var witness: [UInt8]
     /// The key of the chunks, encrypted so that only the recovery key can decrypt it.
     public let sealedKey: [UInt8]
@@ -81,7 +82,10 @@ public struct BackupHead: Equatable, Sendable {
         return out
     }
 
-    /// A small copy with the same identity, which cannot be encoded or built on.
+    /// A copy of this header without the large `witness` field, for listing backups.
+    ///
+    /// The copy keeps the backup's identity, but cannot be encoded or used as an increment's
+    /// parent.
     var withoutWitness: BackupHead {
         var copy: BackupHead = self
         copy.witness = []
@@ -113,10 +117,10 @@ public struct BackupHead: Equatable, Sendable {
         try self.init(Array(bytes.dropFirst(opening.count)))
     }
 
-    /// `madeMillis` as text for messages.
+    /// The time at which the backup was made, as text for messages.
     public var madeText: String { Timestamp.text(millis: madeMillis) }
 
-    /// `wholeMillis` as text for messages.
+    /// The time up to which the backup has every acknowledged write, as text for messages.
     public var wholeText: String { BackupHead.text(ofWhole: wholeMillis) }
 
     package static func text(ofWhole millis: UInt64) -> String {
@@ -149,15 +153,15 @@ public struct BackupHead: Equatable, Sendable {
 public enum BackupFault: Error, Equatable, CustomStringConvertible {
     /// The file does not begin like a backup.
     case noBackup
-    /// A newer release made it.
+    /// A newer release of Quell made the backup.
     case newer
     /// Bytes are missing or were changed.
     case damaged
-    /// It is dated in the future.
+    /// The backup is dated in the future.
     case future
-    /// It is encrypted for another recovery key.
+    /// The backup is encrypted for another recovery key.
     case otherKey
-    /// Its cluster secret differs from that of an earlier source of the same restore.
+    /// The backup has a different cluster secret than an earlier source of the same restore.
     case otherCluster
     /// The file cannot be read.
     case unreadable

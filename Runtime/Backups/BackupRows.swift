@@ -21,7 +21,7 @@ enum BackupKind {
     static let end: UInt8 = 8
 }
 
-/// One row.
+/// One row of a backup: its kind, key and value.
 struct BackupRow {
     let kind: UInt8
     let key: [UInt8]

@@ -1,8 +1,8 @@
 // Makes one backup on a thread of its own, and verifies it with a test restore.
 //
-//     snapshot ──► rows ──► chunk ──► encrypted ──┬──► next piece, once the last one was taken
-//                                                 └──► decrypted and restored into a new directory
-//     no rows left ──► the restored records have the snapshot's digest ──► last piece
+// The thread reads the rows of a database snapshot, encrypts them in chunks, and hands the file to
+// its consumer piece by piece. The thread also decrypts each chunk and restores it into a new
+// directory. At the end, the restored records must have the same digest as the snapshot.
 //
 // The last piece is written only after the test restore has succeeded, and a restore refuses a file
 // without it. Every complete backup has therefore been restored once. All rows come from one
@@ -37,10 +37,11 @@ package struct BackupOrder: Sendable {
     let lock: RecoveryLock
     /// The database has every write that was acknowledged before this time; 0 if unknown.
     package let wholeMillis: UInt64
-    /// The directory to write to; nil if a client fetches the pieces.
+    /// The directory to write to; nil if a client downloads the backup.
     package let place: BackupPlace?
-    /// Whether the database has lost records, so that no increment can be made now or on this
-    /// backup.
+    /// Whether the database has lost records.
+    ///
+    /// A damaged node makes only full backups, and no later increment may build on them.
     package var isDamaged = false
 
     package init(
@@ -92,10 +93,10 @@ package final class BackupRun: Sendable {
 
     private let order: BackupOrder
     private let post: @Sendable (BackupRun, BackupNews) -> Bool
-    /// Permits the next piece.
+    /// Signaled when the backup thread may send the next piece of the file.
     ///
-    /// It starts at 0 and is signaled in `init`, because Dispatch crashes if a semaphore is freed
-    /// below its initial value, as it would be after an abandoned backup.
+    /// The semaphore starts at 0 and is signaled in `init`, because Dispatch crashes if a semaphore
+    /// is freed below its initial value, as it would be after an abandoned backup.
     private let room = DispatchSemaphore(value: 0)
     private let isAbandoned = Atomic(false)
     private let isMakingFull: Atomic<Bool> = Atomic(false)
@@ -205,8 +206,10 @@ package final class BackupRun: Sendable {
         try FileManager.default.removeItem(atPath: directory)
     }
 
-    /// Returns the writes that `parent` covers; nil if no increment can build on it, for example
-    /// because it has another restore generation or recovery key.
+    /// Returns the IDs of the writes that the parent backup and its chain already contain.
+    ///
+    /// The result is nil if a full backup is needed, for example because the cluster was restored
+    /// or the recovery key has changed since the parent was made.
     private func covered(by parent: BackupHead?, knowing held: HeldSet) -> HeldSet? {
         guard !order.isDamaged, let parent, let kept = order.seal.open(parent.witness),
             kept.testimony.era == order.testimony.era, kept.lock == order.lock.publicKey
@@ -233,7 +236,8 @@ package final class BackupRun: Sendable {
             let most = Limits.incrementKeysCount
             addition = try reader.addition(beyond: known, mostCount: most, order.sketchKey)
             if addition != nil { held.formUnion(known) }
-            // Includes the day before the parent, whose counts may still have been replicating.
+            // Include the daily statistics from one day before the parent backup, because they may
+            // still have been replicating when the parent was made.
             addition?.firstCountDay = max(CountKey.day(ofMillis: parent?.madeMillis ?? 0), 1) - 1
         }
         if addition == nil { try beginFull() }

@@ -1,11 +1,12 @@
 // Uploads the files of the backup directory with the operator's command, on a thread of its own.
 //
-//     woken, or a pause is over ──► list ──► verify a file ──► run the command ──► marker
+// When woken, or after a pause, the thread lists the directory. It verifies each new file, runs the
+// command, and records the success.
 //
 // An empty file `DIR/.uploaded-HASH/NAME` marks each success, so a restart goes on where the node
-// stopped. HASH is that of the command: a new destination gets every file again, since increments
-// are of no use there without their full backup. For the same reason a file counts toward the age
-// of the last backup only when all files that it builds on are uploaded too.
+// stopped. HASH is the hash of the upload command, so a new destination gets every file again,
+// since increments are of no use there without their full backup. For the same reason a file counts
+// toward the age of the last backup only when all files that it builds on are uploaded too.
 //
 // While a full backup is uploaded, a second thread uploads the increments of uploaded chains.
 
@@ -17,15 +18,15 @@ import Suppression
 import Synchronization
 import Token
 
-/// The thread that uploads, and what the node loop reads of it.
+/// Runs the thread that uploads backups, and reports its progress to the node loop.
 package final class BackupUploader: Sendable {
-    /// The values of the metrics.
+    /// The state of the uploads, as the node's metrics report it.
     package struct Progress: Sendable {
         /// When the newest backup that can be restored from the uploaded files was made.
         package var madeMillis: UInt64?
         package var pendingCount: Int = 0
         package var failuresCount: UInt64 = 0
-        /// The last attempt has failed.
+        /// Whether the last upload attempt has failed.
         package var isFailing: Bool = false
         package var isUploadingFull: Bool = false
     }
@@ -40,7 +41,7 @@ package final class BackupUploader: Sendable {
 
     private let state: Mutex<State> = Mutex(State())
     private let work = DispatchSemaphore(value: 0)
-    /// Held while increments are uploaded beside a full backup.
+    /// Locked by the second thread, which uploads increments during the upload of a full backup.
     private let interim: NSLock = NSLock()
     private let place: BackupPlace
     private let command: UploadCommand
@@ -127,7 +128,8 @@ package final class BackupUploader: Sendable {
         FileManager.default.fileExists(atPath: marker(of: path))
     }
 
-    /// Uploads the increments that can be restored without the full backup that is on its way.
+    /// Uploads new increments of already uploaded backups, while a new full backup is still being
+    /// uploaded.
     private func uploadInterim() throws {
         let links: [BackupChains.Link] = BackupChains(try place.backups(of: clusterID).found).links
         let sent: BackupChains = BackupChains(links.filter { isUploaded($0.path) })
@@ -144,7 +146,7 @@ package final class BackupUploader: Sendable {
         }
     }
 
-    /// Uploads a file on the first thread, and lets the second one work if it is a full backup.
+    /// Uploads one file; during the upload of a full backup, a second thread may upload increments.
     private func upload(_ link: BackupChains.Link) throws(UploadFailure) {
         state.withLock { $0.progress.isUploadingFull = link.head.parent == nil }
         defer {
@@ -156,9 +158,10 @@ package final class BackupUploader: Sendable {
         try upload(link.path, with: command)
     }
 
-    /// Uploads files until none is left, the command fails, or a newer one should go first.
+    /// Uploads the waiting files, and stops early if the command fails or a new backup may have
+    /// appeared.
     private func uploadPending() throws {
-        // The schedule creates the directory, or reports why it cannot.
+        // If the directory is missing, the next scheduled backup creates it or reports the error.
         guard BackupFolder.isFolder(place.folder) else { return }
         let chains = BackupChains(try place.backups(of: clusterID).found)
         let done: Set<String> = try uploadedNames(among: chains)
@@ -169,13 +172,14 @@ package final class BackupUploader: Sendable {
         var restorable: Set<[UInt8]> = Set(BackupChains(sent).wholeLinks.map(\.head.identity))
         var full: BackupHead? = sent.last { $0.head.parent == nil }?.head
         place.memory.uploadedFull.withLock { [full] in $0 = full?.identity }
-        // An incomplete backup, which a damaged node makes, is uploaded but has no age.
+        // A damaged node's incomplete backup is uploaded, but does not count as the latest backup
+        // in the metrics.
         let newest: BackupChains.Link? = sent.last {
             restorable.contains($0.head.identity) && $0.head.wholeMillis != 0
         }
         publish(madeMillis: newest?.head.madeMillis, pendingCount: pending.count)
         guard !pending.isEmpty else { return }
-        // What a restore would use goes first; a backlog of older chains must not delay it.
+        // First upload the files that a restore would use, so that older backups do not delay them.
         let current: Set<String> = Set(chains.latest.links.map(\.path))
         let order: [BackupChains.Link] =
             pending.filter { current.contains($0.path) }
@@ -213,7 +217,8 @@ package final class BackupUploader: Sendable {
         }
     }
 
-    /// Reads the markers, and deletes those of files that are gone.
+    /// Returns the names of the uploaded backups, and deletes the marker files of backups that no
+    /// longer exist.
     private func uploadedNames(among chains: BackupChains) throws -> Set<String> {
         unsafe mkdir(markers, 0o700)
         let names: Set<String> = Set(try FileManager.default.contentsOfDirectory(atPath: markers))
@@ -227,7 +232,7 @@ package final class BackupUploader: Sendable {
     private func upload(_ path: String, with command: UploadCommand) throws(UploadFailure) {
         guard !isUploaded(path) else { return }
         do throws(BackupFault) { _ = try BackupFile.check(path) } catch {
-            // Without this file, the next scheduled backup builds on the one before it.
+            // Rename a damaged file, so that the next increment builds on the last intact backup.
             let isAside: Bool = unsafe error == .damaged && rename(path, path + ".damaged") == 0
             throw UploadFailure(
                 description: isAside

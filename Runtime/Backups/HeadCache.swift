@@ -6,7 +6,7 @@
 import Glibc
 import Synchronization
 
-/// Remembers heads without their witness, which is the only part that can be large.
+/// Caches the headers of backup files, without the `witness` field, which can be large.
 final class HeadCache: Sendable {
     private struct Entry {
         let stamp: [Int]
@@ -25,7 +25,7 @@ final class HeadCache: Sendable {
         ]
     }
 
-    /// The head of a file; its `witness` is empty.
+    /// Returns a backup file's header, with the `witness` field left empty.
     func head(of path: String) throws(BackupFault) -> BackupHead {
         guard let stamp: [Int] = HeadCache.stamp(of: path) else { throw .unreadable }
         if let known: Entry = entries.withLock({ $0[path] }), known.stamp == stamp {
@@ -36,7 +36,7 @@ final class HeadCache: Sendable {
         return head
     }
 
-    /// Forgets the files that are gone.
+    /// Drops the cached headers of files that no longer exist.
     func keep(only links: [BackupChains.Link]) {
         entries.withLock { entries in
             guard entries.count > links.count else { return }

@@ -6,20 +6,28 @@ enum Limits {
     /// Disk space that must stay free during a backup's test restore, for the opt-outs that arrive
     /// meanwhile.
     static let backupReserveBytes: UInt64 = 256 << 20
-    /// The largest encrypted chunk: a full chunk plus the largest row, which is the held set of an
-    /// epoch with a million gaps.
+    /// The maximum size of an encrypted chunk, in bytes.
+    ///
+    /// The limit fits a full chunk plus the largest row, a list of a million ranges of write IDs.
     static let backupChunkMostBytes = 32 << 20
-    /// Milliseconds before a failed scheduled backup is retried; a tenth of that after a start.
+    /// Milliseconds before a failed scheduled backup is retried.
+    ///
+    /// A starting node waits at most a tenth of this time before it checks whether a backup is due.
     static let backupRetryMillis: UInt64 = 600_000
     /// Seconds between inspections of the backup directory; a large one gets the longer pauses.
     static let backupWatchSeconds: ClosedRange<UInt64> = 2...30
-    /// Bytes that an inspection verifies while a backup may be waiting; the rest follows later.
+    /// The bytes of backup files to verify in one inspection of the directory.
+    ///
+    /// Later inspections verify the rest, so that a waiting backup is not delayed.
     static let backupInspectionBytes: Int = 32 << 20
-    /// How many times longer that pause is than the inspection, which so uses 1 % of a core.
+    /// The pause after inspecting the backup directory, as a multiple of the inspection's duration.
+    ///
+    /// A factor of 100 limits inspections to 1% of a core.
     static let backupWatchPauseFactor: UInt64 = 100
     /// Milliseconds by which a backup may be dated in the future, because clocks of nodes differ.
     static let backupAheadMillis: UInt64 = 600_000
-    /// Milliseconds from a backup's lease to its snapshot within which the node was not cut off.
+    /// A node counts as cut off during a backup if the voters last confirmed its data at least this
+    /// many milliseconds earlier.
     static let backupLeaseAgeMillis: UInt64 = 10_000
     /// The year 10000 in milliseconds since 1970; a header with a later time is damaged.
     static let backupMillisEnd: UInt64 = 253_402_300_800_000
@@ -32,26 +40,26 @@ enum Limits {
     static let backupRepeatMillis: UInt64 = 3_500_000
     /// Milliseconds before a failed upload is retried, doubling each time.
     ///
-    /// The maximum is short, so that a storage outage adds little to the 150 s of opt-outs that a
-    /// disaster may lose.
+    /// The longest delay is short, because a disaster loses the opt-outs that are not uploaded yet,
+    /// normally at most those of the last 150 s.
     static let uploadRetryMillis: ClosedRange<Int> = 1_000...15_000
     /// Milliseconds between searches for files that another program has put into the directory.
     static let uploadIdleMillis: Int = 300_000
-    /// Nanoseconds that an upload may take for each byte, beyond its timeout: 100 kB a second.
+    /// Nanoseconds added to an upload's timeout for each byte of the file, which permits speeds
+    /// down to 100 kB a second.
     static let uploadNanosPerByte: UInt64 = 10_000
     /// Microseconds between checks of whether the upload command has exited.
     static let uploadPollMicros: UInt32 = 20_000
     /// Bytes at the end of a failed command's output that are searched for its last line.
     static let uploadOutputBytes: UInt64 = 500
-    /// How many of the newest backups a starting node reads as witnesses.
+    /// How many of the newest backups a starting node reads to detect that its disk was rolled
+    /// back.
     ///
     /// One is not enough, because the newest may come from a practice restore.
     static let witnessBackupsCount = 16
-    /// The most intervals of a held set in a backup's header.
+    /// The most ranges of write IDs that a backup's header lists.
     ///
-    /// At up to 36 bytes each, they fit into the header's 64 KiB together with the largest
-    /// testimony.
-    ///
-    /// `BackupCoverage` shortens a longer set.
+    /// At up to 36 bytes each, the ranges fit into the header's 64 KiB together with its other
+    /// fields. `BackupCoverage` shortens a longer list.
     static let backupHeldIntervalsCount = 1_500
 }

@@ -3,7 +3,8 @@
 // The directory's log is replayed first, as at any start, so that the last acknowledged writes are
 // included. The replay changes the directory but loses nothing, so it can be used again.
 //
-// A damaged directory is salvaged into a temporary one, and counts as complete up to no known time.
+// If the directory is damaged, its intact rows are first copied to a temporary directory. The
+// restore then cannot tell up to what time the data is complete.
 
 import Cluster
 import NodeCatalog
@@ -19,14 +20,15 @@ struct OldDirectory {
 
     /// What a restore got from the directory.
     struct Copied {
-        /// The time before which it has every acknowledged write; 0 if that is unknown, and nil if
-        /// the directory is damaged.
+        /// The time before which the directory has every acknowledged write; 0 if that is unknown,
+        /// and nil if the directory is damaged.
         var wholeMillis: UInt64?
-        /// A line for each table of which a salvage may have lost rows.
+        /// One message for each damaged table from which rows may be missing.
         var losses: [String] = []
     }
 
-    /// Merges all of the directory's data into a restore; a salvage uses the folder `scratch`.
+    /// Merges all of the directory's data into a restore; a damaged directory's intact rows are
+    /// first copied to `scratch`.
     func copy(into filling: inout Refilling, scratch: String) throws -> Copied {
         var isSafe: Bool = try !SuspectDirectory(path).needsSalvage()
         if isSafe, SuspectDirectory(path).isMarked {
@@ -46,7 +48,8 @@ struct OldDirectory {
         defer { _ = opened.store.close(deadlineMillis: 0) }
         let found: ClusterSecret? = try secret(opened.registers)
         if let found { try filling.take(found) }
-        // Without its secret, a directory must have a node in common with an earlier source.
+        // The cluster secret shows which cluster a directory belongs to. If the secret is lost,
+        // accept the directory only if it shares a node ID with an earlier source of this restore.
         let nodes: [NodeID] = [opened.nodeID] + opened.heldSet.entries.map(\.origin.node)
         guard found != nil || !filling.nodes.isDisjoint(with: nodes) else {
             throw StorageError.unsupported(

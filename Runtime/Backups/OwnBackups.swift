@@ -5,11 +5,12 @@
 // verifies it, and renames it. It then deletes all but the newest N full backups and their
 // increments.
 //
-// The directory says when the last one was made, so restarts make none too many, and nodes that
-// share one take turns. A node that has no majority makes none: it would push out better ones.
+// The node reads the time of the last backup from the directory. A restart therefore causes no
+// extra backup, and nodes that share a directory take turns. A node that cannot reach a majority
+// makes no backup, because its outdated backups would replace more complete ones.
 //
 // While a full backup is made or uploaded, or keeps failing, a second thread adds *interim*
-// increments to the chain before it, so that the newest restorable backup stays recent.
+// increments to the previous full backup, so that the newest restorable backup stays recent.
 
 import Disk
 import Foundation
@@ -26,10 +27,11 @@ package struct BackupSchedule {
     package private(set) var madeMillis: UInt64?
     /// Attempts that have failed since the last complete backup.
     package private(set) var failuresCount: Int = 0
-    /// The numbers of revocations seen so far, in the running backup, and in a finished backup.
+    /// Counts key revocations: all that the node has seen, those that the running backup includes,
+    /// and those that a finished backup includes.
     private var revoked = (shown: 0, begun: 0, kept: 0)
 
-    /// The first look at the directory comes soon after the start, a minute at most.
+    /// Creates a schedule that first checks the backup directory within a minute.
     package init(everyNanos: UInt64, nowMillis: UInt64) {
         everyMillis = everyNanos / 1_000_000
         dueMillis = nowMillis + min(everyMillis / 60, Limits.backupRetryMillis / 10)
@@ -46,19 +48,20 @@ package struct BackupSchedule {
         revoked.shown += 1
     }
 
-    /// Looks at the directory again at once.
+    /// Makes the node check at once whether the directory needs a new backup.
     package mutating func lookAgain() { dueMillis = 0 }
 
-    /// Whether a revocation is in no backup yet.
+    /// Whether a key was revoked and no backup includes the revocation yet.
     package var isHurried: Bool { revoked.shown > revoked.kept }
 
-    /// Starts a backup; returns true if a revocation requires one even though the last is recent.
+    /// Records that a backup starts; returns true if a revoked key makes the backup necessary
+    /// regardless of the schedule.
     package mutating func begin() -> Bool {
         revoked.begun = revoked.shown
         return revoked.begun > revoked.kept
     }
 
-    /// Records a backup of this time; an incomplete one does not count as the last backup.
+    /// Records a finished backup and schedules the next; an incomplete backup counts as a failure.
     package mutating func made(atMillis made: UInt64, isComplete: Bool = true) {
         if isComplete { madeMillis = max(madeMillis ?? 0, made) }
         failuresCount = isComplete ? 0 : failuresCount + 1
@@ -73,13 +76,14 @@ package struct BackupSchedule {
     }
 }
 
-/// What one scheduled backup leaves for the next.
+/// The state that the node keeps in memory between scheduled backups.
 final class BackupMemory: Sendable {
     let heads = HeadCache()
     let repeated: Mutex<RepeatedRows?> = Mutex(nil)
     /// The identity of the newest full backup that was uploaded.
     let uploadedFull: Mutex<[UInt8]?> = Mutex(nil)
-    /// Held while an interim increment is made, so that its chain is not deleted meanwhile.
+    /// Locked while an increment is made alongside a full backup, so that the files that the
+    /// increment builds on are not deleted.
     let chainInUse: NSLock = NSLock()
 }
 
@@ -89,7 +93,7 @@ package struct BackupPlace: Sendable {
     enum Due: Equatable {
         case full
         case increment(BackupHead)
-        /// None, because the backup of this time is recent enough.
+        /// No backup is needed, because the last one, made at `millis`, is recent enough.
         case young(millis: UInt64)
     }
 
@@ -100,14 +104,18 @@ package struct BackupPlace: Sendable {
     let nodeName: String
     /// Whether a key was revoked since the last backup.
     package var isUrgent = false
-    /// The files are uploaded, so the directory need not be a mounted volume and may be created.
+    /// Whether an upload command is configured.
+    ///
+    /// With uploads, the directory need not be a mounted volume, so the node creates it if it is
+    /// missing.
     var isUploaded: Bool = false
-    /// Only increments are made, beside a full backup.
+    /// Whether to make only increments, because another thread is responsible for the next full
+    /// backup.
     package var isInterim: Bool = false
     let memory = BackupMemory()
     package let watch: BackupWatch = BackupWatch()
 
-    /// The directory's backups; their heads have no witness.
+    /// Lists the cluster's backups in the directory, with each header's `witness` field left empty.
     func backups(of clusterID: UInt64) throws -> BackupFolder.Listing {
         let all = try BackupFolder.backups(in: folder, of: clusterID, read: memory.heads.head)
         memory.heads.keep(only: all.found)
@@ -124,7 +132,7 @@ package struct BackupPlace: Sendable {
         }
         let chains = BackupChains(found)
         let next: Due = due(after: chains, nowMillis: nowMillis)
-        // An incomplete backup is no reason to wait, and nothing can be added to it.
+        // If the last backup is incomplete, make a full backup now: no increment can build on it.
         let last: BackupChains.Link? = tip(of: chains)
         if last?.head.wholeMillis == 0 { return .full }
         guard case .increment = next, let path = last?.path else { return next }
@@ -136,7 +144,7 @@ package struct BackupPlace: Sendable {
         chains.tip(ofFull: isInterim ? memory.uploadedFull.withLock { $0 } : nil)
     }
 
-    /// What follows these.
+    /// Decides from the existing backups whether a full backup, an increment or nothing is due.
     func due(after chains: BackupChains, nowMillis: UInt64) -> Due {
         guard let full = chains.newestFull?.head,
             isInterim || full.madeMillis + everyMillis > nowMillis, let last = tip(of: chains)?.head
@@ -169,7 +177,8 @@ package struct BackupPlace: Sendable {
         memory.chainInUse.lock()
         defer { memory.chainInUse.unlock() }
         let chains = BackupChains(try watch.inspect(self, clusterID: head.clusterID).found)
-        // Interim increments need the uploaded chain, until a newer full backup is uploaded.
+        // Keep the last uploaded full backup and its increments, even if they have expired. New
+        // increments build on them until a newer full backup is uploaded.
         let base: BackupChains.Link? = chains.tip(ofFull: memory.uploadedFull.withLock { $0 })
         let expired: [String] = chains.expired(keeping: keepCount)
         var spared: Set<String> = []

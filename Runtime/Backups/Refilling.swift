@@ -1,8 +1,8 @@
 // Writes rows into an empty data directory, for a restore or for the test restore of a backup.
 //
-//     test restore   writes all rows unchanged; the records are verified, and the directory deleted
-//     restore        collects the settings instead, to be signed again (Restore.swift), and merges
-//                    several sources by the same rule with which nodes merge records
+// A test restore writes all rows unchanged; the caller verifies the records and deletes the
+// directory. A real restore sets the settings aside to be signed again (Restore.swift), and merges
+// several sources in the same way as nodes merge records.
 
 import Storage
 import Suppression
@@ -16,7 +16,7 @@ struct Refilling {
     private(set) var registers: [[UInt8]: Register] = [:]
     private(set) var files: [(name: String, bytes: [UInt8])] = []
     private(set) var secret: ClusterSecret?
-    /// The nodes whose writes the sources have.
+    /// The IDs of the nodes that made the writes restored so far.
     private(set) var nodes: Set<NodeID> = []
     /// The last row of the current source; nil until it has been read.
     private(set) var end: BackupEnd?
@@ -27,7 +27,7 @@ struct Refilling {
         self.collectsRegisters = collectsRegisters
     }
 
-    /// Prepares for the next source.
+    /// Prepares to read the next backup or data directory.
     mutating func goOn() { end = nil }
 
     /// Adds the rows of a decrypted chunk.

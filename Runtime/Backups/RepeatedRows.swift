@@ -1,18 +1,21 @@
-// Which settings, audit log entries, counts and functions a scheduled increment may leave out.
+// Lets a scheduled incremental backup omit unchanged settings, audit log entries, counts and
+// functions.
 //
-// Suppression records are chosen by write ID. These rows are not, so an increment would repeat all
-// of them: too much for one a minute. The node remembers their digests as of the last file that it
-// wrote, and the increment on top of exactly that file omits the unchanged ones. Once an hour an
-// increment has them all, so a missing file hides a setting for at most that long.
+// An increment selects new suppression records by write ID. Other rows are not selected that way,
+// and repeating them all every minute would take too much space. The node therefore remembers the
+// hashes of the rows in its last backup, and an increment that builds directly on that backup omits
+// unchanged rows. Once an hour an increment includes them all, so a lost file affects at most an
+// hour of backups.
 
 import Storage
 import Token
 
 /// The rows that a backup and the files before it contain.
 struct RepeatedRows: Sendable {
-    /// The identity of that backup; empty while it is being written.
+    /// The identity of the backup that these rows belong to; empty while the backup is being
+    /// written.
     var identity: [UInt8] = []
-    /// When the last file with all rows was begun.
+    /// The start time of the last backup that omitted no unchanged rows.
     private let completeMillis: UInt64
     private let before: Set<[UInt8]>
     private var digests: Set<[UInt8]> = []
@@ -38,7 +41,8 @@ struct RepeatedRows: Sendable {
 
     /// Notes a function's file, and returns whether the new backup needs it.
     mutating func needs(file name: String, _ bytes: [UInt8]) -> Bool {
-        // A restore takes the list of versions from the last file of any node's chain.
+        // Always include the list of function versions, because a restore uses the list in the last
+        // backup that it reads, whichever node made that backup.
         !name.hasSuffix(".qfn") || isNew(BackupKind.file, Array(name.utf8), bytes)
     }
 

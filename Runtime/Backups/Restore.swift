@@ -1,15 +1,15 @@
 // `quell restore`: merges backups and surviving data directories into the data directory of a
 // restored cluster's first node.
 //
-//     kept       the cluster secret, so that links, hashing keys and function secrets still work;
-//                records, evidence, tenants, API keys and functions
-//     replaced   the node ID, the cluster key and the first admin; this node is the only voter
-//     closed     a new era, in which no check returns `allow` until it is accepted (Era.swift)
+// The restore keeps the records, evidence, tenants, API keys and functions. It also keeps the
+// cluster secret, so that links, hashing keys and function secrets still work. It replaces the node
+// ID, the cluster key and the first admin key, and makes this node the only voter. No check returns
+// `allow` until an operator accepts the restore (Era.swift).
 //
 // The new cluster key keeps out the old cluster's nodes, such as an evicted machine, a practice
 // copy or a voter that was believed lost. A new admin key signs every setting again, because the
-// old one may be lost or stolen. The settings get the new era's generation, so that no earlier
-// setting can win over them.
+// old one may be lost or stolen. The settings get a higher version number (generation), so that no
+// earlier setting can win over them.
 
 import Cluster
 import EventLoop
@@ -30,7 +30,7 @@ public struct RestoreOrder: Sendable {
     public let directory: String
     /// The key that decrypts the backups; nil if no source is a backup.
     public let recoveryKey: RecoveryKey?
-    /// The cluster key of the old data directories; nil if no source is one.
+    /// The cluster key of the old data directories; nil if all sources are backups.
     public let oldClusterKey: ClusterKeyFile?
     /// The new cluster key.
     public let clusterKey: ClusterKey
@@ -92,7 +92,8 @@ public struct Restored: Sendable {
 }
 
 extension RestoreOrder {
-    /// Reads an RFC 3339 time; one in whole seconds, as in a file's name, includes that second.
+    /// Parses the RFC 3339 time of `--until`; a time without a fraction means the end of that
+    /// second.
     package static func untilMillis(_ text: String) -> UInt64? {
         Timestamp.parse(text).map { text.contains(".") ? $0 : $0 + 999 }
     }
@@ -121,7 +122,8 @@ extension RestoreOrder {
                 losses += copied.losses.map { "\(path): \($0)" }
                 wholeMillis = max(wholeMillis, copied.wholeMillis ?? 0)
             }
-            // Only a single backup has a digest to verify against, so forget it after a merge.
+            // A backup's digest describes only its own records, so skip that verification when
+            // several sources were merged.
             if found.backups.links.count + found.directories.count > 1 { filling.goOn() }
             var restored = try self.found(&filling, wholeMillis: wholeMillis)
             restored.remarks = found.remarks
@@ -176,7 +178,7 @@ extension RestoreOrder {
         for (at, register) in registers.enumerated() {
             let dot = Dot(origin: own, sequence: UInt64(at) + 1)
             try filling.refill.put(register, as: dot)
-            // Only the era gets an audit log entry, which represents the whole restore.
+            // Write one audit log entry for the whole restore, using the first setting.
             guard at == 0 else { continue }
             try filling.refill.putAct(register, as: dot, atMillis: Clock.wallMilliseconds())
         }
@@ -204,7 +206,8 @@ extension RestoreOrder {
             throw StorageError.unsupported("the clock is wrong: set it, and restore again")
         }
         let slot = VoterSlot(name: name, node: own.node, lowestEpoch: own.epoch, zone: zone)
-        // The name differs from `first`, so that a list distinguishes it from the original key.
+        // Name the new admin key after the restore, to tell it apart from the cluster's original
+        // key, `first`.
         let label = "restore-\(era.number)"
         var first: [(Setting, UInt64)] = [
             (.era(era, wholeMillis: wholeMillis), era.base + 1),
@@ -226,9 +229,11 @@ extension RestoreOrder {
         }
         let names = Set(registers.map(\.name))
         for register in old where !names.contains(register.name) {
-            // Functions keep their generation, which must stay below 2^32 for automatic rollbacks.
+            // A function's setting keeps its version number (generation), because automatic
+            // rollbacks work only below 2^32.
             let isOfVoters = register.name.starts(with: Array("function/".utf8))
-            // The generation of an undo's fence is a time.
+            // The setting that records the undo of an import also keeps its generation, which holds
+            // a timestamp.
             let isKept: Bool = isOfVoters || register.name.starts(with: UndoFence.namePrefix)
             registers.append(
                 adminKey.signed(
@@ -239,8 +244,8 @@ extension RestoreOrder {
                 )
             )
         }
-        // Dropped settings stay as empty ones, because the index of write IDs still refers to their
-        // names, and a joining node requests each of them.
+        // Keep an empty placeholder for each dropped setting, because the index of write IDs still
+        // refers to its name and a joining node will request it.
         let written = Set(registers.map(\.name))
         return registers + stored.filter { !written.contains($0.name) }.map(\.emptied)
     }

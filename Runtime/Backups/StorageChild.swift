@@ -1,4 +1,5 @@
-// Opens a suspect data directory in a child process, where a crash of LMDB is only a result.
+// Opens a possibly damaged data directory in a child process, so that a crash of LMDB does not
+// crash the caller.
 //
 // The child is `quell storage-child`. It prints its result as lines, or an error with an exit code
 // that names the kind.
@@ -8,7 +9,7 @@ import Foundation
 import Glibc
 package import Storage
 
-/// Both sides of that child process.
+/// Starts `quell storage-child`, and implements the work of that child process.
 package enum StorageChild {
     private static let corruptCode: Int32 = 65
     private static let fullCode: Int32 = 75

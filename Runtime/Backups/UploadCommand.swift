@@ -11,19 +11,20 @@ import Glibc
 /// Why a file was not uploaded.
 struct UploadFailure: Error, CustomStringConvertible {
     let description: String
-    /// The cause is in this file, so other files can still be uploaded.
+    /// Whether the failure concerns only this file, so that other files can still be uploaded.
     var isAboutFile: Bool = false
 }
 
 /// A shell command with `%p` for a file's path and `%f` for its name.
 struct UploadCommand: Sendable {
     let template: String
-    /// The time allowed for an empty file.
+    /// The base timeout of an upload, to which time is added for each byte of the file.
     let timeoutNanos: UInt64
-    /// Receives the command's output.
+    /// The path of the file that receives the command's output.
     var outputPath: String
 
-    /// The command for one file; other `%` sequences stay, as those of `date` must.
+    /// Returns the command with `%p`, `%f` and `%%` expanded; other sequences, such as `date +%Y`,
+    /// stay unchanged.
     func text(path: String, name: String) -> String {
         template.components(separatedBy: "%%").map { (part: String) -> String in
             part.components(separatedBy: "%p")
@@ -36,7 +37,8 @@ struct UploadCommand: Sendable {
     /// `started` gets the process group, which the caller may kill.
     func run(path: String, started: (Int32) -> Void) throws(UploadFailure) {
         let name: String = BackupFolder.fileName(path)
-        // Other programs can put files into the directory, and the name reaches a shell.
+        // Refuse special characters, because the name is passed to a shell and another program may
+        // have chosen it.
         guard name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) })
         else {
             throw UploadFailure(
@@ -75,7 +77,8 @@ struct UploadCommand: Sendable {
         )
     }
 
-    /// The node's variables, without Quell's keys and systemd's socket.
+    /// The environment for the upload command: the node's own, without `QUELL_*` (which may hold
+    /// keys) and systemd's `NOTIFY_SOCKET`.
     private static var environment: [String] {
         ProcessInfo.processInfo.environment
             .filter { !$0.key.hasPrefix("QUELL_") && $0.key != "NOTIFY_SOCKET" }

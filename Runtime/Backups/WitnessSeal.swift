@@ -1,8 +1,10 @@
-// Authenticates testimony that is stored where others could change it: in the witness file, a
-// backup's header or a feed cursor.
+// Authenticates testimony: a list of durable writes, with which nodes detect rolled-back disks.
+// Testimony is stored where others could change it: in the witness file, a backup's header or a
+// feed cursor.
 //
-//     testimony | only in a backup: the covered writes, the public recovery key and, if the set
-//     was shortened, the fingerprint of the rest u64 | tag u64
+// The encoding starts with the testimony and ends with an authentication tag (u64). Between them, a
+// backup stores the IDs of its writes, the public recovery key and, if the list of IDs was
+// shortened, a hash (u64) of the omitted IDs.
 //
 // False testimony would stop all mail, so only nodes must be able to create it. The tag is a
 // SipHash-2-4 of the cluster's ID and the preceding bytes. Its key is derived from the cluster
@@ -15,24 +17,24 @@ package import NodeCatalog
 import Suppression
 import Token
 
-/// Authenticates and verifies testimony for one cluster.
+/// Adds and verifies the authentication tag on a cluster's list of durable writes.
 package struct WitnessSeal: Sendable {
-    /// The verified content.
+    /// The decoded fields, after their authentication tag was verified.
     package struct Kept: Equatable {
         package let testimony: Testimony
         /// The writes in a backup and its ancestors; nil if no increment can build on it.
         package let held: BackupCoverage?
-        /// The public recovery key for which that backup is encrypted.
+        /// The public recovery key for which the backup is encrypted.
         var lock: [UInt8] = []
     }
 
-    /// Bytes of the public recovery key, which early releases left out.
+    /// The size of the public recovery key in bytes; backups of early releases omit the key.
     private static let lockBytes: Int = 32
 
     private let hash: SipHash
     private let clusterID: UInt64
 
-    /// Creates a seal from the first 16 bytes of `key`.
+    /// Creates an authenticator that uses the first 16 bytes of `key`.
     package init(key: [UInt8], clusterID: UInt64) {
         let k0: UInt64 = key[0..<8].reduce(0) { $0 << 8 | UInt64($1) }
         let k1: UInt64 = key[8..<16].reduce(0) { $0 << 8 | UInt64($1) }
@@ -40,7 +42,8 @@ package struct WitnessSeal: Sendable {
         self.clusterID = clusterID
     }
 
-    /// Derives the seal from the settings; nil until the cluster's secret is known.
+    /// Derives the authentication key from the replicated settings; nil until the cluster's secret
+    /// is known.
     package init?(_ catalog: Catalog) {
         let name = Setting.clusterSecret(sealed: []).registerName
         guard let secret = catalog.secret, let founding = catalog.registers[name] else {
@@ -60,14 +63,15 @@ package struct WitnessSeal: Sendable {
         testimony.encode(into: &out)
         held?.named.encode(into: &out)
         if held != nil { out.append(contentsOf: lock) }
-        // An earlier release reads this as another recovery key, and makes a full backup.
+        // An earlier release mistakes these extra bytes for part of the recovery key. It concludes
+        // that the key has changed, and safely makes a full backup.
         if let earlierRuns = held?.earlierRuns { out.append(bigEndian: earlierRuns) }
         let sum = tag(out)
         out.append(bigEndian: sum)
         return out
     }
 
-    /// Verifies and decodes testimony; nil if this cluster did not create it.
+    /// Verifies and decodes a list of durable writes; nil if this cluster did not create it.
     package func open(_ bytes: [UInt8]) -> Kept? {
         let body = Array(bytes.dropLast(8))
         let said = bytes.suffix(8).reduce(0) { $0 << 8 | UInt64($1) }

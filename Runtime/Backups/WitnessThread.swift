@@ -1,8 +1,9 @@
-// Reads and writes the witness file, and reads the newest backups' headers. This has its own
-// thread, because those files are on other disks, which may hang.
+// Reads and writes the witness file, a list of durable writes that reveals rolled-back disks. The
+// work has its own thread, because the files are on other disks, which may hang.
 //
-//     start ──► read both, once ──► rewrite the file whenever more writes have become durable;
-//                                   a file that failed verification is renamed first
+// At startup, the thread reads the witness file and the newest backups' headers. It then rewrites
+// the witness file whenever more writes have become durable. A file that failed verification is
+// renamed first.
 
 package import Cluster
 import Disk
@@ -13,7 +14,7 @@ import Synchronization
 
 /// The handle of the witness thread, shared by that thread and the node loop.
 package final class WitnessThread: Sendable {
-    /// Testimony that is not yet verified, each with its source.
+    /// Unverified lists of durable writes, each with the kind of file that it was read from.
     package typealias Found = [(bytes: [UInt8], source: Hearing.Source)]
 
     private struct Desk {
@@ -41,7 +42,8 @@ package final class WitnessThread: Sendable {
         thread.start()
     }
 
-    /// Returns the testimony that the thread has read, only once; nil until it has finished.
+    /// Hands over what the thread has read from the witness file and the backups; nil while it is
+    /// still reading, and on later calls.
     package func takeFound() -> Found? { desk.withLock { $0.found.take() } }
 
     /// Schedules these bytes to be written to the file, replacing any that are still waiting.
@@ -105,7 +107,7 @@ package final class WitnessThread: Sendable {
                     try FileManager.default.moveItem(atPath: file, toPath: aside)
                 }
                 desk.withLock { $0.isStrange = false }
-                // Several nodes may be configured with the same file.
+                // Use a unique temporary name, because several nodes may share one witness file.
                 let draft: String = "\(file).\(UUID().uuidString).part"
                 try DurableFile.replace(file, with: bytes, mode: 0o644, draft: draft)
                 hasFailed = false

@@ -1,15 +1,16 @@
 // Decides which replicated settings (registers) are valid. Every setting from a peer or from disk
 // passes through here.
 //
-//     cluster/secret       signed by F           F is the founder: the first such signer seen
-//     recovery/, signers/                        name the admin keys (Roster.swift)
-//     any other setting    signed by an admin    valid until that admin key is retired
-//     function/NAME        signed by an API key that may deploy it (DeployRight.swift)
-//     voters, after gen. 1 unsigned              chosen by a majority, which cannot sign; after a
-//                                                restore it embeds a charter (Charter.swift)
-//     function/NAME        unsigned              an automatic rollback, which can only select code
-//                                                that a trusted deployer has signed
-//     an unknown kind                            ignored, but kept for a release that knows it
+// Who must sign depends on the setting:
+// - The first signer of `cluster/secret` that the node sees is the cluster's founder.
+// - The settings `recovery/` and `signers/` name the admin keys (Roster.swift).
+// - An ordinary setting needs an admin's signature, and is valid until that key is retired.
+// - An API key that may deploy a function can sign `function/NAME` (DeployRight.swift).
+// - Voter lists after the first are unsigned, because a majority chooses them. After a restore,
+//   they include the list that an admin signed (Charter.swift).
+// - An automatic rollback of a function is unsigned, and can only select code that a trusted
+//   deployer has signed.
+// - A setting of an unknown kind is ignored, but kept for a release that knows it.
 //
 // For each name, the node keeps the winning setting of every signer (Filing.swift). The setting in
 // effect is the winner among the current admins' settings, so the order of arrival does not matter.
@@ -32,7 +33,7 @@ public enum RegisterFault: Equatable, Sendable {
     case unsigned
     /// The signer is not a known admin key of this cluster.
     case stranger
-    /// Signed by an admin key that was retired.
+    /// The signer is an admin key that was retired.
     case retired
     /// The setting can be written only once, and already has another value.
     case second
@@ -53,19 +54,21 @@ public enum RegisterFault: Equatable, Sendable {
 public struct Signatories: Sendable {
     /// The setting in effect under each name.
     public private(set) var believed: [[UInt8]: Register] = [:]
-    /// The current and retired admin keys; nil until the founder is known.
+    /// The current and retired admin keys; nil until the node knows which key created the cluster.
     public private(set) var roster: Roster?
-    /// The setting that defines `roster`; nil while the cluster has its original admin keys.
+    /// The setting that lists the admin keys; nil while the cluster has its original admin keys.
     public private(set) var rosterRegister: Register?
     /// The two public keys of each recovery key, oldest recovery key first.
     public private(set) var recoveryKeys: [[UInt8]] = []
-    /// The winning settings by name, and then by the admin key that authorized them (`patron`).
+    /// Each admin's latest version of each setting, indexed by the setting's name and then by the
+    /// admin key.
     private var kept: [[UInt8]: [[UInt8]: Register]] = [:]
     private var secret: Register?
-    /// The names under which `believed` has changed since `takeChanged`.
+    /// The names of the settings whose effective value has changed since the last call of
+    /// `takeChanged`.
     private var changed: Set<[UInt8]> = []
 
-    /// Creates a value with no settings and no founder.
+    /// Creates the initial state, before any setting or admin key is known.
     public init() {}
 
     /// The key that signed the cluster's secret; nil until that setting has arrived.
@@ -74,7 +77,7 @@ public struct Signatories: Sendable {
     /// All stored settings, including those that are not in effect.
     public var all: [Register] { kept.values.flatMap(\.values) }
 
-    /// Returns each signer's winning setting of one name, whether or not it is in effect.
+    /// Returns each signer's latest version of the named setting, whether or not it is in effect.
     package func all(named name: [UInt8]) -> [Register] { kept[name]?.values.map { $0 } ?? [] }
 
     /// Returns the names whose setting in effect has changed since the last call.
@@ -85,7 +88,8 @@ public struct Signatories: Sendable {
 
     /// Checks whether a setting must be refused for good.
     ///
-    /// The signer of the first cluster secret becomes the founder.
+    /// As a side effect, the key that signed the first cluster secret is recorded as the cluster's
+    /// founder.
     ///
     /// - Parameters:
     ///   - register: the setting as it came from a peer or from disk.
@@ -122,7 +126,8 @@ public struct Signatories: Sendable {
         }
     }
 
-    /// Returns why a stored setting's signer has no authority now; nil if the signer has.
+    /// Returns nil if the setting's signer is currently authorized, and otherwise the reason: the
+    /// key is retired or unknown.
     public func doubts(_ register: Register) -> RegisterFault? {
         guard let roster else { return nil }
         switch register.standing {
@@ -139,7 +144,7 @@ public struct Signatories: Sendable {
         }
     }
 
-    /// Stores a setting that `refuses` has passed.
+    /// Stores a setting, which the caller must first have validated with `refuses`.
     ///
     /// - Returns: whether the settings in effect may have changed.
     @discardableResult
@@ -185,8 +190,8 @@ public struct Signatories: Sendable {
 
     /// Whether a setting would change anything if it were valid.
     ///
-    /// Nodes keep replicating what a key signed before it was retired. Such a setting changes
-    /// nothing, and must not be reported as forged.
+    /// Nodes keep replicating the settings that a key signed before it was retired. Those old
+    /// settings change nothing, and must not be reported as forged.
     public func isNews(_ register: Register) -> Bool {
         if register.standing == .roster { return !roots.contains(register.author) }
         guard let now = believed[register.name] else { return true }
@@ -195,8 +200,8 @@ public struct Signatories: Sendable {
 
     /// Returns the setting under the name that it has on disk, which may include its signer.
     ///
-    /// A node that knows no founder yet uses `hasOthers` to tell whether there may be several admin
-    /// keys.
+    /// Until the node knows which key created the cluster, `hasOthers` tells it whether there may
+    /// be several admin keys.
     public func filed(_ register: Register, hasOthers: Bool) -> Register {
         guard register.standing == .setting || register.standing == .roster else { return register }
         guard let founder else { return hasOthers ? register.filed : register }
@@ -207,8 +212,8 @@ public struct Signatories: Sendable {
 
     /// Returns the settings that another admin must sign again before `admin` is retired.
     ///
-    /// Unsigned settings are included. On disk they can share a name with the founder's settings,
-    /// so the founder's key could overwrite them.
+    /// The result includes unsigned settings. They are stored under the same names as those of the
+    /// cluster's first admin key, which could therefore overwrite them.
     public func resting(on admin: [UInt8]) -> [(register: Register, generation: UInt64)] {
         believed.values.compactMap { register -> (register: Register, generation: UInt64)? in
             guard register.standing == .setting, register.name != Setting.votersName,
@@ -219,15 +224,17 @@ public struct Signatories: Sendable {
             }
             let next = others.values.max { $1.wins(over: $0) }
             if next?.says(as: register) == true { return nil }
-            // A tie within a generation is decided by bytes that include the signer, so the new
-            // signature might lose. The next generation wins for certain.
+            // If another admin's value has the same version number (generation), use the next
+            // number. A tie is decided by comparing bytes that include the signer, so the newly
+            // signed setting might lose.
             let isTied = next?.generation == register.generation
             return (register, register.generation + (isTied ? 1 : 0))
         }
         .sorted { $0.register.name.lexicographicallyPrecedes($1.register.name) }
     }
 
-    /// The current roster, updated to name the current voters, as the basis for the next one.
+    /// The starting point for a change of admin keys: the current list of keys, with the signature
+    /// that authorizes the current voters.
     public var nextRoster: Roster? {
         var next = roster
         next?.charter = believed[Setting.votersName]?.seal ?? []
@@ -296,7 +303,8 @@ extension Register {
         do { return try Setting(self) } catch { return nil }
     }
 
-    /// Whether this is the cluster secret, a recovery key or a roster, which a restore rewrites.
+    /// Whether this setting holds the cluster secret, a recovery key or the list of admin keys, all
+    /// of which a restore writes anew.
     public var isOfFounding: Bool { standing != .setting && standing != .unknown }
 
     /// The author and signature of the setting that authorizes these voters; empty if unsigned.

@@ -1,7 +1,8 @@
 // The node loop's part of the change feed: it passes committed changes to the worker threads that
 // have feed readers.
 //
-//     persist ──► waiting ──► committed ──► `FeedNews`: changes, late consents, cuts, freshness
+// A change waits here until the log has committed it, and then goes to the worker threads in a
+// `FeedNews` update.
 //
 // Readers must not see a consent that could still be lost. A consent is therefore "late" until it
 // is durable and the node has logged its record a second time. While it is late, worker threads
@@ -18,11 +19,12 @@ package struct FeedChange: Sendable {
     package let change: Change
 }
 
-/// The state of a record before consents that readers may not see yet.
+/// What feed readers see of a record while some of its consents are hidden because they are not yet
+/// durable.
 package struct LateMark: Sendable {
-    /// The record without those consents; nil if it is unknown, as after a restart.
+    /// The record without the hidden consents; nil if it is unknown, as after a restart.
     package var before: Mark?
-    /// The number of late consents to this record.
+    /// The number of this record's consents that are still hidden from feed readers.
     package var count = 1
 }
 
@@ -30,21 +32,24 @@ package struct LateMark: Sendable {
 package struct FeedNews: Sendable {
     /// This node's ID and current epoch.
     package let own: Origin
-    /// The log number after which `changes` begins.
+    /// The log sequence number just before the first entry of `changes`.
     package let after: UInt64
     /// The newly committed changes, in log order.
     package let changes: [FeedChange]
-    /// The log number of the last write of external IDs, but at most `after`; 0 if there is none.
+    /// The log sequence number of the last write that stored external IDs, capped at `after`; 0 if
+    /// there is none.
     let refsBefore: UInt64
     /// The last committed log number.
     package let through: UInt64
     package let late: [MarkKey: LateMark]
     let cuts: FeedCuts
-    /// The cut for the cursor of a reader that has received every change.
+    /// The resume point for an up-to-date reader's cursor, which lets the reader continue on
+    /// another node.
     let newestCut: FeedCut?
     /// The feed has every write that was durable before this time; nil if that is unknown.
     package let asOfNanos: UInt64?
-    /// The signed witness that is appended to a response's last cursor (Witnesses.swift).
+    /// An authenticated ID of a durable write, appended to a response's last cursor so that nodes
+    /// can detect rolled-back disks (Witnesses.swift).
     package var seal = ""
 }
 
@@ -60,7 +65,9 @@ package struct FeedCoordinator {
     private let own: Origin
     private(set) var cutter: FeedCutter
     private var late: [Dot: Late] = [:]
-    /// Second log entries of late consents that are not yet committed, in log order.
+    /// Uncommitted log entries that will publish a consent in the feed, in log order.
+    ///
+    /// The node logs a record a second time once its consent is durable.
     private var repetitions: [(place: UInt64, consent: Dot)] = []
     private var newestCut: FeedCut?
     private var marks: [MarkKey: LateMark] = [:]
@@ -68,22 +75,25 @@ package struct FeedCoordinator {
     private var committed: [FeedChange] = []
     private var told: UInt64
     package private(set) var through: UInt64
-    /// The log number of the last write of external IDs.
+    /// The log sequence number of the last write that stored external IDs.
     private var refsThrough: UInt64 = 0
     /// The worker threads that have readers.
     package private(set) var followed: Set<Int> = []
     private var isNews = false
-    /// A lease's time, which becomes `asOfNanos` once the feed has all changes up to `through`.
+    /// When the voters confirmed that this node was up to date, and the log position at that point.
+    ///
+    /// Once the feed reaches that position, it reports the time as its freshness (`asOfNanos`).
     private var proof: (asOfNanos: UInt64, through: UInt64)?
     private var asOfNanos: UInt64?
     private var keptNanos: UInt64 = 0
     private var isKept = true
     /// The feed contains the changes after this log number.
     private var start: UInt64
-    /// See `FeedNews.seal`.
+    /// The suffix for cursors that lets nodes detect rolled-back disks; see `FeedNews.seal`.
     package var seal = "" { didSet { isNews = true } }
 
-    /// Resumes after the log number `last`; the stored feed begins after `start`.
+    /// Creates the feed's state at startup; the feed on disk covers the log after `start`, up to
+    /// `last`.
     package init(
         own: Origin,
         cuts: FeedCuts,
@@ -115,8 +125,8 @@ package struct FeedCoordinator {
 
     /// Records a change that is on its way to the log.
     ///
-    /// A joining node has no readers, so it ignores pulled records. `before` returns the current
-    /// state of the record that a consent is about to change.
+    /// A joining node has no readers, so it ignores records fetched from peers. `before` returns
+    /// the current state of the record that a consent is about to change.
     package mutating func persist(
         _ sequence: UInt64,
         _ change: Change,
@@ -151,7 +161,8 @@ package struct FeedCoordinator {
         var mark = before(consent.key)
         let known = marks[consent.key]
         if let known {
-            // Keep the state before the first late consent, plus any suppressions since then.
+            // Readers keep seeing the record as it was before its first hidden consent, plus any
+            // suppressions since then.
             let standing = mark?.withoutConsents
             mark = known.before
             if let standing { mark?.merge(standing) } else { mark = nil }
@@ -160,9 +171,11 @@ package struct FeedCoordinator {
         isNews = true
     }
 
-    /// Postpones the consents in a pulled record, which may exist only on the node that sent it.
+    /// Hides the consents in a record fetched from a peer, because only that peer may have stored
+    /// them.
     ///
-    /// They are among the write IDs that the record delivers without containing them.
+    /// A record does not store the IDs of its consents. Any write ID that arrives with the record
+    /// but does not appear in it is therefore treated as a consent.
     private mutating func postpone(
         _ merged: Merged,
         at sequence: UInt64,
@@ -172,14 +185,15 @@ package struct FeedCoordinator {
         guard let (key, mark) = merged.mark, !mark.covered.isEmpty else { return }
         let named = mark.suppressions.map(\.dot) + mark.covered
         for dot in merged.dots where !named.contains(dot) {
-            // Skip writes that are already late or are durable.
+            // Skip writes that are already hidden from readers, or are durable.
             guard late[dot] == nil, !cutter.isSafe(dot, held: HeldSet(), among: voters())
             else { continue }
             postpone(LateConsent(dot: dot, key: key), at: sequence, before)
         }
     }
 
-    /// Ends a consent's wait, because readers may now see it or the log has refused it.
+    /// Stops hiding a consent from feed readers, because it is now published or the log has refused
+    /// it.
     private mutating func forget(_ consent: Dot) {
         guard let key = late.removeValue(forKey: consent)?.key else { return }
         marks[key]?.count -= 1
@@ -211,7 +225,8 @@ package struct FeedCoordinator {
         cutter.heard(answer, by: origin)
     }
 
-    /// Records the current lease, and the last log number that was assigned under it.
+    /// Notes when the voters last confirmed this node's data, and the log position that the feed
+    /// must reach to be equally fresh.
     package mutating func prove(_ lease: Lease, through sequence: UInt64) {
         guard let asOf = lease.asOfNanos else {
             proof = nil
@@ -221,7 +236,8 @@ package struct FeedCoordinator {
         if proof == nil { proof = (asOf, sequence) }
     }
 
-    /// Returns a limited number of late consents that are durable and must be logged again.
+    /// Returns a batch of hidden consents that have become durable; the caller logs their records
+    /// again to publish them in the feed.
     package func due(held: HeldSet, among voters: VoterSet) -> [LateConsent] {
         var due: [LateConsent] = []
         for (dot, one) in late where !one.isRepeated && held.contains(dot) {
@@ -237,7 +253,8 @@ package struct FeedCoordinator {
         repetitions.append((sequence, consent.dot))
     }
 
-    /// Updates the cuts and the feed's freshness, on each tick and after each voter's confirmation.
+    /// Updates the readers' resume points and the feed's freshness, on each tick and after each
+    /// voter's confirmation.
     package mutating func settle(held: HeldSet, among voters: VoterSet, now: Instant) {
         let isOther = cutter.settle(
             held: held,
@@ -260,7 +277,8 @@ package struct FeedCoordinator {
         }
     }
 
-    /// Returns the encoded cuts if they have changed and are due to be stored; otherwise nil.
+    /// Returns the readers' resume points, encoded, if they have changed and are due to be stored;
+    /// otherwise nil.
     package mutating func cutsToKeep(nowNanos: UInt64, isLast: Bool = false) -> [UInt8]? {
         guard !isKept, isLast || nowNanos >= keptNanos + Limits.noteNanos else { return nil }
         keptNanos = nowNanos
@@ -273,7 +291,8 @@ package struct FeedCoordinator {
     /// Returns the log number up to which the feed can be deleted; nil if it is short enough.
     ///
     /// Once the feed has more entries than there are records, a reader that is far behind gets the
-    /// current records instead. It then continues from a cut, so the entries after that cut stay.
+    /// current records instead. That reader then continues from the newest resume point, so the
+    /// entries after that point are kept.
     package mutating func trimmed(marksCount: Int, nowMillis: UInt64) -> UInt64? {
         let most = max(UInt64(marksCount), Limits.feedKeptCount)
         guard through > start, through - start > most,
@@ -291,7 +310,7 @@ package struct FeedCoordinator {
             followed.remove(loop)
             return
         }
-        // A thread reads the changes from before its first reader from the database.
+        // Send only future changes to the worker thread; it reads earlier ones from the database.
         if followed.isEmpty { told = through }
         followed.insert(loop)
         isNews = true

@@ -1,13 +1,13 @@
 // Tracks one reader's position in the change feed, and produces its next entries.
 //
-//     arriving ──► current records, by recipient ──► changes ("lines") ...
-//         └──────────────────────────────────────────┘ if this node can resume from the cursor
+// A new reader first gets all current records, ordered by recipient, and then each later change. If
+// this node can resume from the reader's cursor, the reader gets only the changes.
 //
 // An entry has a record's current state, read from the same view as a check. The reader waits in
 // three cases. After a switch from another node, it waits until this node has every write that was
 // durable at the switch. Before it lists the current records, it waits until the database has all
-// writes of its cut (FeedCuts.swift). Before it reports a removed suppression, it waits for any
-// unmerged import that may suppress the recipient again.
+// writes up to its resume point, called a cut (FeedCuts.swift). Before it reports a removed
+// suppression, it waits for any unmerged import that may suppress the recipient again.
 
 package import Cluster
 import Storage
@@ -18,23 +18,24 @@ package struct ToldMark {
     /// The reader's position after this entry.
     package let cursor: FeedCursor
     package let key: MarkKey
-    /// Nil for a damaged record, which counts as suppressed.
+    /// The suppression record; nil if it is damaged, which counts as suppressed.
     package let mark: Mark?
-    /// What the sender calls the person; nil where it has not said.
+    /// The recipient's external ID; nil if the sender has not supplied one.
     package var ref: KeptRef?
-    /// What the recipient said about the opt-out that is in force.
+    /// The feedback that the recipient gave with the current opt-out.
     package var feedback: KeptRef?
-    /// The record that `ref` belongs to, if that is another one.
+    /// The key of the record that supplied the external ID, if it came from another of the
+    /// recipient's records.
     package var refKey: MarkKey?
 }
 
 /// Where a reader wants to begin.
 package enum FeedStart {
-    /// With all current records.
+    /// The reader first gets all current records.
     case state
-    /// With future changes only.
+    /// The reader gets only future changes.
     case end
-    /// After this cursor.
+    /// The reader resumes after this cursor.
     case behind(FeedCursor)
 }
 
@@ -42,7 +43,7 @@ package enum FeedStart {
 package struct FeedReader {
     /// The result of a call to `read`.
     package enum Progress {
-        /// Call again.
+        /// More entries may be ready, so the caller should call `read` again.
         case more
         /// The reader has received every entry.
         case end
@@ -72,11 +73,13 @@ package struct FeedReader {
     private let tenant: TenantID
     /// Nil for all streams.
     private let stream: StreamID?
-    /// Whether to include exceptions; a reader without them keeps suppressing their mail.
+    /// Whether to report exceptions, which allow one topic or stream despite a wider opt-out.
+    ///
+    /// A reader that gets no exceptions keeps suppressing that mail.
     package var includesExceptions: Bool = false
     private var stage: Stage
     private var cut: FeedCut?
-    /// The position at which `renewCut` last searched for a newer cut.
+    /// The log position at which `renewCut` last searched for a newer resume point.
     private var soughtThrough: UInt64?
     private var own: Origin?
     /// Whether the reader's cursor has advanced far enough to make progress on another node too.
@@ -84,9 +87,10 @@ package struct FeedReader {
     /// A response must not end earlier. Otherwise a reader that alternates between nodes would
     /// receive the same part of a large import for ever.
     package private(set) var isAhead = false
-    /// The log number up to which opt-outs were sent early.
+    /// The log position up to which a lagging reader has received new opt-outs ahead of their turn.
     ///
-    /// Nil for a reader that gets a single reply, because its next request would get them again.
+    /// Nil if the reader polls instead of streaming, because every poll would repeat those
+    /// opt-outs.
     private var hastenedThrough: UInt64?
     /// When the reader was last up to date.
     private var currentNanos: UInt64
@@ -138,7 +142,8 @@ package struct FeedReader {
             return try arrive(start, sinceNanos, feed, &view, through: through, own, now)
         case .state(let walk): return try tellState(walk, feed, &view, limit: limit, into: &told)
         case .lines(let line):
-            // The next changes were trimmed, so this slow reader gets all current records.
+            // The changes that this slow reader needs were deleted from the feed, so it starts
+            // again with all current records.
             if feed.changes(from: line) == nil,
                 try line < FeedLine(through: view.feedStart())
             {
@@ -160,16 +165,17 @@ package struct FeedReader {
             )
             if case .end = progress { currentNanos = now.bootNanos }
             renewCut(feed, own, through: through, now, of: &told, from: first)
-            // Do this last, so that a reader that has just caught up gets no duplicates.
+            // Send new opt-outs out of order only after the regular entries, so that a reader that
+            // has just caught up gets no duplicates.
             try hasten(feed, &view, now, limit: room, into: &told)
             return progress
         }
     }
 
-    /// Moves to the newest cut that the reader has passed, and updates the new entries' cursors.
+    /// Puts the newest resume point (cut) that the reader has passed into the new entries' cursors.
     ///
-    /// Otherwise a reader that switches nodes after each response would never advance. New cuts are
-    /// added at the end of the feed, so a reader that has not moved needs no new search.
+    /// Other nodes continue from that point, so without the update a reader that switches nodes
+    /// after each response would never advance. The search is skipped if the reader has not moved.
     private mutating func renewCut(
         _ feed: LoopFeed,
         _ own: Origin,
@@ -223,8 +229,9 @@ package struct FeedReader {
                 stage = .lines(FeedLine(through: row.low))
                 return .more
             }
-            // This node may lack writes of the reader's cut that are not durable. The remaining
-            // records are listed without them, so continue with this node's own cut.
+            // The reader began listing records on another node, which may have had writes that this
+            // node lacks. Use this node's own resume point, so that the reader gets those writes
+            // later.
             cut = row
             var walk = Walk(cut: row, needs: max(row.high, through), person: place.person)
             walk.after = MarkKey(
@@ -239,7 +246,8 @@ package struct FeedReader {
             stage = .state(walk)
             return .more
         }
-        // After the listing, the reader continues from a cut, so wait until there is one.
+        // The reader needs a resume point from which to follow changes, so wait until this node has
+        // one.
         guard let row = feed.cuts.known(through: through, nowMillis: now.wallMillis),
             row.low >= first
         else { return .waits }
@@ -294,7 +302,8 @@ package struct FeedReader {
         return .more
     }
 
-    /// The opt-outs to send early; empty unless the reader is far behind.
+    /// Returns the new opt-outs to send ahead of their turn to a reader that is far behind; empty
+    /// for other readers.
     private func overdue(_ feed: LoopFeed, _ now: Instant) -> ArraySlice<FeedChange> {
         guard case .lines(let line) = stage, let last = hastenedThrough,
             now.bootNanos > currentNanos + Limits.feedBehindNanos
@@ -325,10 +334,11 @@ package struct FeedReader {
         }
     }
 
-    /// The exceptions that a change of this record may have ended or restored.
+    /// Returns feed entries for the exceptions (consents that override a wider opt-out) that a
+    /// change of this record may affect.
     ///
-    /// They go ahead of the record's line, with the cursor from before it, so a reader that is
-    /// interrupted between them gets all of them again.
+    /// These entries precede the record's own entry and carry the previous cursor, so an
+    /// interrupted reader gets all of them again.
     private func exceptions(
         dependingOn key: MarkKey,
         at cursor: FeedCursor,
@@ -364,7 +374,8 @@ package struct FeedReader {
         defer { stage = .lines(line) }
         let end = told.count + limit
         let seconds = now.wallMillis / 1_000
-        /// Appends a change's records after `line`; returns false if it had to stop early.
+        /// Appends a feed entry for each record of a change that the reader has not yet received;
+        /// returns false if it had to stop early.
         func tell(
             _ sequence: UInt64,
             _ keys: (Int) -> MarkKey,
@@ -379,7 +390,8 @@ package struct FeedReader {
                     var mark = try view.mark(key)
                     if let change { mark?.merge(change.mark(nth)) }
                     mark = feed.sure(key, mark)
-                    // Feedback can arrive before its opt-out, whose entry then includes it.
+                    // Skip feedback that arrived before its opt-out. The opt-out's own entry will
+                    // include the feedback.
                     if change == nil, mark == Mark() {
                         nth += 1
                         continue
@@ -399,7 +411,7 @@ package struct FeedReader {
             return true
         }
         if let changes = feed.changes(from: line) {
-            // External IDs that are no longer in memory must have reached the database.
+            // Wait until the database has the external IDs that were dropped from memory.
             guard try view.watermark() >= feed.refsBefore else { return .waits }
             for (count, one) in changes.enumerated() {
                 if count == Limits.feedLooksCount { return .more }
@@ -436,7 +448,9 @@ package struct FeedReader {
         return .more
     }
 
-    /// Filters by tenant too, because the changes in memory belong to all tenants.
+    /// Whether the record matches the reader's tenant, stream and options.
+    ///
+    /// The tenant must be checked, because the changes in memory belong to all tenants.
     private func isWanted(_ key: MarkKey) -> Bool {
         guard key.person.tenant == tenant else { return false }
         if key.reason.holdsOnlyConsents, !(includesExceptions && key.reason.isException) {
@@ -447,7 +461,9 @@ package struct FeedReader {
 }
 
 extension Change {
-    /// Whether this change produces entries for the tenant now; a list has only one tenant.
+    /// Whether this change appears in the tenant's feed at once, which a consent does not.
+    ///
+    /// All records of a change belong to one tenant, so checking the first is enough.
     fileprivate func isTold(to tenant: TenantID) -> Bool {
         if case .consent = body { return false }
         return markCount > 0 && markKey(0).person.tenant == tenant
@@ -455,13 +471,14 @@ extension Change {
 }
 
 extension ToldMark {
-    /// The same entry, with another cut in its cursor.
+    /// Returns a copy of this entry whose cursor names the given resume point.
     fileprivate func naming(_ cut: CutName) -> ToldMark {
         let cursor = FeedCursor(cut: cut, place: cursor.place)
         return ToldMark(cursor: cursor, key: key, mark: mark, ref: ref, feedback: feedback)
     }
 
-    /// If the record has no external ID, with the latest one of the recipient's other records.
+    /// Returns this entry, filling in a missing external ID with the latest one from the
+    /// recipient's other records.
     package func withRecipientsRef(_ feed: LoopFeed, _ view: inout View) throws -> ToldMark {
         guard ref == nil, try view.mark(key.person.erasure)?.suppressions.isEmpty ?? true else {
             return self
@@ -478,10 +495,11 @@ extension ToldMark {
         return best
     }
 
-    /// The same entry, with the recipient's external ID and other stored details.
+    /// Returns this entry with the recipient's external ID and feedback added.
     fileprivate func named(_ feed: LoopFeed, _ view: inout View) throws -> ToldMark {
         var ref = try view.ref(of: key)
-        // Once the state has a write, only the state counts: an erasure may have deleted the ID.
+        // Use the external ID in memory only until its write reaches the database, where an erasure
+        // may later delete the ID.
         if let newer = feed.refs[key], try newer.sequence > view.watermark(),
             ref.map(newer.ref.wins) ?? true,
             try view.mark(key.person.erasure)?.suppressions.isEmpty ?? true
@@ -493,7 +511,7 @@ extension ToldMark {
     }
 
     private func feedback(_ feed: LoopFeed, _ view: inout View) throws -> KeptRef? {
-        // Imported records are most of a large feed, and cost no second look-up.
+        // Skip the lookup of feedback for imported records, which make up most of a large feed.
         guard mark?.suppressions.contains(where: { $0.shownSource != .imported }) == true else {
             return nil
         }
@@ -506,7 +524,8 @@ extension ToldMark {
 }
 
 extension LoopFeed {
-    /// The record without consents that are not yet durable; nil if it must count as suppressed.
+    /// Returns the record as feed readers may see it, with only its durable consents; nil means
+    /// that the recipient must count as suppressed.
     fileprivate func sure(_ key: MarkKey, _ mark: Mark?) -> Mark? {
         guard let late = late[key], let mark else { return mark }
         guard var before = late.before else { return nil }
@@ -516,7 +535,10 @@ extension LoopFeed {
 }
 
 extension View {
-    /// The keys of an entry's records; none for a consent, which gets an entry once it is durable.
+    /// Returns the keys of the records that a feed entry changes.
+    ///
+    /// The result is empty for a consent, because a second entry publishes the consent once it is
+    /// durable.
     fileprivate mutating func keys(of entry: FeedEntry) throws -> [MarkKey] {
         switch entry {
         case .mark(let key): return [key]

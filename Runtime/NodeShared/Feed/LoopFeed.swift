@@ -1,8 +1,8 @@
 // The newest changes of the feed, in log order, which a worker thread keeps in memory while it has
 // readers.
 //
-//     ... state.mdb, table `feed` ... watermark
-//                              after ─── tail ─── through
+// The changes in memory, called the tail, cover the log after `after` and up to `through`. The
+// table `feed` in state.mdb has the changes up to the last checkpoint.
 //
 // A reader is served from this tail if the tail reaches back to its position, and otherwise from
 // the database. Changes that are in neither wait for the next checkpoint. That happens when an
@@ -16,7 +16,8 @@ package import Suppression
 package struct LoopFeed {
     package private(set) var late: [MarkKey: LateMark] = [:]
     private(set) var cuts = FeedCuts()
-    /// The cut for the cursor of a reader that has received every change.
+    /// The resume point for an up-to-date reader's cursor, which lets the reader continue on
+    /// another node.
     private(set) var newestCut: FeedCut?
     /// The feed has every write that was durable before this time.
     package private(set) var asOfNanos: UInt64?
@@ -24,16 +25,17 @@ package struct LoopFeed {
     package private(set) var through: UInt64?
     /// This node's ID and current epoch.
     package private(set) var own: Origin?
-    /// See `FeedNews.seal`.
+    /// The suffix for cursors that lets nodes detect rolled-back disks; see `FeedNews.seal`.
     package private(set) var seal = ""
     private var after: UInt64 = 0
     private var tail: [FeedChange] = []
     private var marksCount = 0
     /// The newest single opt-outs, for readers that are far behind.
     private var newest: [FeedChange] = []
-    /// The external IDs in the tail, each with the log number of its write.
+    /// The external IDs from the changes in memory, each with the log sequence number of its write.
     package private(set) var refs: [MarkKey: (ref: KeptRef, sequence: UInt64)] = [:]
-    /// The log number of the last write of external IDs before the tail.
+    /// The log position that the database must reach to have all external IDs that are no longer in
+    /// memory.
     private(set) var refsBefore: UInt64 = 0
 
     package init() {}
@@ -60,10 +62,11 @@ package struct LoopFeed {
         if marksCount > 2 * Limits.feedTailCount { dropAll() }
     }
 
-    /// Whether the tail is long enough to be trimmed.
+    /// Whether enough changes are in memory that `trim` should drop some.
     package var isLong: Bool { marksCount > Limits.feedTailCount / 4 }
 
-    /// Drops merged changes from a long tail, and drops the whole tail if it is still too long.
+    /// Frees memory by dropping the changes that the database already has, or all changes if too
+    /// many remain.
     package mutating func trim(through watermark: UInt64) {
         guard isLong else { return }
         let shown = tail.prefix { $0.sequence <= watermark }
@@ -98,9 +101,9 @@ package struct LoopFeed {
         }
     }
 
-    /// Returns the changes from a position on; nil if the tail does not reach back to it.
+    /// Returns the changes from a feed position on; nil if some of them are no longer in memory.
     ///
-    /// A position inside the last write before the tail is also out of reach.
+    /// The result is also nil if the reader is partway through the last write that was dropped.
     package func changes(from line: FeedLine) -> ArraySlice<FeedChange>? {
         guard through != nil, line >= FeedLine(through: after) else { return nil }
         return LoopFeed.part(of: tail, from: line.sequence)
@@ -131,7 +134,8 @@ package struct LoopFeed {
 }
 
 extension Change {
-    /// The size of this change in the tail, as a number of records or external IDs.
+    /// The number of records or external IDs in this change, which counts toward the feed's memory
+    /// limit.
     fileprivate var feedCount: Int { refs?.entries.count ?? markCount }
 }
 

@@ -1,8 +1,8 @@
 // The state machine of a cache node, which answers checks without a copy of all records.
 //
-//     check ──► a fresh entry for the recipient?  answer at once
-//           ──► otherwise look up the turn's misses together at an upstream node (`Holder`)
-//           ──► or, for a batch of new recipients, ask only for verdicts (CacheScans.swift)
+// If the cache has a fresh entry for the recipient, the node answers at once. Otherwise it fetches
+// the records from an upstream node (`Holder`), in one lookup per turn of the event loop. For a
+// batch of new recipients, it asks only for verdicts (CacheScans.swift).
 //
 // Each entry has a time, `asOf`, and contains every write that was durable before it. The upstream
 // node reports how old its lease was when the lookup arrived. The cache node subtracts that age
@@ -22,11 +22,11 @@ public import Suppression
 
 /// The distance between a cache node and an upstream node.
 public enum HolderDistance: Comparable, Sendable {
-    /// In the same zone of the same region.
+    /// The two nodes are in the same zone of the same region.
     case zone
-    /// In another zone of the same region.
+    /// The two nodes are in different zones of the same region.
     case region
-    /// In another region.
+    /// The two nodes are in different regions.
     case far
 }
 
@@ -48,7 +48,8 @@ public enum CacheEvent: Sendable {
     case promised(CachePromise)
     /// A check has no usable entry in the cache.
     case missed(Ticket, Query)
-    /// A request needs verdicts for the queries at these positions, which `judge` has missed.
+    /// A request needs an upstream node's verdicts for the queries at `positions`, which the cache
+    /// could not answer.
     case scan(Ticket, [Query?], positions: [Int], wantsReasons: Bool)
     /// All input of this turn of the event loop has been handled.
     case turned
@@ -60,14 +61,17 @@ public enum CacheEvent: Sendable {
 public enum CacheEffect: Equatable, Sendable {
     /// Send a message, or drop it if the connection's buffer is full.
     case send(CacheLink, CacheMessage)
-    /// Close a connection, because it is one too many or has violated the protocol.
+    /// Close a connection, because the node has too many or the peer has violated the protocol.
     case end(CacheLink)
     /// Apply this replicated setting.
     case set(Register)
-    /// Answer a check, with the age of its data; the age is nil for `unknown`, and for a denial
-    /// that no lease supports.
+    /// Answer a check, and report the age of the data behind the verdict.
+    ///
+    /// The age is nil for `unknown`, and for a denial from data whose freshness the voters have not
+    /// confirmed.
     case answer(Ticket, Verdict, stalenessNanos: UInt64?)
-    /// The scan of a request has ended: `judge` the request again with this result.
+    /// The upstream nodes' verdicts for a request are complete: call `judge` again with this
+    /// result.
     case scanned(Ticket, ScanResult)
     /// Tell this node's other threads about the write, before any later effect.
     case promise(CachePromise)
@@ -94,16 +98,20 @@ public struct Cache: Sendable {
         var count: UInt64 = 0
         var gaps: UInt32 = 0
         var heardNanos: UInt64
-        /// When the oldest lookup since the last answer was sent.
+        /// Since when this node has been waiting for an answer on this connection; nil if it is not
+        /// waiting.
         var askedNanos: UInt64?
         /// The age of the upstream node's lease, as last reported; nil if it has no lease.
         var stalenessNanos: UInt64?
-        /// The time of that lease on this node's clock; it can be too early, but never too late.
+        /// When the upstream node was last known to be up to date, on this node's clock.
+        ///
+        /// The estimate can be too early, but never too late.
         var asOfNanos: UInt64?
         var clock = HolderClock()
-        /// When this node began to watch the upstream node's clock, in that clock's time.
+        /// The upstream node's clock reading when this node began to compare their clocks.
         ///
-        /// Older leases do not count, because the upstream node may have been paused unnoticed.
+        /// Leases from before that reading are ignored, because the upstream node may have been
+        /// paused unnoticed.
         var watchedNanos: UInt64?
         /// When the upstream node last showed a valid lease, or else when it connected.
         var provedNanos: UInt64
@@ -118,7 +126,7 @@ public struct Cache: Sendable {
         /// The recipients to look up; empty if only the age of the lease is wanted.
         let people: [Person]
         var sentNanos: UInt64
-        /// The connection, and its number of gaps when the lookup was sent.
+        /// The connection that carried the lookup, and how often it had lost notifications by then.
         let voucher: Voucher
         var isHedged: Bool
     }
@@ -128,12 +136,15 @@ public struct Cache: Sendable {
     )
     var links: [Link] = []
     var scans: Scans = Scans()
-    /// The clocks of recently disconnected upstream nodes, so that their leases count at once when
-    /// they reconnect.
+    /// The clock measurements of recently disconnected upstream nodes, kept so that this node can
+    /// trust their answers as soon as they reconnect.
     private var known: [NodeID: (link: Link, endedNanos: UInt64)] = [:]
     private var questions: [Question] = []
     var questionsCount: UInt64 = 0
-    /// Lease-only lookups have their own range of numbers, which leaves 10 bits for the runtime.
+    /// The counter that numbers the lookups that ask only for the age of a lease.
+    ///
+    /// It starts far above the numbers of ordinary lookups, and leaves 10 bits free for the
+    /// runtime.
     private var proofsCount: UInt64 = 1 << 37
     private var missed: [Person] = []
     /// Writes accepted here that are not known to be durable, oldest first.
@@ -152,14 +163,16 @@ public struct Cache: Sendable {
         self.bugs = bugs
     }
 
-    /// Creates the cache for another thread, with the same connections and promises but no entries.
+    /// Creates the cache for another thread, with the same connections and acknowledged writes but
+    /// no entries.
     ///
     /// - Parameter before: that thread's previous cache, whose lookup numbers must not be reused.
     /// - Returns: the thread's new cache.
     public func sibling(after before: Cache) -> Cache {
         var sibling = Cache(bounds: bounds, bugs: bugs)
         sibling.links = links
-        // Worker threads get settings through the catalog instead.
+        // Do not copy partly received settings: worker threads read settings from the node's
+        // catalog.
         for at in links.indices {
             sibling.links[at].arriving = []
             sibling.links[at].askedNanos = nil
@@ -256,7 +269,8 @@ public struct Cache: Sendable {
         }.min()
     }
 
-    /// The time of the newest upstream lease; nil if no upstream node has a lease.
+    /// The latest time at which any upstream node is known to have been up to date; nil if none has
+    /// a lease.
     public var asOfNanos: UInt64? {
         links.filter(\.isFed).compactMap(\.asOfNanos).max()
     }
@@ -275,7 +289,7 @@ public struct Cache: Sendable {
     /// The number of cached recipients.
     public var peopleCount: Int { entries.count }
 
-    /// The staleness bound.
+    /// The maximum age, in nanoseconds, of the data on which this node may base an `allow`.
     public var stalenessBoundNanos: UInt64 { bounds.stalenessNanos }
 
     /// Whether a recipient without suppressions would be allowed now.
@@ -285,8 +299,9 @@ public struct Cache: Sendable {
 
     /// Whether an entry is fresh enough to answer checks.
     ///
-    /// Denials expire as soon as allows. A denial that lasted longer would hide a consent whose
-    /// notification was lost. It would add no safety, because senders do not send on `unknown`.
+    /// A cached `deny` expires as quickly as a cached `allow`. Keeping it longer would hide a
+    /// consent whose notification was lost, and would add no safety, because senders do not send on
+    /// `unknown`.
     func isLive(_ entry: CacheEntry, _ now: UInt64) -> Bool {
         guard let asOf = entry.asOfNanos, let voucher = entry.voucher else { return false }
         return isLive(asOf, entry.sentNanos, voucher, now)
@@ -298,9 +313,11 @@ public struct Cache: Sendable {
             && isHeard(voucher, now)
     }
 
-    /// Whether the entry's connection is open, is not silent, and has lost no notification since.
+    /// Whether the connection that supplied a cache entry is still open and responsive, and has
+    /// delivered every notification since.
     private func isHeard(_ voucher: Voucher, _ now: UInt64) -> Bool {
-        // Uses indices because every check comes here, and copying a `Link` would dominate.
+        // Iterate by index, because every check runs this code and copying a `Link` would be its
+        // largest cost.
         links.indices.contains { at in
             let isSame =
                 links[at].link == voucher.link
@@ -326,8 +343,8 @@ public struct Cache: Sendable {
             return effects.append(.answer(ticket, .unknown, stalenessNanos: nil))
         }
         var entry = entries[query.person] ?? CacheEntry(bornNanos: now)
-        // An entry is rebuilt after the staleness bound, to drop any write that the upstream node
-        // reported but its log then refused.
+        // Start afresh with an entry that is older than the staleness bound. The old entry may
+        // include a write that the upstream node announced but then failed to store.
         if !entry.isAsked, now > entry.bornNanos + bounds.stalenessNanos {
             entry = CacheEntry(bornNanos: now)
         }
@@ -375,19 +392,21 @@ public struct Cache: Sendable {
         isSilent(link, now) || link.stalenessNanos.map { $0 > Limits.restNanos } ?? true
     }
 
-    /// Whether two heartbeats are missing, or a lookup has gone unanswered for as long.
+    /// Whether the upstream node has been silent, or has left a lookup unanswered, for more than
+    /// two heartbeats.
     func isSilent(_ link: Link, _ now: UInt64) -> Bool {
         let since = min(link.heardNanos, link.askedNanos ?? .max)
         return now - min(now, since) > bounds.silenceNanos
     }
 
-    /// Records that a lookup was sent at `now`, or with nil that an answer has arrived.
+    /// Starts timing the wait for an answer on a connection; passing nil ends the wait.
     mutating func asks(_ link: CacheLink, at now: UInt64?) {
         guard let at = links.firstIndex(where: { $0.link == link }) else { return }
         links[at].askedNanos = now.map { min($0, links[at].askedNanos ?? $0) }
     }
 
-    /// Sends the misses of this turn as one lookup, or as several if they are too many.
+    /// Sends the cache misses of this event loop turn to an upstream node, in as few lookups as
+    /// possible.
     private mutating func ask(_ now: UInt64, _ effects: inout [CacheEffect]) {
         guard !missed.isEmpty else { return }
         let link = best(now)
@@ -495,7 +514,8 @@ public struct Cache: Sendable {
         for person in some.flatMap(\.people) {
             entries[person]?.questionsCount -= 1
             ended(person, now)
-            // The entry may have left `aging` while its lookup was pending, so add it again.
+            // Queue the entry for expiry again, because it may have left the queue while its lookup
+            // was pending.
             guard let entry = entries[person], !entry.isAsked else { continue }
             aging.append((person, entry.sentNanos))
         }
@@ -522,10 +542,12 @@ public struct Cache: Sendable {
         switch message {
         case .registers(let count, let registers, let isLast):
             counted(count, at)
-            // A node that is still sending its settings must not be replaced for lack of a lease.
+            // Give the upstream node more time to show a lease while it is still sending its
+            // settings.
             if !links[at].isFed { links[at].provedNanos = now }
             links[at].arriving += registers
-            // Apply them together, because a setting can arrive before its signer's key.
+            // Apply the settings only when all have arrived, because a setting can arrive before
+            // its signer's key.
             guard isLast else { return }
             for register in links[at].arriving { effects.append(.set(register)) }
             links[at].arriving = []
@@ -550,15 +572,16 @@ public struct Cache: Sendable {
         case .written(let id, let outcome, let marks):
             written(id, outcome, marks, at, now, &effects)
         case .kept(let id): copied(id, now, &effects)
-        // Other state machines of the node handle these.
+        // Other state machines of the node handle these messages.
         case .rollout, .testimony, .counts: break
         case .lookup, .scan, .write, .keep: effects.append(.end(link))
         }
     }
 
-    /// Records the age that an upstream node's lease had at `holderNanos`, on that node's clock.
+    /// Updates the time at which an upstream node was last known to be up to date.
     ///
-    /// At that moment, this node's clock showed at least `ownNanos`.
+    /// The upstream node's lease was `stalenessNanos` old when its clock showed `holderNanos` and
+    /// this node's clock showed at least `ownNanos`.
     ///
     /// - Returns: the age, or nil if there is no lease or it cannot be trusted.
     @discardableResult
@@ -596,7 +619,8 @@ public struct Cache: Sendable {
         scans.dropQuestions()
     }
 
-    /// Compares both clocks when an answer arrives.
+    /// Compares this node's clock with the upstream node's when an answer arrives, to detect a
+    /// paused machine.
     ///
     /// - Returns: false if this machine was paused; the answer must then be dropped.
     mutating func compareClocks(
@@ -623,10 +647,10 @@ public struct Cache: Sendable {
         links[at].count = count
     }
 
-    /// Merges a notification into its entry.
+    /// Merges a changed record from an upstream node into the recipient's cache entry.
     ///
-    /// This includes an entry whose lookup is pending, because the answer may have been read before
-    /// the change.
+    /// The entry is updated even while its lookup is pending, because the answer may have been read
+    /// before the change.
     mutating func heard(_ item: KeyedMark) {
         let person = item.key.person
         guard let entry = entries[person], let mark = item.mark else { return }
@@ -667,7 +691,8 @@ public struct Cache: Sendable {
         }
     }
 
-    /// Asks the other upstream node at once about recipients for whom the answer gave no guarantee.
+    /// Asks the second upstream node about recipients for whom the first one's answer was stale or
+    /// incomplete.
     private mutating func askOther(
         _ people: [Person],
         _ question: Question,
@@ -697,7 +722,8 @@ public struct Cache: Sendable {
         for item in marks { item.mark.map { entry.marks.merge(item.key, $0) } }
         let damaged = marks.filter { $0.mark == nil }.map(\.key)
         guard let staleness = stalenessNanos else {
-            // Without a lease, the records can deny the waiting checks, but are not cached.
+            // These records may be outdated or incomplete. Use them only to deny waiting checks,
+            // and do not cache them.
             entry.marks.damaged += damaged
             entries[person] = before
             return settle(person, entry.marks, wallSeconds, nil, now, &effects)
@@ -740,7 +766,8 @@ public struct Cache: Sendable {
             }
         }
         entries[person]?.waiters = left
-        // No lookup is pending and no answer had a fresh lease, so the rest get `unknown`.
+        // If no fresh data has arrived and no other lookup is pending, answer the remaining checks
+        // with `unknown`.
         if !mayAllow, entries[person]?.isAsked == false {
             giveUp(person, since: now, &effects)
         }

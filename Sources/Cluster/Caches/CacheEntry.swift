@@ -1,6 +1,7 @@
 // A cache node's entry for one recipient, with the checks that wait for it.
 //
-//     none ──► requested ──► cached ──► expired ──► requested
+// An entry is created by a lookup, filled by the answer, and looked up again if a check needs it
+// after it has expired.
 //
 // An entry expires after 2 s, at the staleness bound, or when notifications may have been lost. It
 // stores records instead of verdicts, so it serves every stream, topic and class. Answers and
@@ -10,7 +11,7 @@ import Suppression
 
 /// The merged records of one recipient.
 struct PersonMarks: Equatable, Sendable {
-    /// An array, because most recipients have at most one record.
+    /// The recipient's records, in an array because most recipients have at most one.
     private(set) var marks: [(key: MarkKey, mark: Mark)] = []
     /// The records that the latest answer reported as unreadable.
     var damaged: [MarkKey] = []
@@ -48,20 +49,21 @@ struct PersonMarks: Equatable, Sendable {
 /// The connection that supplied an entry, and that sends notifications about it.
 struct Voucher: Equatable, Sendable {
     let link: CacheLink
-    /// The upstream node; only a seeded bug uses it, to confuse two of its connections.
+    /// The upstream node's ID, which only a bug that the simulator injects on purpose uses.
     let node: NodeID
-    /// The number of gaps in the notifications so far; a further gap invalidates the entry.
+    /// How often the connection had lost notifications when the entry was requested; another loss
+    /// invalidates the entry.
     let gaps: UInt32
 }
 
-/// A caller who waits for an answer about a person.
+/// A check that waits for an upstream node's answer about its recipient.
 struct Waiter: Sendable {
     let ticket: Ticket
     let query: Query
     let sinceNanos: UInt64
 }
 
-/// The verdict of an entry's records about one kind of mail.
+/// A cached verdict for one stream, topic and class of mail.
 struct RememberedVerdict: Sendable {
     let stream: StreamID
     let topic: TopicID
@@ -82,11 +84,12 @@ struct CacheEntry: Sendable {
     var asOfNanos: UInt64?
     /// When the most recently answered lookup was sent.
     var sentNanos: UInt64 = 0
-    /// Nil if no notifications will come, so the last answer served only the waiting checks.
+    /// The connection that keeps this entry up to date; if nil, later checks must look the
+    /// recipient up again.
     var voucher: Voucher?
     /// The upstream node's wall clock, which decides whether a record has expired.
     var wallSeconds: UInt64 = 0 { didSet { lastVerdict = nil } }
-    /// Saves repeated checks from reading `marks`; cleared when the records or the time change.
+    /// The last verdict, which repeated checks reuse until the records or the time change.
     private(set) var lastVerdict: RememberedVerdict?
     let bornNanos: UInt64
     /// The number of unanswered lookups; the entry is not evicted while there are any.

@@ -1,16 +1,18 @@
 // The messages between a cache node and its upstream nodes.
 //
-//     cache node                    upstream node
-//                    ◄── registers  all settings first; later ones before a lease covers them
-//        lookup      ──►            the cache misses of one turn
-//                    ◄── marks      their records, and the age of the lease
-//        scan        ──► verdicts   a batch of checks, decided upstream and not cached
-//                    ◄── news       numbered notifications about recipients that were looked up
-//                    ◄── beat       every 250 ms: the latest number, which reveals a gap
-//        write       ──► written    an opt-out; the upstream node assigns its write ID
-//        keep        ──► kept       a copy of an opt-out that is not yet durable
-//                    ◄── rollout    function versions
-//        testimony   ◄─►            the durable writes, to detect rolled-back disks
+// The upstream node sends:
+// - `registers`: all settings at first, and each later one before a lease that covers it.
+// - `news`: numbered notifications about recipients that were looked up.
+// - `beat`: every 250 ms, the latest notification number, which reveals a loss.
+// - `rollout`: function versions.
+//
+// The cache node sends:
+// - `lookup`: the cache misses of one turn. `marks` returns their records and the lease's age.
+// - `scan`: a batch of checks to decide upstream. `verdicts` answers, and is not cached.
+// - `write`: an opt-out that needs a write ID. `written` returns the outcome.
+// - `keep`: a copy of an opt-out that is not yet durable. `kept` confirms that it is stored.
+//
+// Both send `testimony`, a list of durable writes, to detect rolled-back disks.
 //
 // A connection delivers messages in order, but can close at any time. When its buffer is full, it
 // drops messages. The protocol tolerates the loss of any message except `registers`.
@@ -19,7 +21,7 @@ public import Suppression
 
 /// Identifies one connection between a cache node and an upstream node; reconnecting changes it.
 public struct CacheLink: Hashable, Sendable {
-    /// Assigned by the runtime, and never reused within one run of the node.
+    /// The connection's number, which the runtime never reuses while the node runs.
     public let raw: UInt64
 
     /// Wraps the runtime's number.
@@ -34,11 +36,12 @@ public struct CacheAnswer: Equatable, Sendable {
     ///
     /// Nil without a lease. The answer then allows no recipient, and is not cached.
     public let stalenessNanos: UInt64?
-    /// The upstream node's CLOCK_BOOTTIME at that moment, used to detect a paused machine.
+    /// The upstream node's CLOCK_BOOTTIME when the lookup arrived, used to detect a paused machine.
     public let bootNanos: UInt64
     /// The upstream node's wall clock, which decides whether a record has expired.
     public let wallMillis: UInt64
-    /// How many of the lookup's recipients are answered, from the first; the others did not fit.
+    /// The number of recipients answered, counted from the start of the lookup; the rest did not
+    /// fit into the message.
     public let peopleCount: Int
     /// The ascending positions of recipients whose records may be incomplete, and who therefore
     /// must not be allowed.
@@ -46,7 +49,7 @@ public struct CacheAnswer: Equatable, Sendable {
     /// The records of the answered recipients.
     public let marks: [KeyedMark]
 
-    /// Puts an answer together.
+    /// Creates the answer to a lookup.
     public init(
         number: UInt64,
         stalenessNanos: UInt64?,
@@ -72,12 +75,12 @@ public struct CacheBeat: Equatable, Sendable {
     public let count: UInt64
     /// The upstream node's CLOCK_BOOTTIME, used to detect a paused machine.
     public let bootNanos: UInt64
-    /// Age of its lease; nil for none.
+    /// The age of the upstream node's lease; nil if it has no lease.
     public let stalenessNanos: UInt64?
     /// The number of connected cache nodes; a cache node prefers the less busy upstream node.
     public let load: UInt32
 
-    /// Puts a beat together.
+    /// Creates a heartbeat.
     public init(count: UInt64, bootNanos: UInt64, stalenessNanos: UInt64?, load: UInt32) {
         self.count = count
         self.bootNanos = bootNanos
@@ -88,23 +91,25 @@ public struct CacheBeat: Equatable, Sendable {
 
 /// A write that a cache node passes to an upstream node, which assigns its write ID.
 ///
-/// Cache nodes start and stop with the load. If they assigned IDs, records and held sets would fill
-/// up with origins that never write again.
+/// Cache nodes start and stop with the load. A write ID names the node that assigned it, so IDs
+/// from cache nodes would fill the stored data with entries for nodes that no longer exist.
 public struct HandedWrite: Equatable, Sendable {
     /// Identifies the request, so that an upstream node recognizes a repeated write.
     public let stamp: RequestStamp
     /// What to do when no majority answers in time.
     public let policy: Policy
-    /// Whether the response may offer an undo; the upstream node decides for which drafts.
+    /// Whether the response may offer an undo; the upstream node decides which of the changes can
+    /// be undone.
     public let offersUndo: Bool
-    /// As that of a `WriteRequest`.
+    /// Identifies the author of the write, such as an API key; see `WriteRequest.actor`.
     public let actor: UInt64
-    /// The tag and provider of its suppressions; empty before format 4.
+    /// The message tag and mailbox provider under which the suppressions are counted; empty before
+    /// format 4.
     public let label: CountLabel
-    /// What to write.
+    /// The changes to write, which have no write IDs yet.
     public let drafts: [Draft]
 
-    /// Puts a write together.
+    /// Creates a write to pass to an upstream node.
     public init(
         stamp: RequestStamp,
         policy: Policy,
@@ -121,7 +126,7 @@ public struct HandedWrite: Equatable, Sendable {
         self.drafts = drafts
     }
 
-    /// Names the write.
+    /// The request ID, which identifies the write across retries.
     public var id: Recipient { stamp.id }
 
     /// Whether a node may store the write and submit it later.
@@ -163,11 +168,11 @@ extension Draft {
 
 /// The outcome of a write that a cache node passed upstream.
 public enum HandedOutcome: Equatable, Sendable {
-    /// The write is durable; a page may offer to undo the drafts at the positions in `undoable`.
+    /// The write is durable; a page may offer to undo the changes at the positions in `undoable`.
     case quorum(DotRange, undoable: [Int] = [])
     /// The write is on the upstream node's disk, but not yet durable.
     case local(DotRange)
-    /// Not written, or not in time.
+    /// The write was refused, or did not become durable in time.
     case refused(Refusal)
 }
 
@@ -177,7 +182,8 @@ public enum CacheMessage: Equatable, Sendable {
     case lookup(number: UInt64, [Person])
     /// The answer to a lookup.
     case marks(CacheAnswer)
-    /// Decide these checks, and send no news about their recipients.
+    /// Asks the upstream node to decide these checks, without subscribing to changes of their
+    /// recipients.
     case scan(number: UInt64, Scan)
     /// The answer to a scan.
     case verdicts(ScanAnswer)
@@ -193,13 +199,14 @@ public enum CacheMessage: Equatable, Sendable {
     case written(Recipient, HandedOutcome, [KeyedMark])
     /// Asks the upstream node to store a copy, and to submit it if the cache node does not.
     case keep(HandedWrite)
-    /// The copy is on disk.
+    /// Confirms that the upstream node has stored its copy of the write on disk.
     case kept(Recipient)
     /// A message about function versions.
     case rollout(RolloutMessage)
     /// The durable writes, which a cache node remembers and reports on each new connection.
     case testimony(Testimony)
-    /// The allows and tag names that a cache node has counted.
+    /// A cache node's statistics: how many checks it has allowed, and the message tags that it has
+    /// seen.
     case counts(CountMessage)
 }
 

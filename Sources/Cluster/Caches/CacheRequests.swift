@@ -1,7 +1,8 @@
-// Decides all checks of one request on a cache node, from its entries and the request's scan.
+// Decides all checks of one request on a cache node, from cached records and any verdicts that an
+// upstream node has returned.
 //
-// A check that neither decides is a miss. The caller scans the missed queries or looks up their
-// records, as ScanPolicy.swift advises, and then calls `judge` again.
+// For the checks that remain undecided, the caller asks an upstream node for verdicts (a scan) or
+// records (a lookup), as ScanPolicy.swift advises. The caller then calls `judge` again.
 
 public import Suppression
 
@@ -10,15 +11,15 @@ public typealias CacheHit = (verdict: Verdict, stalenessNanos: UInt64?)
 
 /// What a cache node knows about the queries of one request.
 public struct CachedVerdicts: Sendable {
-    /// One for each query: `deny` for a malformed address, `unknown` for a missed query.
+    /// One verdict for each query: `deny` for a malformed address, `unknown` for a cache miss.
     public var verdicts: VerdictList
     /// The positions of the queries that an upstream node must be asked about, in order.
     public fileprivate(set) var missed: [Int] = []
     /// The number of queries that cache entries have answered.
     public fileprivate(set) var hitsCount: Int = 0
-    /// The age of the oldest verdict; nil if a verdict has no lease behind it.
+    /// The age of the oldest data behind the verdicts; nil if any verdict's age is unknown.
     public fileprivate(set) var stalenessNanos: UInt64? = 0
-    /// Whether the result of a scan was used.
+    /// Whether verdicts from an upstream node (a scan) were used.
     public fileprivate(set) var isScanned: Bool = false
 
     @inline(__always)
@@ -45,7 +46,8 @@ extension Cache {
     ) -> CachedVerdicts {
         let unknown: [Decision] = Array(repeating: .unknown, count: queries.count)
         var found: CachedVerdicts = CachedVerdicts(verdicts: VerdictList(unknown))
-        // A setting may have changed meanwhile, such as the hashing key or domain rules.
+        // Ignore the upstream verdicts if the queries have changed since they were sent, as after a
+        // change of the hashing key or domain rules.
         guard let scan, scan.queries == queries || bugs.has(.scanOfOtherQueries) else {
             for at in queries.indices { read(queries[at], at, wantsReasons, now, &found) }
             return found
@@ -68,8 +70,9 @@ extension Cache {
             } else if decision == .deny {
                 found.verdicts.set(.deny, at: at)
             } else if hasPromises, let query = queries[at], isPromised(query) {
-                // This node has acknowledged an opt-out that the upstream node may lack. Only the
-                // records show whether it does, or whether the recipient has resubscribed.
+                // This node has acknowledged an opt-out of the recipient, but the upstream node did
+                // not deny. Read the records to learn whether the upstream node lacks the opt-out
+                // or the recipient has resubscribed.
                 read(query, at, wantsReasons, now, &found)
             } else if decision == .allow, isFresh {
                 found.verdicts.set(.allow, at: at)
@@ -83,10 +86,11 @@ extension Cache {
         promises.has(query.person) || query.ofDomain.map { promises.has($0.person) } ?? false
     }
 
-    /// Answers one query from the entries; with domain rules it needs two of them.
+    /// Answers one query from the cache; with domain rules, both the recipient and the domain must
+    /// be cached.
     @inline(__always)
     public func hit(_ query: Query, now: UInt64) -> CacheHit? {
-        // `answer` looks at the recipient's own hash alone.
+        // Check the recipient first; `answer` does not consider rules for the domain.
         guard let own = answer(query, now: now) else { return nil }
         guard query.hasDomain else { return own }
         guard let domain = query.ofDomain.flatMap({ answer($0, now: now) }) else { return nil }

@@ -1,11 +1,11 @@
-// The scans of a cache node: requests wait in a queue, and leave in batches within a window.
+// In a scan, a cache node asks an upstream node to decide a batch of checks.
 //
-//     request ──► queue ──► batch ──► one upstream node ──► verdicts ──► result of the request
-//                             └── late or undecided: once more, to the other node if any
+// Requests wait in a queue and leave in batches, with a limit (the window) on the checks in flight.
+// A batch that is late or undecided is sent once more, to the other upstream node if there is one.
 //
 // A verdict serves only the request that was waiting when the scan was sent, and is then dropped. A
-// scan therefore needs no cache entry, subscription or notification. It is dated like an entry: the
-// time at which it was sent, minus the age of the upstream node's lease.
+// scan therefore needs no cache entry, subscription or notification. Its verdicts count as current
+// at the time of sending, minus the age of the upstream node's lease.
 //
 // The window keeps the connection and the upstream node from being flooded. Time in the queue does
 // not count while answers keep arriving, so load makes a scan slow, but not `unknown`.
@@ -16,13 +16,14 @@ import Suppression
 public struct ScanResult: Equatable, Sendable {
     /// All queries of the request; nil for a malformed address.
     let queries: [Query?]
-    /// The positions that were scanned, in order.
+    /// The indices in `queries` of the checks for the upstream node to decide, in ascending order.
     let positions: [Int]
     /// One verdict for each of `positions`.
     fileprivate(set) var verdicts: VerdictList
-    /// The allows account for every write that was durable at this time of the node's own clock.
+    /// The `allow` verdicts reflect every write that was durable at this time, on this node's
+    /// clock.
     fileprivate(set) var asOfNanos: UInt64?
-    /// Whether every part of the scan was answered under a fresh lease.
+    /// Whether every batch was answered by an upstream node that was known to be up to date.
     fileprivate(set) var isProved: Bool = true
 }
 
@@ -31,7 +32,7 @@ struct Scans: Sendable {
     fileprivate struct Request: Sendable {
         var result: ScanResult
         let wantsReasons: Bool
-        /// The number of positions that have been put into batches so far.
+        /// The number of this request's queries that have been put into batches so far.
         var sentCount: Int = 0
         var batchesCount: Int = 0
     }
@@ -45,7 +46,8 @@ struct Scans: Sendable {
     /// The queries of one message, which may belong to several requests.
     fileprivate struct Batch: Sendable {
         let scan: Scan
-        /// Ranges of each request's `positions`, in the order of the queries.
+        /// The requests in this batch, in order, each with the range of its queries that the batch
+        /// contains.
         let parts: [(ticket: Ticket, range: Range<Int>)]
         let startNanos: UInt64
         var questions: [Question] = []
@@ -89,7 +91,8 @@ struct Scans: Sendable {
         }
     }
 
-    /// Makes a batch from the front of the queue; a request that does not fit goes to its end.
+    /// Fills a batch from the front of the queue; a request that fits only partly moves to the back
+    /// with its remaining queries.
     fileprivate mutating func addBatch(ofAtMost limit: Int, now: UInt64) -> Bool {
         guard let wantsReasons = queue.first.flatMap({ requests[$0]?.wantsReasons }) else {
             return false
@@ -120,7 +123,8 @@ struct Scans: Sendable {
         return true
     }
 
-    /// Merges an answer into the results; without `asOfNanos` only its denials count.
+    /// Merges an upstream node's verdicts into the results; if their freshness is unknown
+    /// (`asOfNanos` is nil), only denials are used.
     ///
     /// - Returns: whether some queries of the batch are still undecided.
     fileprivate mutating func merge(
@@ -160,7 +164,7 @@ struct Scans: Sendable {
         return isOpen
     }
 
-    /// Ends a batch; what it has not decided stays `unknown`.
+    /// Ends a batch; its undecided checks stay `unknown`.
     fileprivate mutating func finish(_ at: Int, _ effects: inout [CacheEffect]) {
         let batch: Batch = batches.remove(at: at)
         flyingCount -= batch.hashesCount
@@ -196,7 +200,8 @@ extension Cache {
     /// The number of recipients whose scan is waiting or in flight.
     public var scanningCount: Int { scans.waitingCount }
 
-    /// Asks again where a connection has closed, and fills the window from the queue.
+    /// Resends the batches whose connection has closed, and sends queued checks up to the limit in
+    /// flight.
     mutating func sendScans(_ now: UInt64, _ effects: inout [CacheEffect]) {
         guard !scans.requests.isEmpty else { return }
         guard let link = best(now)?.link else {
@@ -211,7 +216,7 @@ extension Cache {
         }
     }
 
-    /// Repeats the batches that are late, and ends those that are too late.
+    /// Resends a batch once if its answer is slow, and gives up on batches that have timed out.
     mutating func reviewScans(_ now: UInt64, _ effects: inout [CacheEffect]) {
         for at in scans.batches.indices.reversed() {
             let age: UInt64 = now - min(now, scans.batches[at].startNanos)
@@ -231,7 +236,7 @@ extension Cache {
         }
     }
 
-    /// Handles the answer to a scan; `at` is the index of its connection.
+    /// Handles an upstream node's verdicts for a batch; `linkAt` is the index of the connection.
     mutating func scanned(
         _ answer: ScanAnswer,
         _ linkAt: Int,

@@ -19,15 +19,16 @@ public enum CachePromise: Equatable, Sendable {
     case written(HandedWrite, DotRange, [KeyedMark])
 }
 
-/// A write that this node has taken.
+/// A write that this cache node has accepted, and must resubmit until it is durable.
 struct OwedWrite: Sendable {
     let write: HandedWrite
     /// The requests that wait for a response; empty once they have one.
     var tickets: [Ticket]
     let sinceNanos: UInt64
-    /// When the waiting requests are refused.
+    /// The deadline after which the waiting requests are refused.
     var dueNanos: UInt64
-    /// When the write was last sent to `holder`, which recognizes a repeat and reuses its write ID.
+    /// When the write was last sent to the upstream node, which recognizes a repeat and reuses its
+    /// write ID.
     var triedNanos: UInt64 = 0
     var holder: NodeID?
     /// Whether the write went to a second upstream node because the first stopped responding.
@@ -39,7 +40,7 @@ struct OwedWrite: Sendable {
     /// Whether this node has started to store the write; `isStored` is set when it has finished.
     var isKeeping = false
     var isStored = false
-    /// Another node's disk has it.
+    /// Whether another node has stored the write on its disk.
     var isCopied = false
     var copyAskedNanos: UInt64 = 0
     /// Whether the write was acknowledged as `local`, so that checks must deny its recipients.
@@ -67,7 +68,10 @@ struct Promises: Sendable {
     @inline(__always)
     func has(_ person: Person) -> Bool { people.position(of: person) != nil }
 
-    /// The denial from a write that is not yet durable, which no consent can have removed.
+    /// Returns a denial if an opt-out that this node acknowledged, and that is not yet durable,
+    /// blocks the mail.
+    ///
+    /// No consent can have removed such an opt-out yet.
     func owedDenial(_ query: Query) -> Verdict? {
         guard !people.isEmpty, let promise = people[query.person], promise.owedCount > 0 else {
             return nil
@@ -94,7 +98,7 @@ struct Promises: Sendable {
         }
     }
 
-    /// Reverses `owe`.
+    /// Stops tracking a write that `owe` recorded as acknowledged but not yet durable.
     mutating func settle(_ write: HandedWrite) {
         for key in write.keys {
             guard let at = people[key.person]?.marks.damaged.firstIndex(of: key) else { continue }
@@ -116,13 +120,16 @@ struct Promises: Sendable {
             people[key.person]?.untilNanos = untilNanos
             ends.append((key.person, untilNanos))
         }
-        // Leave consents to the cache entries, because one that is not durable may still be lost.
+        // Remember only the suppressions here, because a consent that is not durable may still be
+        // lost. Cache entries supply the consents.
         for item in marks { item.mark.map { promise(item.key, $0.withoutConsents) } }
-        // Add the write's own suppressions, because a long list may not have fit into the answer.
+        // Add the write's own suppressions, because the records of a large import may not have fit
+        // into the answer.
         for (n, draft) in write.drafts.enumerated() where n < dots.count {
             let source: Source
             switch draft {
-            // The upstream node stored this bounce on probation, under another key.
+            // Skip a hard bounce that the upstream node stored as a soft bounce, because the domain
+            // has had unusually many bounces (probation).
             case .suppress(let key, _, _)
             where key.reason == .hardBounce
                 && marks.contains(where: {
@@ -142,10 +149,11 @@ struct Promises: Sendable {
         }
     }
 
-    /// Forgets the opt-outs that every valid answer includes by now.
+    /// Forgets acknowledged opt-outs once they are old enough that every fresh upstream answer
+    /// includes them.
     ///
-    /// Over the limit, it also forgets the oldest. Those have most likely replicated, and the
-    /// staleness bound holds without them.
+    /// If too many remain, the oldest are forgotten early. They have most likely replicated, and
+    /// the staleness bound does not depend on them.
     mutating func expire(_ now: UInt64) {
         let tooMany = max(ends.count - Limits.promisesCount, 0)
         let over = ends.prefix(max(ends.prefix { $0.nanos < now }.count, tooMany))
@@ -160,7 +168,7 @@ struct Promises: Sendable {
 }
 
 extension Cache {
-    /// Writes that no majority is known to have.
+    /// The number of accepted writes that are not yet known to be on a majority of the voters.
     public var owedCount: Int { owed.count }
 
     private func place(_ id: Recipient) -> Int? { owed.firstIndex { $0.write.id == id } }
@@ -239,7 +247,8 @@ extension Cache {
             }
     }
 
-    /// The upstream node for the next attempt, which is the previous one unless it is stuck.
+    /// Chooses the upstream node for a write's next attempt: the same node as before, unless it has
+    /// stopped responding.
     private func taker(of write: OwedWrite, isStuck: Bool, _ now: UInt64) -> Link? {
         let same = links.first { $0.isFed && $0.node == write.holder && !isStuck }
         return same ?? keeper(of: write, now)
@@ -249,7 +258,8 @@ extension Cache {
         owed[at].triedNanos = now
         let isStuck = isStuck(owed[at], now)
         guard let link = taker(of: owed[at], isStuck: isStuck, now) else { return }
-        // Restart the deadline for the second upstream node, but not for further ones.
+        // Restart the write's deadline the first time that it moves to another upstream node, and
+        // only then.
         if isStuck, !owed[at].hasMoved {
             owed[at].hasMoved = true
             owed[at].dueNanos = now + 2 * bounds.handoverNanos
@@ -286,7 +296,8 @@ extension Cache {
             // The write is only on the upstream node's disk, which could still be lost.
             owed[at].isCopied = true
             owed[at].dots = dots
-            // This node must not store a consent. Losing one causes no unwanted mail.
+            // A cache node must not store a consent for later, so acknowledge it with only the
+            // upstream copy. Losing a consent causes no unwanted mail.
             if !write.mayBeKept || bugs.has(.forgottenAtLocal) {
                 for ticket in owed[at].tickets {
                     effects.append(.acknowledge(ticket, .local, dots))
@@ -301,7 +312,7 @@ extension Cache {
             guard owed[at].holder == links[link].node else { return }
             switch refusal {
             case .busy, .full, .failed, .evicted:
-                // That node wrote nothing, so try another upstream node.
+                // The refusing node wrote nothing, so try another upstream node.
                 let isFirst = owed[at].refuser == nil
                 owed[at].holder = nil
                 owed[at].refuser = links[link].node
@@ -319,7 +330,8 @@ extension Cache {
     }
 
     mutating func stored(_ id: Recipient, _ now: UInt64, _ effects: inout [CacheEffect]) {
-        // The write was finished before the disk stored it, so delete the copy.
+        // If the write became durable or was refused before its copy reached the disk, delete the
+        // copy.
         guard let at = place(id) else { return effects.append(.forget(id)) }
         owed[at].isStored = true
         answerLocal(at, now, &effects)

@@ -7,16 +7,17 @@ import Suppression
 public struct FunctionLogEntry: Equatable, Sendable {
     /// One way in which calls have failed.
     public struct Failure: Hashable, Sendable {
-        /// The word for it, such as `trap`.
+        /// The kind of failure, such as `trap`.
         public let cause: String
-        /// A script's exception with its file and line, or the exceeded limit; empty for neither.
+        /// The script's exception with its file and line, or the limit that the call exceeded;
+        /// otherwise empty.
         public let detail: String
         /// The call stack, as byte offsets in the module.
         public let places: [UInt32]
-        /// When it first happened, in milliseconds since 1970.
+        /// When the failure first happened, in milliseconds since 1970.
         public let firstMillis: UInt64
 
-        /// Puts a failure together.
+        /// Creates the description of a failure.
         public init(cause: String, detail: String, places: [UInt32], firstMillis: UInt64) {
             self.cause = cause
             self.detail = detail
@@ -25,23 +26,25 @@ public struct FunctionLogEntry: Equatable, Sendable {
         }
     }
 
-    /// Entries of one notice: the full logs of three versions, and at most 550 KB.
+    /// The most log entries in one message: enough for the full logs of three function versions, at
+    /// most 550 KB.
     public static let mostCount: Int = 256
-    /// Bytes of each text on the wire: the longest line is a note of 1 KiB behind its level.
+    /// The most bytes of each text in a message: enough for a log level and a line of 1 KiB.
     private static let textBytes: Int = 1_040
 
-    /// The version, in hexadecimal digits.
+    /// The digest of the function version, in hexadecimal.
     public let digest: String
-    /// When it was logged, or last happened, in milliseconds since 1970.
+    /// When the line was logged or the failure last happened, in milliseconds since 1970.
     public let atMillis: UInt64
-    /// A line's number within its version, or how often a failure has happened.
+    /// For a log line, its sequence number in the version's log; for a failure, how often it has
+    /// happened.
     public let number: UInt64
-    /// The line, or a description of the first request that failed.
+    /// The text of the log line, or a description of the first request that failed.
     public let text: String
-    /// Nil for a line.
+    /// The details of the failure; nil if this entry is an ordinary log line.
     public let failure: Failure?
 
-    /// Puts an entry together.
+    /// Creates a log entry.
     public init(digest: String, atMillis: UInt64, number: UInt64, text: String, failure: Failure?) {
         self.digest = digest
         self.atMillis = atMillis

@@ -1,10 +1,13 @@
 // The state machine of an upstream node: it answers cache nodes, and notifies them of changes.
 //
-//     connected  ──► send all settings, in parts; only then can lookups arrive
-//     lookup     ──► subscribe ──► note the lease's age ──► read the records ──► answer
-//     scan       ──► note the lease's age ──► decide the checks ──► answer; no subscription
-//     `Core`     ──► show: notify subscribers, and send settings to all; vouch: store the lease
-//     tick       ──► send each connection a heartbeat: its notification count and the lease's age
+// The upstream node handles five kinds of event:
+// - When a cache node connects, it sends all settings, in parts. Only then can lookups arrive.
+// - For a lookup, it subscribes the cache node to the recipients, notes the age of its own lease,
+//   reads the records and answers.
+// - For a scan, it notes the lease's age, decides the checks and answers, without a subscription.
+// - When `Core` applies a change, it notifies the subscribers, or all cache nodes for a setting.
+//   When `Core` renews the lease, it stores the lease.
+// - On a timer, it sends heartbeats with the notification count and the lease's age.
 //
 // The runtime passes on each effect of `Core` in the order in which it carries them out. A cache
 // node therefore never learns of a change that this node's own checks do not see. It also gets a
@@ -26,13 +29,13 @@ public enum HolderEvent: Equatable, Sendable {
     case did(Effect)
     /// The result of the effect `read`: each recipient's records, in the requested order.
     case read(UInt64, [PersonReading])
-    /// The verdicts of a scan.
+    /// The result of the effect `decide`: the verdicts for a cache node's batch of checks.
     case decided(UInt64, VerdictList)
     /// The outcome of the effect `write`.
     case wrote(UInt64, HandedOutcome)
-    /// The copy with this ID is now on this node's disk.
+    /// The copy of a cache node's write with this ID is now on this node's disk.
     case stored(Recipient)
-    /// The copy was on this node's disk when the node started.
+    /// This copy of a cache node's write was on this node's disk when the node started.
     case found(HandedWrite)
     /// The timer has fired.
     case ticked
@@ -47,7 +50,7 @@ public struct PersonReading: Equatable, Sendable {
     /// Records of a large import cannot be looked up until they are merged into the database.
     public let isWhole: Bool
 
-    /// Creates a reading.
+    /// Creates the result of reading one recipient's records.
     public init(marks: [KeyedMark], isWhole: Bool) {
         self.marks = marks
         self.isWhole = isWhole
@@ -60,18 +63,19 @@ public enum HolderEffect: Equatable, Sendable {
     case send(CacheLink, CacheMessage)
     /// Close a connection.
     case end(CacheLink)
-    /// Read these recipients' records from a view taken after this effect, and send the event
-    /// `read`.
+    /// Read these recipients' current records, not an earlier snapshot, and return them in the
+    /// event `read`.
     case read(UInt64, [Person])
-    /// Decide these checks from a view taken after this effect, and send the event `decided`.
+    /// Decide these checks from the current records, not an earlier snapshot, and return the
+    /// verdicts in the event `decided`.
     case decide(UInt64, Scan)
     /// Submit this write to `Core` under its request ID, and send the event `wrote`.
     ///
     /// The runtime decides whether a repeated request needs a new write (`needsRewrite`).
     case write(UInt64, HandedWrite, isAgain: Bool)
-    /// Store a copy on this node's disk, and then send the event `stored`.
+    /// Store a copy of a cache node's write on this node's disk, and then send the event `stored`.
     case keep(HandedWrite)
-    /// Delete the copy with this ID from this node's disk.
+    /// Delete the copy of the write with this ID from this node's disk.
     case forget(Recipient)
 }
 
@@ -86,9 +90,9 @@ public struct Holder: Sendable {
         var readingsCount = 0
         /// The settings to send before any other message; nil if the cache node has all.
         var owed: [Register]?
-        /// How many of `owed` have been sent.
+        /// The number of queued settings (`owed`) that have been sent.
         var leftCount = 0
-        /// How many of `owed` were written after the connection opened.
+        /// The number of queued settings (`owed`) that were written after the connection opened.
         var laterCount = 0
 
         /// Whether all messages except settings are dropped for now.
@@ -101,11 +105,12 @@ public struct Holder: Sendable {
         let people: [Person]
         let stalenessNanos: UInt64?
         var bootNanos: UInt64 = 0
-        /// Set if the records are read to answer a write instead of a lookup.
+        /// The write's ID and outcome, if the records are read to answer a write; nil for a lookup.
         var written: (id: Recipient, outcome: HandedOutcome)?
     }
 
-    /// A connection keeps its index while it is open, because `interest` refers to it by index.
+    /// The connections from cache nodes; each keeps its index while it is open, because
+    /// subscriptions refer to that index.
     private var guests: [Guest?] = []
     private var readings: [UInt64: Reading] = [:]
     private var readingsCount: UInt64 = 0
@@ -117,9 +122,10 @@ public struct Holder: Sendable {
     private var interest: Interest?
     private var lease = Lease.void
     private var links: [Int] = []
-    /// The time of the previous event; only a seeded bug uses it.
+    /// The time of the previous event; only a bug that the simulator injects on purpose uses it.
     private var beforeNanos: UInt64 = 0
-    /// Settings that wait for the next heartbeat; only a seeded bug uses this.
+    /// Settings that wait for the next heartbeat; only a bug that the simulator injects on purpose
+    /// delays them.
     private var late: [Register] = []
     let bounds: CacheBounds
     let bugs: SeededBugs
@@ -184,8 +190,9 @@ public struct Holder: Sendable {
 
     /// Sends the next part of the settings that a cache node lacks, if the connection has room.
     ///
-    /// A cache node with settings older than the lease could allow mail that newer settings forbid.
-    /// It therefore sends no lookup until it has all settings, and no message overtakes a setting.
+    /// A cache node with outdated settings could allow mail that newer settings forbid. The cache
+    /// node therefore sends no lookup until it has all settings, and this node sends waiting
+    /// settings before any other message.
     private mutating func feed(_ at: Int, _ effects: inout [HolderEffect]) {
         guard let guest = guests[at], let owed = guest.owed, !guest.isFull else { return }
         var (last, bytes) = (guest.leftCount, 0)
@@ -236,7 +243,7 @@ public struct Holder: Sendable {
             if beginReading(number, [], at, now) { effects.append(.decide(readingsCount, scan)) }
         case .write(let write, let isAgain): hand(write, isAgain: isAgain, link, &effects)
         case .keep(let write): keep(write, link, now, &effects)
-        // Other state machines of the node handle these.
+        // Other state machines of the node handle these messages.
         case .rollout, .counts: break
         case .testimony: break  // for the node's Hearing
         case .marks, .verdicts, .news, .registers, .beat, .written, .kept:
@@ -255,8 +262,8 @@ public struct Holder: Sendable {
         guard let guest = guests[at], guest.readingsCount < Limits.readingsCount else {
             return false
         }
-        // Note the lease's age before the records are read. In the other order, the lease could
-        // cover a write that the records lack.
+        // Note the lease's age before reading the records. A lease that was renewed after the read
+        // would make the records seem fresher than they are.
         let clock = bugs.has(.clockOfTurnBefore) ? beforeNanos : now.bootNanos
         readingsCount += 1
         guests[at]?.readingsCount += 1
@@ -320,10 +327,12 @@ public struct Holder: Sendable {
                 bytes + size > Limits.answerBytes
                 || marks.count + found.marks.count > Limits.keyedMarksCount
             if peopleCount > 0, isFull { break }
-            // Several records of thousands of node runs each would not fit into a frame.
+            // Omit a recipient's records if they exceed one message, as they can after writes from
+            // thousands of node restarts.
             let fits: Bool = size <= Limits.answerBytes
             if fits { marks += found.marks }
-            // Incomplete records may lack a write that the lease covers, so mark them as partial.
+            // Mark incomplete records as partial, so that the cache node does not allow the
+            // recipient.
             if !found.isWhole || !fits, !bugs.has(.partsVouched) { partial.append(peopleCount) }
             bytes += size
             peopleCount += 1
@@ -381,7 +390,8 @@ public struct Holder: Sendable {
             if let register = change.register { tell(register, &effects) }
         case .vouch(let lease): self.lease = lease
         case .persist(_, let change):
-            // The bug reports a consent before its commit, although a crash could still lose it.
+            // This bug, which only tests enable, reports a consent before its commit, although a
+            // crash could still lose it.
             if bugs.has(.toldBeforeCommit) { tell(change, now, &effects) }
         case .acknowledge, .refuse, .halt, .send, .readPage: break
         }
@@ -416,7 +426,8 @@ public struct Holder: Sendable {
         }
     }
 
-    /// Sends a setting to all cache nodes, ahead of every lease that covers it.
+    /// Sends a changed setting to all cache nodes, before any message that tells them that they are
+    /// up to date.
     private mutating func tell(_ register: Register, _ effects: inout [HolderEffect]) {
         if bugs.has(.registersOvertaken) { return late.append(register) }
         for at in guests.indices {

@@ -1,6 +1,8 @@
 // Compares the boot clock of an upstream node with that of the cache node.
 //
-//     lookup sent at s ──► the upstream node reads H ──► answer at r     s - H <= offset <= r - H
+// Suppose that the cache node sends a lookup at time s and gets the answer at time r, and that the
+// upstream node's clock showed H in between. The offset between the clocks is then at least s - H
+// and at most r - H.
 //
 // Every exchange bounds the offset between the two clocks, apart from their drift. An offset
 // outside those bounds shows that one machine was paused together with its clock. The upstream
@@ -16,19 +18,22 @@ struct HolderClock: Equatable, Sendable {
 
     private var low: Int64?
     private var high: Int64?
-    /// When the bounds were last widened for drift.
+    /// When the bounds of the clock offset were last widened to allow for drift.
     private var nanos: UInt64 = 0
     /// When a lookup was last answered.
     private(set) var answeredNanos: UInt64?
 
-    /// The state for a new connection to the same node, which triggers a lease request at once.
+    /// A copy for a new connection to the same upstream node; it keeps the clock offset, and makes
+    /// the cache node ask for the lease's age at once.
     var again: HolderClock {
         var clock = self
         clock.answeredNanos = nil
         return clock
     }
 
-    /// Both clocks are within 1 % of real time: 1.01 / 0.99 is less than 1 + 1/49.
+    /// Widens the bounds of the offset by the most that the clocks can have drifted apart.
+    ///
+    /// Each clock is within 1% of real time, so they diverge by less than 1/49 of the elapsed time.
     private mutating func widen(_ now: UInt64) {
         let drift = Int64((now - min(now, nanos)) / 49) + 1
         low = low.map { $0 - drift }
@@ -36,7 +41,8 @@ struct HolderClock: Equatable, Sendable {
         nanos = now
     }
 
-    /// Checks a reading of the upstream node's clock that has just arrived.
+    /// Updates the offset from a clock reading that the upstream node has just sent, and reports
+    /// whether this machine was paused.
     mutating func heard(_ holderNanos: UInt64, now: UInt64) -> Finding {
         widen(now)
         let latest = Int64(now) - Int64(holderNanos)
@@ -49,7 +55,8 @@ struct HolderClock: Equatable, Sendable {
         return .none
     }
 
-    /// Checks a reading that the upstream node took after a lookup was sent at `sentNanos`.
+    /// Updates the offset from the clock reading in a lookup's answer, and reports whether either
+    /// machine was paused.
     mutating func answered(_ holderNanos: UInt64, sentNanos: UInt64, now: UInt64) -> Finding {
         widen(now)
         let (earliest, latest) = (

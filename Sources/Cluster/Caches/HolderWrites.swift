@@ -1,7 +1,9 @@
 // An upstream node assigns write IDs to the opt-outs of cache nodes, and keeps copies for them.
 //
-//     write ──► `Core`, under the request's ID ──► durable, `local` or refused ──► written
-//     keep  ──► own disk ──► kept ──► `Core`, if still here after 10 s ──► durable: copy deleted
+// For a `write` message, the node submits the write to `Core` under the request's ID, and reports
+// the outcome: durable, `local` or refused. For a `keep` message, the node stores a copy on disk
+// and confirms that. If the copy is still there after 10 s, the node submits the write itself. The
+// copy is deleted once the write is durable.
 //
 // An answer can be lost, so a cache node repeats a write until it knows that the write is durable.
 // The request's ID lets the upstream node recognize a repeat.
@@ -44,7 +46,8 @@ extension Holder {
             effects.append(.forget(write.id))
         }
         guard let link else { return }
-        // For an import, the write IDs are enough; the records would be as large as the write.
+        // Return no records for an import: the cache node needs only the write IDs, and the records
+        // would be as large as the import.
         let isList = write.drafts.contains { if case .list = $0 { true } else { false } }
         let people = isList ? [] : Array(write.people.prefix(Limits.lookupPeopleCount))
         readWritten(write.id, outcome, people, link, &effects)
@@ -58,7 +61,8 @@ extension Holder {
     ) {
         guard write.mayBeKept else { return effects.append(.end(link)) }
         if let at = copies.firstIndex(where: { $0.write.id == write.id }) {
-            // A repeated request: confirm now if the copy is on disk, or else when it is.
+            // The cache node has asked again to store this copy. Confirm now if the copy is on
+            // disk; otherwise `stored` confirms later.
             if copies[at].link == nil { effects.append(.send(link, .kept(write.id))) }
             return
         }

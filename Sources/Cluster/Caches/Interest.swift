@@ -1,15 +1,15 @@
 // The subscriptions of cache nodes: which connections have recently looked up which recipients.
 //
-// A subscription is a note of 8 bytes. For each write, the node reads one line of eight notes,
-// which the recipient hash selects:
+// The hash table has buckets (lines) of eight subscriptions (notes). For each write, the node reads
+// the one bucket that the recipient hash selects. A subscription has 8 bytes:
 //
 //     fingerprint u32 | connection u16 | expiry u16, in units of 67 ms
 //
 // The table may cause needless notifications, but never omits one. Two recipients with the same
 // fingerprint share their subscriptions. A recipient's fourth connection turns the subscription
-// into one for all connections. A full line notifies all connections about all its recipients,
-// until that note expires. A needless notification costs 90 bytes, whereas a missing one would hide
-// a change until the cache entry expires.
+// into one for all connections. A bucket that overflows gets a wildcard subscription, for all its
+// recipients and all connections, until the wildcard expires. A needless notification costs 90
+// bytes, whereas a missing one would hide a change until the cache entry expires.
 
 import Suppression
 
@@ -19,7 +19,7 @@ struct Interest: Sendable {
     /// The most connections noted for one recipient; with more, all connections are notified.
     private static let linksCount = 3
     private static let allLinks = UInt16.max
-    /// The fingerprint that matches every recipient of a line.
+    /// The wildcard fingerprint, which matches every recipient in a bucket of the table.
     private static let everybody = UInt32.max
 
     private struct Note {
@@ -41,18 +41,18 @@ struct Interest: Sendable {
 
         var raw: UInt64 { UInt64(fingerprint) << 32 | UInt64(link) << 16 | UInt64(end) }
 
-        /// Whether the note has not expired.
+        /// Whether the subscription is still active.
         ///
-        /// Times wrap around after 73 minutes, so a note that is not overwritten within half of
-        /// that time revives, and causes needless notifications.
+        /// Expiry times wrap around after 73 minutes. An expired subscription that stays in the
+        /// table for half that time looks active again, which only causes needless notifications.
         func isLive(_ unit: UInt16) -> Bool { raw != 0 && end &- unit < 1 << 15 }
     }
 
-    /// The notes, with 0 for a free slot.
+    /// The encoded subscriptions, with 0 for a free slot.
     private var slots: [UInt64]
     private var mask: UInt64
 
-    /// The number of lines.
+    /// The number of buckets in the hash table.
     var linesCount: Int { Int(mask) + 1 }
 
     /// Creates an empty table.
@@ -64,7 +64,7 @@ struct Interest: Sendable {
         mask = UInt64(linesCount - 1)
     }
 
-    /// Doubles the table, copying each line to both lines that replace it.
+    /// Doubles the table, copying each bucket to both buckets that replace it.
     mutating func grow() {
         slots += slots
         mask = mask << 1 | 1
@@ -72,7 +72,7 @@ struct Interest: Sendable {
 
     private func unit(_ nanos: UInt64) -> UInt16 { UInt16(truncatingIfNeeded: nanos >> 26) }
 
-    /// Returns a recipient's line and fingerprint; the recipient hash is already evenly
+    /// Returns a recipient's bucket and fingerprint; the recipient hash is already evenly
     /// distributed.
     private func place(_ person: Person) -> (line: Range<Int>, fingerprint: UInt32) {
         let mixed = person.recipient.low ^ person.tenant.raw &* 0x9e37_79b9_7f4a_7c15
@@ -112,8 +112,8 @@ struct Interest: Sendable {
         } else if let free {
             slots[free] = Note(fingerprint: fingerprint, link: UInt16(link), end: end).raw
         } else {
-            // The line is full. Replace its first note with one for all recipients and connections,
-            // which must not expire before the note that it replaces.
+            // The bucket is full. Replace its first subscription with a wildcard for all recipients
+            // and connections, which must last at least as long as the replaced subscription.
             let older = Note(raw: slots[line.lowerBound]).end
             let last = older &- end < 1 << 15 ? older : end
             let note = Note(fingerprint: Self.everybody, link: Self.allLinks, end: last)

@@ -4,39 +4,40 @@
 public struct CacheBounds: Equatable, Sendable {
     /// The staleness bound: the greatest age of the data behind an `allow`, in nanoseconds.
     public var stalenessNanos: UInt64 = 60_000_000_000
-    /// See `Limits.entryNanos`.
+    /// How long a cache entry is valid; see `Limits.entryNanos`.
     public var entryNanos = Limits.entryNanos
-    /// See `Limits.interestNanos`; 0 turns notifications off.
+    /// How long a subscription to a recipient's changes lasts; 0 turns notifications off.
     public var interestNanos = Limits.interestNanos
-    /// See `Limits.feedSilenceNanos`.
+    /// How long a connection may be silent before its cache entries become invalid.
     public var silenceNanos = Limits.feedSilenceNanos
-    /// See `Limits.hedgeNanos`.
+    /// How long a lookup waits before it is also sent to the other upstream node.
     public var hedgeNanos = Limits.hedgeNanos
-    /// See `Limits.lookupNanos`.
+    /// How long a check waits for a lookup before it gets `unknown`.
     public var lookupNanos = Limits.lookupNanos
-    /// See `Limits.handoverNanos`.
+    /// How long a cache node waits before it sends a write upstream again.
     public var handoverNanos = Limits.handoverNanos
-    /// See `Limits.handedCount`.
+    /// The most writes that are resubmitted to one upstream node at a time in the background.
     public var handedCount = Limits.handedCount
-    /// See `Limits.copyNanos`.
+    /// How long an upstream node keeps a copy of a write before it submits the write itself.
     public var copyNanos = Limits.copyNanos
-    /// See `Limits.entriesCount`.
+    /// The most entries in one thread's cache.
     public var entriesCount = Limits.entriesCount
-    /// See `Limits.interestLinesCount`; a power of two.
+    /// The number of buckets in the table of subscriptions; a power of two.
     public var interestLinesCount = Limits.interestLinesCount
-    /// See `Limits.registersCount`.
+    /// The most replicated settings in one message.
     public var registersCount = Limits.registersCount
-    /// See `Scan.queriesCount`.
+    /// The most checks that one message asks an upstream node to decide.
     public var scanQueriesCount: Int = Scan.queriesCount
-    /// The number of hashes that scans may have in flight before further ones wait.
+    /// The most recipient and domain hashes that may await an upstream verdict at once; further
+    /// checks wait in a queue.
     ///
-    /// All threads of a node share this window. It is 512 KiB, half of a connection's buffer, so
-    /// that opt-outs and lookups still fit.
+    /// All threads of a node share this limit. The hashes take 512 KiB, half of a connection's
+    /// buffer, so that opt-outs and lookups still fit.
     public var scanWindowCount: Int = 32_768
-    /// Nanoseconds after which a scan is sent once more.
+    /// Nanoseconds after which an unanswered batch of checks is sent once more.
     ///
-    /// A full window takes 80 ms if every query needs a database lookup, and a repeat would add to
-    /// that load.
+    /// A busy upstream node can need 80 ms for the checks in flight, and an earlier repeat would
+    /// only add to its load.
     public var scanRepeatNanos: UInt64 = 200_000_000
 
     /// Creates the production limits.
@@ -51,8 +52,8 @@ extension Limits {
     public static let entryNanos: UInt64 = 2_000_000_000
     /// Nanoseconds after a lookup for which an upstream node reports changes to the recipient.
     ///
-    /// It covers an entry's lifetime on the slowest permitted clock, 2 s * 1.01 / 0.99, plus a
-    /// margin.
+    /// The time must cover a cache entry's lifetime on the slowest permitted clock, 2 s * 1.01 /
+    /// 0.99, plus a margin.
     public static let interestNanos: UInt64 = 2_500_000_000
     /// Nanoseconds between heartbeats; with 400 connections they take less than 100 kB/s.
     public static let beatNanos: UInt64 = 250_000_000
@@ -70,18 +71,21 @@ extension Limits {
     public static let lookupNanos: UInt64 = 500_000_000
     /// Nanoseconds without any answer after which a cache node asks for the age of the lease.
     ///
-    /// In between, clock drift makes heartbeats seem older than they are, by up to 2% of this time.
+    /// Between answers, clock drift makes heartbeats seem older than they are, by up to 2% of this
+    /// time.
     public static let proofNanos: UInt64 = 5_000_000_000
     /// Nanoseconds for which a disconnected upstream node's clock is remembered.
     ///
-    /// By then, drift could hide a pause of 0.6 s, which equals `feedSilenceNanos`.
+    /// After this time, clock drift could hide a machine's pause of 0.6 s, the longest silence that
+    /// a cache node tolerates (`feedSilenceNanos`).
     public static let clockMemoryNanos: UInt64 = 30_000_000_000
-    /// The age of a lease, in nanoseconds, above which the cache node prefers a fresher upstream
-    /// node: eight missed confirmations.
+    /// A cache node prefers another upstream node once the current one's lease is older than this
+    /// many nanoseconds, which equals eight missed renewals.
     public static let restNanos: UInt64 = 2_000_000_000
-    /// Nanoseconds without a lease after which a cache node replaces an upstream node.
+    /// Nanoseconds for which an upstream node may lack a lease before the cache node connects to
+    /// another.
     ///
-    /// A starting cluster gets its first lease sooner.
+    /// The time is long enough for a starting cluster to get its first lease.
     public static let unprovedNanos: UInt64 = 10_000_000_000
     /// The most entries in one thread's cache; 20,000 misses a second for 2 s need 40,000.
     public static let entriesCount = 131_072
@@ -90,11 +94,12 @@ extension Limits {
     /// Nanoseconds after which a forwarded write is sent again, and stored on two disks if its
     /// policy permits.
     ///
-    /// It is half of the time for which an upstream node waits for the voters.
+    /// This is half the time for which an upstream node waits for the voters.
     ///
     /// After twice this time without an acknowledgment, the write is refused.
     public static let handoverNanos: UInt64 = 1_000_000_000
-    /// The most writes without a waiting client that are in flight to one upstream node.
+    /// The most writes that a cache node resubmits to one upstream node at a time, after their
+    /// clients were answered.
     ///
     /// At about 200 bytes each, they use little of the connection's buffer or the node's write
     /// queue.
@@ -119,7 +124,8 @@ extension Limits {
     public static let answerBytes = 512 << 10
     /// The most records in one message: a few for each recipient of a lookup.
     public static let keyedMarksCount = 16_384
-    /// The most notifications in one message: as many as one write of an import has recipients.
+    /// The most notifications in one message, which equals the most recipients in one write of an
+    /// import.
     public static let newsCount = 1_024
     /// The bytes of settings after which a message ends.
     ///
@@ -137,16 +143,19 @@ extension Limits {
     public static let guestsCount = 400
     /// The most lookups in progress for one connection; a correct cache node sends one per turn.
     public static let readingsCount = 256
-    /// The lines, of eight subscriptions each, in an upstream node's `Interest` table (4 MiB).
+    /// The number of buckets, of eight subscriptions each, in an upstream node's `Interest` table
+    /// (4 MiB).
     ///
-    /// Beyond about 320,000 subscriptions, lines overflow and cause needless notifications.
+    /// Beyond about 320,000 subscriptions, buckets overflow and cause needless notifications.
     public static let interestLinesCount = 1 << 16
-    /// The connections for which `interestLinesCount` is enough, at 2,000 misses a second each.
+    /// The number of cache node connections that the initial table of subscriptions can serve, at
+    /// 2,000 cache misses a second each.
     ///
     /// The table grows with more connections, to 32 MiB for 400.
     public static let interestLinksCount = 64
     /// The exclusive bound of CLOCK_BOOTTIME readings: 146 years, so that sums cannot overflow.
     public static let clockNanosEnd: UInt64 = 1 << 62
-    /// The exclusive bound of wall clock readings, the same as for a `HybridTime`'s milliseconds.
+    /// Wall clock readings must be below this many milliseconds, to fit into the 48 bits of a
+    /// `HybridTime`.
     public static let wallMillisEnd: UInt64 = 1 << 48
 }

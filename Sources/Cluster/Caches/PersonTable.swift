@@ -8,15 +8,18 @@
 
 import Suppression
 
-/// Values by recipient.
+/// A hash table that maps each recipient to a value.
 struct PersonTable<Value: Sendable>: Sendable {
     /// The recipients, in no particular order.
     private(set) var keys: [Person] = []
     /// One value for each key, at the same index.
     private(set) var values: [Value] = []
-    /// A position in `keys` plus one, or 0 for a free slot; the count is a power of two.
+    /// The hash index: each slot holds a position in `keys` plus one, or 0 if it is free.
+    ///
+    /// The number of slots is a power of two.
     private var slots: [UInt32] = Array(repeating: 0, count: 16)
-    /// Takes the place of a value while a caller modifies it, so that its arrays are not copied.
+    /// A placeholder that the table stores while a caller modifies a value, to avoid a
+    /// copy-on-write of the value's arrays.
     private let vacant: Value
 
     init(vacant: Value) { self.vacant = vacant }
@@ -67,7 +70,8 @@ struct PersonTable<Value: Sendable>: Sendable {
         var hole: Int = slot(of: keys[position])
         var next: Int = (hole + 1) & mask
         while slots[next] != 0 {
-            // A key may move back into the hole unless that is before its first slot.
+            // Move a key back into the freed slot only if a search, which starts at the key's hash
+            // position, would still find it there.
             let first: Int = firstSlot(of: keys[Int(slots[next]) - 1])
             if (next - first) & mask >= (next - hole) & mask {
                 slots[hole] = slots[next]

@@ -1,7 +1,7 @@
 // The two messages of a scan, and their bytes (Docs/internals/formats.md, Cache links).
 //
-//     cache node ── scan: recipient hashes ──► upstream node
-//                ◄── verdicts: a byte for each, and the age of the lease ──
+// The cache node sends `scan`, with the recipient hashes to check. The upstream node answers with
+// `verdicts`: one byte for each recipient, and the age of its lease.
 //
 // Consecutive queries about the same stream and topic share one header, so a recipient costs 16
 // bytes, or 32 with the hash of its domain.
@@ -10,15 +10,15 @@ public import Suppression
 
 /// Checks that an upstream node decides for a cache node, which stores nothing about them.
 public struct Scan: Equatable, Sendable {
-    /// Queries in one message: 32 KiB of hashes, and 5 ms if each needs a database lookup.
+    /// The most queries in one message: 32 KiB of hashes, and 5 ms if each needs a database lookup.
     public static let queriesCount: Int = 2_048
 
-    /// At least one, and at most `queriesCount`.
+    /// The checks to decide: at least one, and at most `queriesCount`.
     public let queries: [Query]
     /// Whether denials need their reason and time, which costs a database lookup each.
     public let wantsReasons: Bool
 
-    /// Puts a scan together.
+    /// Creates a batch of checks for an upstream node.
     public init(queries: [Query], wantsReasons: Bool) {
         self.queries = queries
         self.wantsReasons = wantsReasons
@@ -27,12 +27,12 @@ public struct Scan: Equatable, Sendable {
 
 /// The verdicts of some queries, by position; only denials with a reason take more than a byte.
 public struct VerdictList: Equatable, Sendable {
-    /// One for each query.
+    /// One decision for each query.
     public private(set) var decisions: [Decision]
     /// The denials that have a reason.
     private(set) var reasons: [Int: Verdict] = [:]
 
-    /// Verdicts without reasons.
+    /// Creates a list of verdicts without reasons.
     public init(_ decisions: [Decision] = []) { self.decisions = decisions }
 
     /// The verdict at a position.
@@ -54,22 +54,23 @@ public struct VerdictList: Equatable, Sendable {
         }
     }
 
-    /// Sets a decision at a position that has had no reason.
+    /// Sets the decision for one query; the caller must not have stored a denial reason for that
+    /// query.
     mutating func set(_ decision: Decision, at position: Int) { decisions[position] = decision }
 }
 
 /// An upstream node's answer to a scan.
 public struct ScanAnswer: Equatable, Sendable {
-    /// The number of the question.
+    /// The number of the scan request that this message answers.
     public let number: UInt64
-    /// The age of the node's lease when the question arrived; nil if it had none.
+    /// The age of the upstream node's lease when the request arrived; nil if it had no lease.
     public let stalenessNanos: UInt64?
-    /// The node's CLOCK_BOOTTIME at that moment.
+    /// The upstream node's CLOCK_BOOTTIME when the request arrived.
     public let bootNanos: UInt64
-    /// In the order of the queries.
+    /// The verdicts, in the order of the queries.
     public let verdicts: VerdictList
 
-    /// Puts an answer together.
+    /// Creates the answer to a scan.
     public init(number: UInt64, stalenessNanos: UInt64?, bootNanos: UInt64, verdicts: VerdictList) {
         self.number = number
         self.stalenessNanos = stalenessNanos

@@ -1,31 +1,34 @@
-// Chooses between a scan and a lookup for the queries that a request has missed.
+// Chooses how to resolve cache misses: ask an upstream node only for verdicts (a scan), or fetch
+// and cache the records (a lookup).
 //
-// A lookup creates entries. It costs both nodes many times more than a scan, and pays off only for
-// recipients who are checked again within the two seconds of an entry. So batches are scanned until
-// most of their recipients have been missed several times, and they never get entries that would
-// evict others. Single checks are looked up while memory is less than half full.
+// A lookup costs both nodes many times more than a scan, and pays off only if the recipient is
+// checked again within an entry's lifetime of 2 s. A batch is therefore looked up only if most of
+// its recipients have missed the cache several times, and their entries would evict no others.
+// Single checks are looked up while the cache is less than half full.
 //
 // Either choice gives a correct verdict, so a collision in the table of counts costs only time.
 
 public import Suppression
 
-/// Counts recent misses, and advises for or against a scan.
+/// Counts recent cache misses, to decide whether recipients are checked often enough to be cached.
 public struct ScanPolicy: Sendable {
     /// A request with at least this many misses is a batch.
     static let batchCount: Int = 8
     /// The number of misses after which a recipient is worth caching.
     ///
-    /// It is high enough that a list which is checked for a few topics, or checked and then
-    /// prepared, is still scanned.
+    /// The threshold keeps a mailing list out of the cache if it is only checked for a few topics,
+    /// or checked once and then prepared for sending.
     static let repeatsCount: UInt16 = 4
-    /// Slots of the table: 32 KiB, which recognises a working set of a few thousand recipients.
+    /// The number of slots in the table of cache misses: 32 KiB, enough to track a few thousand
+    /// recipients.
     private static let slotsCount: Int = 1 << 14
 
-    /// Each slot has a fingerprint of thirteen bits, and a count of three bits.
+    /// The table of recent cache misses; each slot has 13 bits of a recipient's hash and a 3-bit
+    /// count.
     private var slots: [UInt16] = []
     private var clearedNanos: UInt64 = 0
 
-    /// A policy that has seen no miss.
+    /// Creates a policy that has counted no cache misses yet.
     public init() {}
 
     /// Counts the misses of a request.

@@ -3,8 +3,8 @@
 // The next incremental backup needs that set to know what to add. The set has one entry for each
 // run of each node, but an entry no longer changes once the run has ended and its writes have
 // replicated. A long set is therefore stored as each node's latest run, plus a fingerprint of the
-// earlier runs. The node that makes the next backup takes the earlier runs from its own held set.
-// If their fingerprint differs, it makes a full backup.
+// earlier runs. The node that makes the next backup takes the earlier runs from its own list of
+// committed writes. If their fingerprint differs, it makes a full backup.
 
 package import Suppression
 
@@ -12,7 +12,8 @@ package import Suppression
 package struct BackupCoverage: Equatable, Sendable {
     /// The writes that the backup's header lists explicitly.
     package let named: HeldSet
-    /// The fingerprint of the earlier runs that `named` leaves out; nil if it leaves out none.
+    /// A hash of the write IDs from earlier node runs that the header omits to save space; nil if
+    /// the header lists all writes.
     package let earlierRuns: UInt64?
 
     /// Creates a coverage from the two fields of a backup's header.
@@ -21,7 +22,7 @@ package struct BackupCoverage: Equatable, Sendable {
         self.earlierRuns = earlierRuns
     }
 
-    /// Describes a held set in at most `intervalsCount` intervals; nil if that is impossible.
+    /// Summarizes a set of write IDs in at most `intervalsCount` ranges; nil if that is impossible.
     package init?(_ held: HeldSet, intervalsCount: Int) {
         guard held.intervalCount > intervalsCount else {
             self.init(named: held, earlierRuns: nil)
@@ -37,8 +38,10 @@ package struct BackupCoverage: Equatable, Sendable {
         self.init(named: latest, earlierRuns: held.runs(before: latest).fingerprint())
     }
 
-    /// Returns all covered writes, taking the earlier runs from `held`; nil if those do not match
-    /// the fingerprint.
+    /// Returns the IDs of all writes in the backup, filling in the omitted ones from this node's
+    /// own writes (`held`).
+    ///
+    /// The result is nil if the filled-in IDs do not match the hash in the backup's header.
     package func writes(knowing held: HeldSet) -> HeldSet? {
         guard let earlierRuns else { return named }
         var all: HeldSet = held.runs(before: named)
@@ -49,7 +52,8 @@ package struct BackupCoverage: Equatable, Sendable {
 }
 
 extension HeldSet {
-    /// Returns the writes from each node's runs before the run that `latest` lists for it.
+    /// Returns the writes that each node made in earlier runs than the one in `latest`; a run lasts
+    /// from a start to an exit.
     fileprivate func runs(before latest: HeldSet) -> HeldSet {
         var epochs: [NodeID: Epoch] = [:]
         for entry in latest.entries { epochs[entry.origin.node] = entry.origin.epoch }

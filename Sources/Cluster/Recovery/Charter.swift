@@ -1,8 +1,9 @@
 // The voters that an operator names after a majority is lost. They are the first voters of a new
 // era (restore generation), and the signed setting that names them is the era's charter.
 //
-//     generation  E * 2^32 + 1     signed by an admin, who opens era E with it
-//                 E * 2^32 + 2 ... chosen by the voters as usual; each one embeds the charter
+// Each voter list has a version number, its generation. An admin opens era E by signing the list
+// with generation E * 2^32 + 1. The voters choose later lists as usual, and each of those includes
+// a copy of the charter.
 //
 // These numbers are higher than any that the lost voters can reach by themselves, so a node that
 // hears from both groups follows the new era. If the new voters simply continued with generation g
@@ -11,12 +12,13 @@
 import Suppression
 
 extension Era {
-    /// Returns the era to which a generation of the voters belongs.
+    /// Extracts the restore generation (era) from the upper 32 bits of a voter list's version
+    /// number.
     public init(of generation: UInt64) { number = UInt32(truncatingIfNeeded: generation >> 32) }
 }
 
 extension VoterSet {
-    /// Returns the first voters of an era in which one node continues alone.
+    /// Returns the voter list for a recovery in which one node continues as the only voter.
     public static func alone(_ node: Candidate, in era: Era) -> VoterSet {
         let slot = VoterSlot(
             name: node.name,
@@ -27,7 +29,8 @@ extension VoterSet {
         return VoterSet(generation: era.base + 1, slots: [slot])
     }
 
-    /// Returns the same voters as the first ones of a new era, bound to their current epochs.
+    /// Returns the voter list for a recovery that keeps the same voters, and trusts their disks as
+    /// they are now.
     ///
     /// A voter that is not in `present` becomes a learner. The caller must ensure that each present
     /// voter holds every write that any of them holds.
@@ -51,7 +54,7 @@ extension VoterSet {
 
     /// Returns the replicated setting for this set of voters; `force` is the current set.
     func register(under force: VoterSet) -> Register {
-        // A set that an admin has signed keeps its signed setting.
+        // If an admin signed this voter list, return the original setting, to keep the signature.
         if generation == force.generation, let signed = charterRegister,
             signed.generation == generation
         {
@@ -70,7 +73,8 @@ extension VoterSet {
         )
     }
 
-    /// The signed setting that opened this era; nil if the cluster was never restored.
+    /// The voter list that an admin signed to start the latest recovery; nil if the cluster was
+    /// never restored.
     var charterRegister: Register? {
         guard !charter.isEmpty else { return nil }
         var cursor = ByteCursor()
@@ -79,7 +83,8 @@ extension VoterSet {
 }
 
 extension Register {
-    /// Decodes the set of voters in this setting, with the charter that later sets must embed.
+    /// Decodes the voters in this setting, with the admin-signed list from the last recovery, which
+    /// later lists must include.
     func voters(at cursor: inout ByteCursor) throws(DecodeError) -> VoterSet {
         var set = try VoterSet(value.span, at: &cursor)
         if !author.isEmpty {
@@ -90,7 +95,8 @@ extension Register {
         return set
     }
 
-    /// Whether this unsigned setting embeds an admin's charter for its era, and is newer than it.
+    /// Whether this unsigned voter list is authorized: it must include, and be newer than, the list
+    /// that an admin signed for the same recovery.
     func isChartered(by isAdmin: ([UInt8]) -> Bool) -> Bool {
         guard let charter = grant, charter.name == name, !charter.final else { return false }
         return charter.generation == Era(of: generation).base + 1

@@ -1,12 +1,12 @@
 // Dark voters: voters that were offline for so long that the cluster may have continued without
 // them.
 //
-//     start after a long downtime ──► dark: its confirmations, votes and acknowledgments do not
-//        │                            count, even after a restart
-//        ├─ it is connected to every other voter, dark or not, and has merged their writes
-//        │  ──► awake, because any majority that continued included one of those voters
-//        ├─ a majority that is awake binds its new epoch, and it catches up (Seat.swift)
-//        └─ an operator accepts the possible loss ──► a new era binds it (Charter.swift)
+// A voter that starts after a long downtime is dark. Its confirmations, votes and acknowledgments
+// do not count, even after a restart, until one of three things happens:
+// - The voter connects to every other voter, dark or not, and merges their writes. Any majority
+//   that continued must have included one of those voters.
+// - A majority of active voters readmits the voter, which then catches up (Seat.swift).
+// - An operator accepts the possible loss, and signs a new voter list (Charter.swift).
 //
 // Suppose that `quell recover --from n1` has excluded n2 and n3. Without this rule, those two could
 // return while cut off from n1, form a majority, and allow a recipient whose opt-out n1 has
@@ -14,28 +14,29 @@
 
 import Suppression
 
-/// What a dark voter has heard from the other voters.
+/// What a voter that returns from a long downtime has learned from the other voters.
 struct Dark: Sendable {
     private struct Companion {
         let life: Origin
-        /// Whether that voter has announced that it is dark too.
+        /// Whether the other voter has announced that it also returned from a long downtime.
         var isDark = false
-        /// Writes that the voter held when it connected and that this node still lacks; nil until
-        /// it has sent its held set.
+        /// The writes that the other voter had when it connected and that this node still lacks;
+        /// nil until the voter has listed its writes.
         var missing: HeldSet?
     }
 
     private var companions: [Companion] = []
-    /// When this node next announces that it is dark.
+    /// When this node next tells the voters that it has returned from a long downtime.
     var tellNanos: UInt64 = 0
 
-    /// Records that another voter is dark.
+    /// Records that another voter has also returned from a long downtime.
     mutating func met(_ life: Origin) {
         let at = index(of: life)
         companions[at].isDark = true
     }
 
-    /// Records the first held set that a voter sends; `held` is this node's own.
+    /// Records which writes this node lacks, from the first list of writes that a voter sends;
+    /// `held` lists this node's writes.
     mutating func told(_ set: HeldSet, by life: Origin, held: HeldSet) {
         let at = index(of: life)
         if companions[at].missing == nil { companions[at].missing = set.subtracting(held) }
@@ -51,7 +52,8 @@ struct Dark: Sendable {
     /// Forgets a voter whose connection has closed.
     mutating func left(_ node: NodeID) { companions.removeAll { $0.life.node == node } }
 
-    /// Whether that voter is dark too, and this node has all the writes that it reported.
+    /// Whether the given voter also returned from a long downtime, and this node has all the writes
+    /// that it reported.
     func hasMerged(_ life: Origin) -> Bool {
         companions.contains { $0.life == life && $0.isDark && $0.missing?.isEmpty == true }
     }
@@ -68,19 +70,21 @@ extension Core {
     /// Whether this voter was offline for long, and waits for all other voters or an operator.
     public var isDark: Bool { dark != nil }
 
-    /// Handles a voter's announcement that it is dark, and discards its earlier confirmations.
+    /// Handles a voter's announcement that it returned from a long downtime, and discards its
+    /// earlier confirmations.
     mutating func heardDark(_ life: Origin) {
         guard voters.slot(of: life) != nil else { return }
         dark?.met(life)
         freshness.forget(life.node)
     }
 
-    /// Passes a voter's held set to `dark`, if this node is dark.
+    /// Notes which writes another voter has, if this node is still waiting after a long downtime.
     mutating func heardHeld(_ set: HeldSet, by life: Origin) {
         if voters.slot(of: life) != nil { dark?.told(set, by: life, held: gate.held) }
     }
 
-    /// Announces that this node is dark, and wakes it once all other voters are back.
+    /// Tells the other voters that this node returned from a long downtime, and resumes voting once
+    /// all of them are back.
     ///
     /// Called on every tick.
     mutating func wakeTogether(now: Instant, into effects: inout [Effect]) {
@@ -102,7 +106,8 @@ extension Core {
         }
         guard isEverybody || bugs.has(.darkBelieved) else { return }
         wake(into: &effects)
-        // While it was dark, this node's held sets named no generation, so it sends them again.
+        // Tell the peers again which writes this node has. Its earlier reports named no voter
+        // generation, and so did not count as acknowledgments.
         for node in spread.holders { sayHeld(to: node, into: &effects) }
     }
 
@@ -112,10 +117,10 @@ extension Core {
         gate.becomeSure(into: &effects)
     }
 
-    /// Ends the doubt about this node's disk if the next set of voters makes that safe.
+    /// Trusts this node's possibly outdated disk again, if the next voter list makes that safe.
     ///
-    /// That is so if an admin's new era binds this node's current epoch, or if this node is dark
-    /// and is no longer a voter.
+    /// There are two safe cases: an admin's recovery names this running node as a voter, or the
+    /// node returned from a long downtime and is no longer a voter.
     mutating func endDoubt(by next: VoterSet, into effects: inout [Effect]) {
         guard isDoubted else { return }
         let isLaterEra = Era(of: voters.generation) < Era(of: next.generation)

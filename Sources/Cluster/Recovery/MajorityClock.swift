@@ -1,28 +1,31 @@
 // Finds the time of day on which a majority of the voters agrees.
 //
-// Each clock is stored as its *origin*: its time of day minus this machine's boot clock. An origin
-// stays the same while time passes, and a step of this machine's time of day does not change those
-// of the peers. So a node that is cut off keeps the majority's time. Nodes send their machine's own
-// time, never the corrected one, or a wrong time could outlive the clocks that had it.
+// Each voter's clock is stored as an offset, called its *origin*: the voter's time of day minus
+// this machine's boot clock. The offsets stay valid as time passes, even if this machine's time of
+// day is changed, so a node that is cut off still knows the majority's time. Nodes send their
+// uncorrected time, because they could otherwise keep passing a wrong time around after the clocks
+// were fixed.
 
 public import Suppression
 
 /// The voters' clocks, as one node has measured them.
 public struct MajorityClock: Sendable {
-    /// The result of a comparison.
+    /// The result of comparing this machine's clock with the voters' clocks.
     public struct Verdict: Equatable, Sendable {
-        /// The origin of the majority's clock; nil if only this machine's clock is usable.
+        /// The milliseconds to add to this machine's boot clock to get the majority's time of day;
+        /// nil if only this machine's clock is usable.
         public var originMillis: Int64?
-        /// How far this machine is ahead of the majority.
+        /// How many milliseconds this machine's clock is ahead of the majority's.
         ///
-        /// If no majority agrees, it is compared with the voter that differs most.
-        /// It is 0 within `Limits.clockToleranceMillis`.
+        /// If no majority agrees, the offset is from the voter whose clock differs most. Offsets
+        /// within `Limits.clockToleranceMillis` are reported as 0.
         public var offsetMillis: Int64 = 0
-        /// Clocks differ and no majority agrees, so nothing may be deleted for its age.
+        /// Whether the voters' clocks disagree and have no majority, in which case the node must
+        /// not delete data because of its age.
         public var isDisputed: Bool = false
     }
 
-    /// A rule that the simulator leaves out, to show that it notices.
+    /// A bug that tests enable on purpose, to show that the simulator detects it.
     enum Bug: CaseIterable, Sendable {
         case ownClockWins, oneVoterSuffices, replicasCount, delayIgnored, disputeIgnored
     }
@@ -31,17 +34,18 @@ public struct MajorityClock: Sendable {
     private var origins: [NodeID: Int64] = [:]
     private var agreedMillis: Int64?
 
-    /// Creates a value that knows no clock.
+    /// Creates the initial state, before any voter's clock is measured.
     public init() {}
 
-    /// Takes a time of day that a peer read between two readings of this machine's boot clock.
+    /// Records a peer's time of day, which the peer read between `afterNanos` and `nowNanos` on
+    /// this machine's boot clock.
     public mutating func heard(
         wallMillis: UInt64,
         from node: NodeID,
         afterNanos: UInt64,
         nowNanos: UInt64
     ) {
-        // A delayed message would look like a clock that is behind.
+        // Ignore a delayed message, because it would make the peer's clock seem to be behind.
         let isPrompt: Bool = afterNanos > 0 && nowNanos <= afterNanos + Limits.clockAnswerNanos
         guard wallMillis > 0, isPrompt || bug == .delayIgnored else { return }
         origins[node] = Int64(wallMillis) - Int64(nowNanos / 1_000_000)
@@ -72,10 +76,10 @@ public struct MajorityClock: Sendable {
 }
 
 extension HybridTime {
-    /// The date of the next write.
+    /// Returns the timestamp for the next write, which is normally later than this one.
     ///
-    /// Dates rise, unless the last one is further ahead than a peer's may be: then the clock was
-    /// wrong and has been corrected.
+    /// If this timestamp is too far in the future, the clock was wrong and has been corrected, so
+    /// timestamps restart from the current time.
     func nextDate(wallMillis now: UInt64) -> HybridTime {
         let isWrong: Bool = wallMillis > now + Limits.stampLeadMillis
         return (isWrong ? HybridTime(raw: 0) : self).next(wallMillis: now)

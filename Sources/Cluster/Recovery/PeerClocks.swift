@@ -1,7 +1,7 @@
 // Detects that this machine has lost time, by comparing its boot clock with those of its peers.
 //
-//     this node sends its time s ──► the peer replies with s and its own time p ──► received at r
-//     therefore: s - p <= (own clock - peer's clock) <= r - p
+// This node sends its time s, the peer replies with s and its own time p, and the reply arrives at
+// time r. This node's clock is then ahead of the peer's by at least s - p and at most r - p.
 //
 // A machine that is restored from a memory snapshot continues in the same epoch, and reuses write
 // IDs. Peers would take its new writes for duplicates, so an opt-out could be acknowledged while it
@@ -21,7 +21,8 @@ public struct PeerClocks: Sendable {
         let life: Origin
         /// The time in the peer's latest message.
         var theirNanos: UInt64 = 0
-        /// The lower bound of this node's clock minus the peer's, as measured at `ownNanos`.
+        /// The least amount by which this node's clock was ahead of the peer's, at the time
+        /// `ownNanos`.
         var low: Int64?
         var ownNanos: UInt64
         /// Whether the peer has not yet sent its time on the current connection.
@@ -30,7 +31,7 @@ public struct PeerClocks: Sendable {
 
     private var known: [NodeID: Known] = [:]
 
-    /// Creates a value that knows no peers.
+    /// Creates the initial state, before any peer's clock is measured.
     public init() {}
 
     /// Records a new connection.
@@ -66,7 +67,8 @@ public struct PeerClocks: Sendable {
         nowNanos: UInt64
     ) -> UInt64? {
         guard var peer = known[node] else { return nil }
-        // Both clocks are within 1 % of real time: 1.01 / 0.99 is less than 1 + 1/49.
+        // Allow for drift. Each clock is within 1% of real time, so the two diverge by less than
+        // 1/49 of the elapsed time.
         let drift = Int64((nowNanos - min(nowNanos, peer.ownNanos)) / 49)
         var low = peer.low.map { $0 - drift }
         let highest = Int64(nowNanos) - Int64(nanos)

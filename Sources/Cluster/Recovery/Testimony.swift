@@ -1,29 +1,32 @@
 // Testimony: a witness's record of durable writes, kept outside the voters' disks.
 //
-//     a node with a lease ──► cache nodes, backup headers, feed cursors, the witness file
-//     any of them, later  ──► reported ──► a newer lease ──► all writes are visible: dismissed
-//                                                        └─► a write is missing: upheld
+// A node with a lease gives such a record to witnesses: cache nodes, backup headers, feed cursors
+// and the witness file. When a witness later reports the record, the node dismisses the report if
+// it has all those writes. If a write is still missing after the node's next lease, the node
+// upholds the report.
 //
 // A lease proves that the node has every write that was durable before it (Lease.swift). If a write
 // was durable and is missing under a later lease, a majority has lost it: their disks were rolled
-// back. Only that upholds a report. A lagging node, a single restored voter that has caught up, and
-// a snapshot with no later writes do not (Docs/decisions/0028-testimony.md).
+// back. A lagging node, a single restored voter that has caught up, and a snapshot with no later
+// writes raise no alarm (Docs/decisions/0028-testimony.md).
 //
-// Reports from an earlier era are ignored, because the operator who opened the new era has dealt
-// with the loss.
+// Reports from before the latest restore are ignored, because the operator has already dealt with
+// that loss.
 
 public import Suppression
 
 /// The latest writes that a witness knows to have been on a majority of the voters.
 public struct Testimony: Equatable, Sendable {
-    /// The latest era that was known when the testimony was made.
+    /// The cluster's latest known restore when this list of writes was made.
     public let era: Era
-    /// When it was made, in milliseconds since 1970; never used to decide that writes are lost.
+    /// When this list of writes was made, in milliseconds since 1970; never used to decide that
+    /// writes are lost.
     public let millis: UInt64
-    /// The last writes of each node's latest epoch, which a rolled-back disk loses first.
+    /// The IDs of each node's most recent durable writes, which a rolled-back disk loses first.
     public let durable: HeldSet
 
-    /// Keeps only as much of `all` as fits into a message of bounded size.
+    /// Keeps only each node's most recent range of writes from `all`, so that the list fits into a
+    /// small message.
     public init(era: Era, millis: UInt64, durable all: HeldSet) {
         self.era = era
         self.millis = millis
@@ -36,7 +39,8 @@ public struct Testimony: Equatable, Sendable {
         durable = latest.prefix(intervals: Limits.testimonyNodesCount)
     }
 
-    /// Combines two testimonies; if their eras differ, returns the one from the later era.
+    /// Merges two lists of durable writes; if the cluster was restored between them, returns only
+    /// the later list.
     public func joined(_ other: Testimony) -> Testimony {
         guard era == other.era else { return era < other.era ? other : self }
         var both = durable
@@ -44,9 +48,9 @@ public struct Testimony: Equatable, Sendable {
         return Testimony(era: era, millis: max(millis, other.millis), durable: both)
     }
 
-    /// Returns a testimony of a single write, preferably one that `before` does not name.
+    /// Shortens the list to one write, preferably a write that is new since `before`.
     ///
-    /// It is for places that have no room for more, such as a feed cursor.
+    /// A feed cursor, for example, has room for only one write ID.
     public func news(since before: Testimony?) -> Testimony {
         let added = durable.subtracting(before?.durable ?? HeldSet())
         var one = HeldSet()
@@ -56,7 +60,7 @@ public struct Testimony: Equatable, Sendable {
         return Testimony(era: era, millis: millis, durable: one)
     }
 
-    /// Appends the era (u32), the time (u64) and the writes as a held set.
+    /// Appends the restore generation (u32), the time (u64) and the set of write IDs.
     public func encode(into out: inout [UInt8]) {
         out.append(bigEndian: era.number)
         out.append(bigEndian: millis)
@@ -73,9 +77,10 @@ public struct Testimony: Equatable, Sendable {
     }
 }
 
-/// Reports of writes that this node lacks, which wait until a newer lease decides them.
+/// Collects reports of durable writes that this node lacks, until its next lease shows whether the
+/// writes were delayed or lost.
 public struct Hearing: Sendable {
-    /// The kind of witness that made a report.
+    /// Where a report of durable writes came from.
     public enum Source: String, Sendable {
         /// A cache node.
         case cache = "a cache node"
@@ -87,30 +92,32 @@ public struct Hearing: Sendable {
         case file = "the witness file"
     }
 
-    /// A report that is undecided or was upheld.
+    /// A report of durable writes that the cluster may have lost, or is proven to have lost.
     public struct Accusation: Equatable, Sendable {
         /// The writes that the witness reports as durable.
         public let testimony: Testimony
-        /// The witness.
+        /// Where the report came from.
         public let source: Source
         let heardNanos: UInt64
     }
 
     private var waiting: [Accusation] = []
     private var upheldIn = Era(number: 0)
-    /// A report of writes that a majority has lost; it stays until a new era is opened.
+    /// The report that proved that a majority has lost writes; it stays until an operator starts a
+    /// recovery.
     public private(set) var upheld: Accusation?
 
     /// Creates a value without reports.
     public init() {}
 
-    /// Whether no report is undecided or upheld.
+    /// Whether no loss of writes is suspected or proven.
     public var isQuiet: Bool { waiting.isEmpty && upheld == nil }
 
-    /// Whether checks must not use the lease, because a report is upheld or still undecided.
+    /// Whether checks must not return `allow`, because a loss of durable writes is proven or
+    /// suspected.
     ///
-    /// An undecided report counts only if it predates this node's start. A newer one may simply
-    /// name writes that are still on their way here.
+    /// A suspicion counts only if the report was made before this node started. A newer report may
+    /// simply name writes that are still on their way here.
     public func withholds(beganMillis: UInt64) -> Bool {
         upheld != nil || waiting.contains { $0.testimony.millis < beganMillis }
     }
@@ -123,7 +130,10 @@ public struct Hearing: Sendable {
         waiting.append(Accusation(testimony: testimony, source: source, heardNanos: nowNanos))
     }
 
-    /// Dismisses or upholds the reports that can be decided; `era` is the latest known one.
+    /// Drops the reports whose writes have arrived, and declares a loss if writes are still missing
+    /// under a newer lease.
+    ///
+    /// `era` identifies the latest known restore.
     public mutating func judge(by core: Core, in era: Era) {
         if upheldIn < era { upheld = nil }
         waiting.removeAll {
@@ -146,7 +156,7 @@ extension Core {
         var all = gate.held
         for party in voters.parties {
             let majority = VoterSet.majority(of: party)
-            // `levels[n]` holds the writes that at least n + 1 of the slots so far have.
+            // `levels[n]` holds the writes that are on at least n + 1 of the voters counted so far.
             var levels = [HeldSet](repeating: HeldSet(), count: majority)
             for slot in voters.slots.indices where party.contains(slot) {
                 let held = gate.heldBySlot[slot]
@@ -161,9 +171,10 @@ extension Core {
         return all
     }
 
-    /// Doubts all voters after a report was upheld, because any of their disks may be rolled back.
+    /// Stops trusting all voters after a proven loss of writes, because any of their disks may have
+    /// been rolled back.
     ///
-    /// No majority then remains that could bind the voters again, so only an operator can
+    /// No trusted majority remains to readmit the voters, so an operator must do so
     /// (Charter.swift).
     public mutating func accuseVoters(into effects: inout [Effect]) {
         for peer in spread.peers where isOnFormerDisk(peer.origin) {
@@ -172,10 +183,11 @@ extension Core {
         if ownSlot != nil { becomeDoubted(into: &effects) }
     }
 
-    /// Doubts a restarted voter if its first held set lacks writes that it held before.
+    /// Stops trusting a restarted voter if its first list of writes lacks some that it had before.
     ///
-    /// The voter sends that set before it pulls anything on the connection. Waiting for its first
-    /// confirmation would be too late: by then it may have pulled the lost writes back.
+    /// The voter sends that list before it fetches anything on the connection. Its first lease
+    /// confirmation would be too late to reveal the loss, because it may have fetched the lost
+    /// writes again by then.
     mutating func compareLives(
         _ set: HeldSet,
         of life: Origin,
@@ -189,7 +201,8 @@ extension Core {
         doubt(life, into: &effects)
     }
 
-    /// Whether the voter was bound in an earlier epoch, and so must still have that epoch's data.
+    /// Whether the voter has restarted since it was admitted, so that the cluster relies on its
+    /// disk having kept the earlier writes.
     private func isOnFormerDisk(_ life: Origin) -> Bool {
         voters.slot(of: life).map { voters.slots[$0].lowestEpoch != life.epoch } ?? false
     }

@@ -1,7 +1,9 @@
 // A sector of the log: 512 bytes, with a checksum that covers their content, position and
 // generation.
 //
-//     0 count u16 | 2 index u16 | 4 first record u16 | 6 generation u64 | 14 payload | 504 sum u64
+// A sector holds, in order: the number of sectors written together (u16), its index among them
+// (u16), the offset of its first record (u16), the generation (u64), 490 bytes of payload and the
+// checksum (u64). A generation identifies one use of a segment file.
 //
 // A power cut can leave any mixture of old and new sectors, and segments are reused. Each sector
 // therefore stores its segment's generation. The checksum is keyed with that generation, the
@@ -26,13 +28,13 @@ enum Sector {
 
     /// The result of validating a sector.
     enum State {
-        /// Valid, and of the generation that is being read.
+        /// The sector is valid, and was written during the current use of the segment file.
         case written
-        /// Valid, but left over from another generation.
+        /// The sector is valid, but is left over from another use of the segment file.
         case old
-        /// Zeros: never written.
+        /// The sector contains only zeros, so it was never written.
         case blank
-        /// Damaged.
+        /// The sector is damaged.
         case broken
     }
 
@@ -63,7 +65,8 @@ enum Sector {
         return generation
     }
 
-    /// Classifies a sector for a reader of the given generation.
+    /// Classifies a sector as written, old, blank or damaged; `generation` identifies the current
+    /// use of the file.
     static func state(
         _ segment: Span<UInt8>,
         at place: Int,
@@ -78,7 +81,8 @@ enum Sector {
         return segment.isZero(offset..<(offset + byteCount)) ? .blank : .broken
     }
 
-    /// Returns the number of sectors in this sector's group.
+    /// Returns the number of sectors in this sector's group, which is the data of one write to the
+    /// log.
     static func count(_ segment: Span<UInt8>, _ place: Int) -> Int {
         Int(segment.number(at: place * byteCount, width: 2))
     }

@@ -1,11 +1,13 @@
 // The two things that one write to the log can contain: a group of records, or a segment's head.
 //
-//     record    length u32 | number u64 | a change, or for a gap 00 and its last number u64
-//     group     consecutive records, split over the payloads of sectors; length 0 ends it
-//     head      `quell-log` | store u64 | epoch u64 | after u64: the last number before it
+// A record is its length (u32), its log number (u64) and a change. A record for refused writes (a
+// gap) has a zero byte and the last refused number (u64) in place of the change. A group is
+// consecutive records, split over the payloads of sectors and ended by a length of 0. A head is
+// `quell-log` and three u64: the store's ID, the epoch, and the last log number before the segment.
 //
-// Both are padded to whole blocks, so that no block is written twice in a generation. If the power
-// failed while a block was being rewritten, acknowledged records in that block could be destroyed.
+// Groups and heads are padded to whole blocks, so that no block is written twice in a generation.
+// If the power failed while a block was being rewritten, acknowledged records in that block could
+// be destroyed.
 
 internal import Suppression
 
@@ -35,7 +37,8 @@ struct SegmentGroup {
         }
     }
 
-    /// Adds a gap: a record that marks these log numbers as refused.
+    /// Adds a gap: a record that says that the writes with these log numbers were refused, not
+    /// lost.
     mutating func add(gap numbers: ClosedRange<UInt64>) {
         add(numbers.lowerBound) { out in
             out.append(0)
@@ -111,9 +114,11 @@ extension [UInt8] {
 struct SegmentHead: Equatable {
     private static let name = Array("quell-log".utf8)
 
-    /// A counter (u32) followed by a random number (u32); the newest segment has the highest.
+    /// Identifies this use of the segment file: a counter (u32), then a random number (u32).
+    ///
+    /// The newest segment has the highest generation.
     let generation: UInt64
-    /// The epoch of the node when it wrote this head.
+    /// Identifies the run of the node (its epoch) that wrote this segment header.
     let life: UInt64
     /// The last log number before this segment; higher numbers in older segments are invalid.
     let after: UInt64
@@ -157,7 +162,8 @@ struct SegmentHead: Equatable {
         return out
     }
 
-    /// Returns the ID of another store if the segment has a valid head of that store.
+    /// If the segment belongs to another data directory, returns that directory's ID; otherwise
+    /// nil.
     static func foreignStore(_ segment: Span<UInt8>, _ store: UInt64) -> UInt64? {
         guard segment.count >= Sector.byteCount else { return nil }
         let at = Sector.payloadOffset + name.count

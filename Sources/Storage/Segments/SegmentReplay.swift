@@ -1,11 +1,11 @@
 // Replays the log at a start: the node reads and merges all segments before it reuses any.
 //
-//     log.mdb names no generation    segments are not in use yet; delete those that an
-//                                    interrupted switch to segments has left
-//     log.mdb names a generation     merge all records into state.mdb, report any sign of loss,
-//                                    and then begin a new generation
+// If log.mdb records a segment generation, the node merges all records into state.mdb, reports any
+// sign of loss, and begins a new generation. Otherwise segments are not in use yet, and the node
+// deletes any that an interrupted upgrade has left.
 //
-// A file that suggests a loss is deleted or renamed only after that doubt is stored on disk.
+// If a file suggests that writes were lost, the node records the suspicion on disk before it
+// deletes or renames the file.
 
 internal import Glibc
 internal import Suppression
@@ -30,8 +30,8 @@ struct SegmentsFound {
 extension SegmentShelf {
     /// Merges the records that the previous run left in the segments.
     ///
-    /// `logEpoch` and `generation` are the previous epoch and the newest generation, as log.mdb has
-    /// them.
+    /// Both `logEpoch` and `generation` come from log.mdb. They identify the node's previous run
+    /// and the newest segment.
     func replay(
         into checkpoint: inout Checkpoint,
         logEpoch: UInt64,

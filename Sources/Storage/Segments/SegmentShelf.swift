@@ -1,11 +1,12 @@
 // Tracks the segments of a data directory: how far each is written, and which can be reused.
 //
-//     log writer      begins a segment, and reports its end after each group
-//     checkpointer    reads changes that it did not get in memory, frees merged segments, and
-//                     keeps a spare segment ready
+// The log writer begins a segment, and reports its new end after each write. The checkpointer reads
+// the changes that it did not get in memory, frees merged segments, and keeps a spare segment
+// ready.
 //
 // A segment can be reused once all its records are committed to state.mdb. The newest segment is
-// the exception: until a later head is flushed, it is the only record of the last log number.
+// the exception: until the next segment's header is flushed, it is the only record of the last log
+// number.
 
 internal import Glibc
 internal import Suppression
@@ -16,9 +17,9 @@ final class SegmentShelf: Sendable {
     /// A segment file and the state of its contents.
     struct Kept {
         let file: SegmentFile
-        /// The segment's generation, or 0 if it holds nothing valid.
+        /// Identifies the current use of this segment file; 0 if the file holds nothing valid.
         var generation: UInt64 = 0
-        /// The last log number in the segment, including gaps.
+        /// The last log number in the segment, including the numbers of refused writes.
         var last: UInt64 = 0
         /// The number of sectors that are written and flushed.
         var end = 0
@@ -28,11 +29,12 @@ final class SegmentShelf: Sendable {
         var entries: [Kept] = []
         /// The numbers of the files that exist or are being created.
         var numbers: Set<Int> = []
-        /// The counter part of the newest generation in any segment.
+        /// The highest counter in any segment's generation; it increases each time that a segment
+        /// is begun.
         var counter: UInt32 = 0
         /// The last log number that is merged into state.mdb.
         var watermark: UInt64 = 0
-        /// The log number of the last committed change; gaps do not count.
+        /// The log number of the last committed change; refused writes do not count.
         var committed: UInt64 = 0
 
         /// The index of a segment that can be reused; nil if there is none.
@@ -45,7 +47,8 @@ final class SegmentShelf: Sendable {
             }
         }
 
-        /// Forgets reusable segments whose files are lost, so that new files get their numbers.
+        /// Forgets free segments whose files were deleted or replaced, so that new files can reuse
+        /// their names.
         mutating func removeLost() {
             while let at = free, entries[at].file.isLost {
                 let file: SegmentFile = entries.remove(at: at).file
@@ -57,14 +60,14 @@ final class SegmentShelf: Sendable {
     let directory: String
     /// The ID of this data directory, which is part of every checksum's key.
     let store: UInt64
-    /// The node's current epoch, which every new head stores.
+    /// Identifies the node's current run (its epoch), and is stored in every new segment header.
     let life: UInt64
     let segmentBytes: Int
     /// The maximum number of segments.
     let bound: Int
     private let work = Mutex(Work())
 
-    /// Creates a shelf that knows no segments yet.
+    /// Creates an empty list of segments for a data directory.
     init(_ directory: String, store: UInt64, life: UInt64, _ options: StoreOptions) {
         precondition(options.segmentBytes % Sector.blockBytes == 0)
         self.directory = directory
@@ -83,7 +86,8 @@ final class SegmentShelf: Sendable {
         }
     }
 
-    /// Returns a generation that is higher than all earlier ones.
+    /// Returns the ID (generation) for the next use of a segment file, which is higher than all
+    /// earlier ones.
     func nextGeneration() throws(StorageError) -> UInt64 {
         let random = UInt32(truncatingIfNeeded: try randomBits())
         let counter = work.withLock { work -> UInt32? in
@@ -129,12 +133,13 @@ final class SegmentShelf: Sendable {
         }
     }
 
-    /// Records that a head was flushed, which makes this segment the newest.
+    /// Records that a segment's header was flushed, which makes this segment the newest.
     func began(_ file: SegmentFile, _ head: SegmentHead) {
         set(Kept(file: file, generation: head.generation, last: head.after, end: Sector.perBlock))
     }
 
-    /// Records that a group was flushed; `committed` is its last change, if it has one.
+    /// Records that a group of records was flushed; `committed` is the log number of its last
+    /// change, if it has one.
     func wrote(_ entry: Kept, committed: UInt64?) {
         set(entry)
         if let committed { work.withLock { $0.committed = committed } }
@@ -152,12 +157,14 @@ final class SegmentShelf: Sendable {
         work.withLock { $0.watermark = max($0.watermark, watermark) }
     }
 
-    /// Whether `watermark` covers every change that is committed to the log.
+    /// Whether a database that is merged up to `watermark` has every change that the log has
+    /// committed.
     func isShown(through watermark: UInt64) -> Bool {
         work.withLock { $0.committed <= watermark }
     }
 
-    /// Returns the oldest segment with numbers above `after`, and whether no other has any.
+    /// Returns the oldest segment that has records after the log number `after`, and whether it is
+    /// the last such segment.
     func next(after: UInt64) -> (entry: Kept?, isLast: Bool) {
         work.withLock { work in
             let rest = work.entries.filter { $0.generation > 0 && $0.last > after }

@@ -1,8 +1,8 @@
 // Reads the log: returns the acknowledged records in order, and reports any that are missing.
 //
-//     survey    inspects each segment alone, for its generation and its position in the log
-//     steps     orders the segments; a later head invalidates higher numbers in older segments
-//     read      reads the groups of one segment
+// Reading has three stages. `SegmentSurvey` inspects each segment alone, for its generation and its
+// position in the log. `SegmentStep` orders the segments, and takes each one's end from the headers
+// of the later ones. `SegmentWalk` then reads the groups of records in each segment.
 //
 // These are pure functions of bytes, so that tests and the fuzzer can truncate and corrupt them.
 //
@@ -13,14 +13,15 @@
 
 internal import Suppression
 
-/// What can be learned from one segment without the others.
+/// The result of inspecting one segment file by itself: its position in the log, and any damage.
 struct SegmentSurvey: Equatable {
     /// The number in the segment's file name.
     let file: Int
     let byteCount: Int
     /// The highest generation of any valid sector; 0 if no sector is valid.
     private(set) var generation: UInt64 = 0
-    /// The epoch in the segment's head; nil if the head is damaged.
+    /// The run of the node (its epoch) that wrote the segment's header; nil if the header is
+    /// damaged.
     private(set) var life: UInt64?
     /// The last log number before this segment, from its head or else from its first record.
     private(set) var after: UInt64?
@@ -74,7 +75,8 @@ struct SegmentSurvey: Equatable {
 /// A segment, with its place in the order of reading.
 struct SegmentStep: Equatable {
     let survey: SegmentSurvey
-    /// The last valid log number in this segment; a later segment invalidates any higher ones.
+    /// The last valid log number in this segment; higher numbers are ignored, because a later
+    /// segment continues from here.
     let until: UInt64
     let isNewest: Bool
 
@@ -98,7 +100,8 @@ struct SegmentWalk {
     /// The size with which every segment is created; a shorter file was truncated.
     private let segmentBytes: Int
     private let watermark: UInt64
-    /// Every log number up to this one was delivered, is a gap, or is counted as lost.
+    /// The log number up to which every record has been read, skipped as refused, or counted as
+    /// lost.
     private(set) var last: UInt64
     /// The highest log number found so far.
     private(set) var highest: UInt64 = 0
@@ -157,8 +160,8 @@ struct SegmentWalk {
     ) {
         let lostBefore = lostCount
         let found = readGroups(step, bytes, take)
-        // In an older segment, damage that cost no record so far is ignored. The next segment's
-        // head shows whether any record is missing.
+        // Report damage only if records were lost or this is the last segment. For an older
+        // segment, the next segment's header reveals any missing record.
         if lostCount > lostBefore || step.until == .max { doubt = doubt ?? found }
     }
 
@@ -190,7 +193,7 @@ struct SegmentWalk {
             states[place] = found
             return found
         }
-        // The first sector of the last group that the writer began.
+        // Find the sector at which the last write to this segment began.
         var newest = 0
         var place = Sector.perBlock
         while place < count {

@@ -1,6 +1,7 @@
 // Appends groups of records to the log. Each group is committed with one write and one flush.
 //
-//     head, flushed  ->  group  ->  group  ->  ...  ->  the segment is full: the next head
+// The writer flushes a segment's header (its head), and then appends groups until the segment is
+// full. Each head has a new, higher number, called its generation.
 //
 // A new generation begins at each start, in each new segment, and after a full disk has refused a
 // write. Parts of a refused write may be on disk, and must not reappear after a crash. The next
@@ -19,29 +20,32 @@ internal import Suppression
 struct SegmentWriter: Sendable {
     private let log: LogFile
     private var shelf: SegmentShelf { log.segments }
-    /// The segment that takes the next group; nil if a new head must be written first.
+    /// The segment to which the writer appends; nil if it must first begin a new segment.
     private var current: SegmentShelf.Kept?
-    /// The last log number that was written, including gaps.
+    /// The last log number that was written, including the numbers of refused writes.
     private var last: UInt64
 
-    /// The latest generation; the caller of `init` must store the first one in log.mdb.
+    /// The ID (generation) of the newest segment; after `init`, the caller must store it in
+    /// log.mdb.
     private(set) var generation: UInt64 = 0
 
-    /// Begins a new generation after the log number `last`, up to which the log must be merged.
+    /// Starts a new segment after the log number `last`; all records up to `last` must already be
+    /// merged into state.mdb.
     init(_ log: LogFile, after last: UInt64) throws(StorageError) {
         self.log = log
         self.last = last
         try begin()
     }
 
-    /// The size limit of a group in bytes; a segment has room for one change beyond it.
+    /// The size in bytes at which a group of records is full; a segment still has room if the last
+    /// change exceeds this limit.
     var groupBytes: Int { min(Limits.commitBytes, shelf.segmentBytes / 4) }
 
     /// Writes a group, and returns when it is on disk.
     ///
-    /// The group covers all log numbers up to `through`. `committed` is its last change, or nil if
-    /// it contains only gaps. The error `.full` guarantees that no part of the group will be
-    /// replayed.
+    /// The group covers all log numbers up to `through`. `committed` is the number of its last
+    /// change, or nil if it only marks refused writes. The error `.full` guarantees that no part of
+    /// the group will be replayed.
     mutating func append(
         _ group: SegmentGroup,
         through: UInt64,
@@ -80,8 +84,8 @@ struct SegmentWriter: Sendable {
         do {
             try log.write(generation: generation)
         } catch {
-            // A full disk is tolerated, and the next rotation updates log.mdb. Until then, a
-            // starting node cannot detect that this segment is missing.
+            // Ignore a full disk: log.mdb is updated when the next segment begins. Until then, a
+            // starting node could not detect the loss of this segment.
             guard case .full = error else { throw error }
         }
     }
