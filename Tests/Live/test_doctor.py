@@ -255,6 +255,7 @@ def shared_zone(site):
     move("z1")
     site.follow(site.finding("n3 is in zone z1, but writes still count it for z3"), "quell voters")
     finding = yield "n1 in z1, n2 in z2, n3 in z1"
+    site.prints(1, '"seated":true', "voters", "list", "--json", count=3)
     move("z3")
     site.follow(finding, "quell voters")
 
