@@ -1,7 +1,7 @@
 """Healthy states of a cluster raise no alert, in a real Prometheus with the shipped rules.
 
 With QUELL_LIVE=full, the test outlasts the longest delay of a page. The short form passes through
-the same states under traffic, and waits until the pages that read a state are not even pending.
+the main states under traffic, and waits until the pages that read a state are not even pending.
 """
 
 import contextlib
@@ -16,6 +16,9 @@ from prometheus import prometheus
 
 # These depend on the speed and the disk of the machine, and on backups being configured.
 MACHINE = "Quell(.*Slow|.*Late|DiskFills|BackupOld|Budget.*|Node(Accused|DoubtsItself|Flaps))"
+# Further routine work, in the full form.
+CHORES = [("repair", "--deep"), ("export",), ("link-key", "add"), ("tenant", "add", "second"),
+          ("fn", "deploy", "--shipped", "cap"), ("fn", "rollback", "check")]
 
 
 @contextlib.contextmanager
@@ -55,7 +58,7 @@ def test_healthy_states_raise_no_page(fresh, tmp_path, full):
     with prometheus([*nodes, fourth], tmp_path) as query, traffic(nodes):
         eventually(lambda: len(query("quell_node_ready_state == 1")) == 4, "the first scrape", 90)
         for words in (("import", tmp_path / "list.txt", "--stream", "marketing"), ("repair",),
-                      ("backup", "--to", tmp_path / "backup.qbk")):
+                      ("backup", "--to", tmp_path / "backup.qbk"), *CHORES * full):
             done = quell(*words, "--cluster", cluster.file, timeout=600)
             assert done.returncode == 0, done
         fourth.run()
