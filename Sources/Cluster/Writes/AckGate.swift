@@ -234,7 +234,7 @@ public struct AckGate: Sendable {
         answer(&effects) { gate, one in
             guard now.bootNanos >= one.deadlineNanos else { return nil }
             let safe = gate.isHeldHere(one.dots) && (isAlone || gate.isHeldByAnother(one.dots))
-            return one.policy == .available && safe
+            return one.policy == .available && safe && !one.mayBeLost
                 ? .acknowledge(one.ticket, .local, one.dots) : .refuse(one.ticket, .notDurable)
         }
     }
