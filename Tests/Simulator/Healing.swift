@@ -47,7 +47,16 @@ extension World {
     /// Half seconds until all agree: 10 s for deadlines of gate and pulls, and the time in which
     /// a node pulls everything once, page by page: a round trip, the commit of the page and that of
     /// the record which closes a pull, and the checkpoint that a full backlog waits for.
-    private var healingRoundsBound: Int { 20 + pullRounds + changesBound + repairBound }
+    private var healingRoundsBound: Int {
+        20 + pullRounds + changesBound + repairBound + scanRounds
+    }
+
+    /// Half seconds for the queued scans: a round trip and a slow decision for each full window.
+    private var scanRounds: Int {
+        let windows = caches.compactMap(\.cache)
+            .map { $0.scanningCount / $0.bounds.scanWindowCount }
+        return (windows.max() ?? 0) * Int(2 * swarm.delayMicros + 250_000) / 500_000
+    }
 
     private var pullRounds: Int {
         let micros = 2 * (20 + swarm.delayMicros) + 2 * (250 + swarm.commitMicros) + 5_000
