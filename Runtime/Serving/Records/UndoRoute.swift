@@ -13,6 +13,7 @@ import NodeAPI
 import NodeCatalog
 import NodeShared
 import Servers
+import Storage
 import Suppression
 import Token
 import Wire
@@ -160,10 +161,13 @@ final class UndoJob: RemovalJob {
             }
             let isHard = key.reason == .hardBounce
             guard isHard || key.reason == .softBounce else { continue }
-            let inWindow = mark.suppressions.filter { millis.contains($0.time.wallMillis) }
+            let writes: [SuppressingDot] = try mark.suppressions.map {
+                try write(beforeUndoneImports: $0, of: key, on: worker) ?? $0
+            }
+            let inWindow = writes.filter { millis.contains($0.time.wallMillis) }
             let meant = inWindow.filter { isOfDomain($0, isHard: isHard) }
             if !isHard,
-                meant.count < mark.suppressions.count(where: { isOfDomain($0, isHard: false) }),
+                meant.count < writes.count(where: { isOfDomain($0, isHard: false) }),
                 mark.isSuppressed(atSeconds: worker.now().wallMillis / 1_000)
             {
                 outsideCount += 1
@@ -176,8 +180,26 @@ final class UndoJob: RemovalJob {
             }
             if meant.isEmpty { continue }
             if isHard { hardCount += 1 } else { probationCount += 1 }
-            try remove(meant, of: key, tenant, on: worker)
+            let origins: [Origin] = meant.map(\.dot.origin)
+            let newest = mark.suppressions.filter { origins.contains($0.dot.origin) }
+            try remove(newest, of: key, tenant, on: worker)
         }
+    }
+
+    /// The write that imports have replaced, if they are all undone and the history still has it.
+    private func write(
+        beforeUndoneImports suppression: SuppressingDot,
+        of key: MarkKey,
+        on worker: WorkerContext
+    ) throws -> SuppressingDot? {
+        guard let first = suppression.replaced.last, first.importID == nil else { return nil }
+        let origin: Origin = suppression.dot.origin
+        let undone: UndoneImports = worker.catalog.undoneImports(of: key.person.tenant)
+        guard suppression.writes.dropLast().allSatisfy({ undone.contains($0, of: origin) }) else {
+            return nil
+        }
+        let dot: Dot = Dot(origin: origin, sequence: first.sequence)
+        return try worker.view.past(of: key).suppressions.map(\.suppression).first { $0.dot == dot }
     }
 
     /// Adds a consent to the next part, unless this is a preview.

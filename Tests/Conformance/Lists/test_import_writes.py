@@ -6,6 +6,7 @@ import pytest
 
 from api import Api, Page, submit, visit
 from cluster import Cluster, address, eventually, quell
+from fn import deploy, shipped
 from imports import decisions, moment, post, undo
 from subscriber import put, run
 
@@ -112,6 +113,23 @@ def test_an_undo_by_tag_sees_past_an_undone_import(fresh):
     api.ok("POST", "/v1/undo",
            {"tag": "scanned", "from": "2020-01-01", "to": "2999-01-01", "apply": True})
     assert decisions(api, alone, rewritten, people[0]) == ["allow", "deny", "deny"]
+
+
+def test_an_undo_of_bounces_sees_past_an_undone_import(fresh, tmp_path):
+    one, people = fresh(), [f"{name}@example.org" for name in ("once", "twice", "manual")]
+    node, api, query = one.node, Api(one.node), "stream=*&reason=hard_bounce"
+    deploy(one, shipped("webhook", tmp_path))
+    bounce = {"event": "bounce", "type": "bounce", "status": "5.1.1", "reason": "550 user unknown"}
+    assert api.send("POST", "/f/webhook", [bounce | {"email": to} for to in people]).status == 200
+    api.suppress(people[2], stream="*", topic="*", reason="hard_bounce")
+    first = post(node, people, query)
+    post(node, [people[1]], query)
+    order = {"reason": "hard_bounce", "domain": "example.org", "from": "2020-01-01",
+             "to": "2999-01-01", "apply": True}
+    assert api.ok("POST", "/v1/undo", order)["hard_bounces"] == 0
+    undo(node, first)
+    assert api.ok("POST", "/v1/undo", order)["hard_bounces"] == 1
+    assert decisions(api, *people) == ["allow", "deny", "deny"]
 
 
 def test_a_new_node_has_the_history_of_its_first_write(fresh):
