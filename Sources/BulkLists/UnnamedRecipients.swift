@@ -26,6 +26,7 @@ package struct UnnamedRecipients {
         var text: String = "\(unnamedCount) of \(totalCount) suppressed recipients have no address"
         if erasedCount > 0 { text += " (\(erasedCount) erased)" }
         if unnamedCount > erasedCount { text += "; `quell addresses fill FILE` adds missing ones" }
+        if erasedCount > 0 { text += "; after a move to other keys, repeat the erasures there" }
         note(text)
     }
 }

@@ -159,7 +159,8 @@ package final class ServiceList: Destination {
         guard !lines.isEmpty || !all.isEmpty || saidCount == 0 else { return .taken }
         let unknownCount = owed.marks.keys.count { due[$0] == nil && !book.isDomain($0.person) }
         if unknownCount > saidCount {
-            let source: String = book.path ?? "Quell; see `quell addresses fill`"
+            let source: String =
+                book.path ?? "Quell; see `quell addresses fill`, or --addresses for erased ones"
             note("quell: \(unknownCount) records wait for their addresses to appear in \(source)")
         }
         saidCount = unknownCount
