@@ -163,9 +163,10 @@ public struct PageAssembly: Sendable {
 
     /// The record of the present write is lost for good: the node was trusted again without it.
     ///
-    /// The write counts as given, or a node that lacks it would wait for it for ever.
+    /// The write counts as given, or a node that lacks it would wait for it for ever. The peer gets
+    /// the stand-in of an erased write, which it can pass on after this node is gone.
     public mutating func passLost() {
-        if let dot = next { advance(past: dot, adding: 0) }
+        if let dot = next { take(Change.erased(dot)) }
     }
 
     private mutating func advance(past dot: Dot, adding more: Int) {
