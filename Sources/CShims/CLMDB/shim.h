@@ -11,10 +11,23 @@
 #include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/syscall.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
 #include "batch_search.h"
+
+/* Like stat, but only for the inode number and the size. Since Linux 6.13, reading a file's times
+ * makes its next write update the inode. */
+static inline int quell_stat_without_times(const char *path, struct stat *about) {
+    struct statx found;
+    if (syscall(SYS_statx, AT_FDCWD, path, 0, STATX_INO | STATX_SIZE, &found) != 0) {
+        return stat(path, about);
+    }
+    about->st_ino = found.stx_ino;
+    about->st_size = (off_t)found.stx_size;
+    return 0;
+}
 
 /* O_DIRECT, whose value differs between processors. */
 static const int quell_o_direct = __O_DIRECT;

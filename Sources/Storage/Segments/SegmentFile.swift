@@ -40,7 +40,7 @@ final class SegmentFile: Sendable {
     /// Writes to it would still succeed, but the next start would not find them.
     var isLost: Bool {
         var about = stat()
-        if unsafe stat(path, &about) == 0 {
+        if unsafe quell_stat_without_times(path, &about) == 0 {
             return about.st_ino != opened.inode || about.st_size < opened.bytes
         }
         guard errno == ENOENT else { return false }
