@@ -40,32 +40,3 @@ func chosen(from all: some Sequence<any TakesTurns>) -> [any TakesTurns] {
     }
     return Array(chosen.values)
 }
-
-/// What each tenant may still read in this turn, in rows of lists.
-struct RowBudget {
-    private let all: Int
-    private var each: Int
-    private var taken: [TenantID: Int] = [:]
-
-    init(rows: Int) {
-        all = rows
-        each = rows
-    }
-
-    /// Begins a turn.
-    ///
-    /// - Parameter tenantsCount: those with lists; each gets the same.
-    mutating func begin(tenantsCount: Int) {
-        each = max(all / max(tenantsCount, 1), 1)
-        taken.removeAll(keepingCapacity: true)
-    }
-
-    /// Rows that a tenant may still read.
-    func left(_ tenant: TenantID) -> Int { max(each - taken[tenant, default: 0], 0) }
-
-    /// Some of them were read.
-    mutating func take(_ rows: Int, of tenant: TenantID) { taken[tenant, default: 0] += rows }
-
-    /// The rest of this turn is the others'.
-    mutating func end(_ tenant: TenantID) { taken[tenant] = each }
-}

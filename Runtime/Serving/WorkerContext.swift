@@ -11,6 +11,7 @@ import NodeCatalog
 import NodeConfig
 import NodeShared
 import Servers
+import Storage
 import Suppression
 import Token
 import Wire
@@ -30,6 +31,21 @@ protocol HTTPResponder: AnyObject {
 }
 
 extension HTTPServer: HTTPResponder {}
+
+/// An API key as it was presented, and what it opens under the present catalog.
+final class RecognisedKey {
+    let text: [UInt8]
+    let tenant: KnownTenant
+    let key: KnownKey
+    let sender: Sender
+
+    init(text: [UInt8], tenant: KnownTenant, key: KnownKey) {
+        sender = Sender(key: key)
+        self.text = text
+        self.tenant = tenant
+        self.key = key
+    }
+}
 
 /// The state that the routes of one worker thread share.
 final class WorkerContext {
@@ -103,6 +119,35 @@ final class WorkerContext {
             .unavailable,
             "This node holds a cache only and stores no records. Use a node that holds all data."
         )
+    }
+
+    /// The records under a hash, if this node could also return `allow` from them.
+    func completeRecords(of person: Person) throws(Refused) -> RecipientRecords {
+        try needMarks()
+        let now: Instant = now()
+        guard !view.memory().hasSeenRecently(person) else {
+            throw Refused(.unavailable, "An import is still being written to disk; try again.")
+        }
+        let doubt = Refused(
+            .unavailable,
+            "This node cannot confirm that its data is up to date. Try another node."
+        )
+        let found: RecipientRecords
+        do { found = try view.records(of: person, now: now) } catch { throw doubt }
+        let state: RecordsState = view.state(
+            of: Query(person, (.tenant, .marketing)),
+            keys: found.records.map(\.key),
+            hasCorruptRecord: found.records.contains { $0.mark == nil },
+            now: now
+        )
+        guard state == .complete, view.mayAllow(now) else { throw doubt }
+        return found
+    }
+
+    /// The key of a running request, unless it was revoked or has expired since.
+    func unexpiredKey(_ principal: UInt64) -> KnownKey? {
+        guard let key = catalog.key(principal: principal) else { return nil }
+        return key.limits.expiresMillis == nil || key.expiry(at: now()) == nil ? key : nil
     }
 
     /// Finds stream and topic by name; `*` and a missing topic mean all.
@@ -193,6 +238,14 @@ final class WorkerContext {
     /// Completes an answer that was promised for later; nothing when the connection is gone.
     func completeHTTP(_ exchange: Exchange, _ body: (inout HTTPAnswer) -> Void) {
         _ = http?.complete(exchange, body)
+    }
+
+    /// Completes the response of a request to either HTTP listener.
+    func respond(to caller: Caller, _ body: (inout HTTPAnswer) -> Void) {
+        guard caller.door == .admin else { return completeHTTP(caller.exchange, body) }
+        var answer = HTTPAnswer(after: [], isHead: false, closes: false, keepsOldAlive: false)
+        body(&answer)
+        answerAdmin(caller.exchange, answer)
     }
 
     func beginHTTP(_ exchange: Exchange, _ body: (inout HTTPAnswer) -> Void) {

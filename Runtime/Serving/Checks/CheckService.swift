@@ -10,6 +10,7 @@ import Cluster
 import EventLoop
 import FunctionKit
 import NodeCatalog
+import NodeConfig
 import NodeShared
 import Servers
 import Suppression
@@ -28,6 +29,7 @@ final class CheckService {
     var counting = Counting()
     /// The buffers of a RESP run that has waited on a cache node, for the next one.
     var spareRun: PreparedChecks = PreparedChecks()
+    var plain: PlainChecks
     /// Reused buffers for a single query.
     private var single: (queries: [Query?], decisions: [Decision]) = ([nil], [.deny])
     /// The addresses of the queries that `verdict` or `judge` asks about.
@@ -41,6 +43,7 @@ final class CheckService {
         cache = worker.cache
         self.state = state
         self.loop = loop
+        plain = PlainChecks(node: worker.config.name)
     }
 
     /// The verdict about one message, by the records or by a cached verdict; allocates nothing.

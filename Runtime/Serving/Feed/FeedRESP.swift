@@ -88,7 +88,7 @@ extension FeedStart {
     }
 }
 
-extension FeedService {
+extension FeedService: RESPFeed {
     /// Begins to answer a run of one such command.
     func followRESP(
         _ batch: borrowing RESPBatch,

@@ -9,7 +9,9 @@
 import EventLoop
 import FunctionHost
 import FunctionKit
+import Servers
 import Suppression
+import Wire
 
 /// One question to a shadow, and what was answered to it already.
 enum Comparison {
@@ -102,6 +104,11 @@ extension Tally {
         let isLoose = given.effects.contains { !other.effects.contains($0) }
         compared(1, differing: isOther ? 1 : 0, loosened: isLoose ? 1 : 0)
     }
+}
+
+extension Response {
+    /// Whether its status is one that this server sends.
+    var isSendable: Bool { HTTPStatus(code: Int(status)) != nil }
 }
 
 extension Guest {

@@ -220,9 +220,6 @@ private func allowed(_ methods: [FunctionMethod]) -> String {
 }
 
 extension Response {
-    /// Whether its status is one that this server sends.
-    var isSendable: Bool { HTTPStatus(code: Int(status)) != nil }
-
     /// Sends the answer of a function at /f/NAME/.
     func write(into answer: inout HTTPAnswer, durability: Durability?, _ rule: RetryRule) {
         let status = rule.status(for: HTTPStatus(code: Int(status)) ?? .internalError)

@@ -115,23 +115,6 @@ struct EchoFilter {
     }
 }
 
-/// A webhook request that waits until a majority has confirmed that the node is up to date.
-final class EchoWait: StateJob {
-    private var wait: LeaseWait = LeaseWait(askedNanos: Clock.bootNanoseconds())
-    var resume: (_ isCurrent: Bool) -> Void = { _ in }
-
-    override func lookAgain() { isWaiting = false }
-
-    override func isForgotten(atNanos now: UInt64) -> Bool { false }
-
-    override func step(on worker: WorkerContext) -> Bool {
-        let outcome = wait.step(worker.view.lease, nowNanos: worker.now().bootNanos)
-        isWaiting = outcome == .waiting
-        if !isWaiting { resume(outcome == .current) }
-        return !isWaiting
-    }
-}
-
 extension ProviderForwarder.Service {
     /// Whether a body has the word with which this provider reports an entry of its list.
     ///

@@ -413,6 +413,13 @@ final class LoopFunctions {
     }
 }
 
+/// A function as a request's path names it.
+struct FunctionPlace {
+    let name: [UInt8]
+    /// Bytes of the path that are not the handler's `path`.
+    let base: Int
+}
+
 extension Request {
     /// Where a request without a recipient belongs, in 64 bits.
     fileprivate var hash: UInt64 {

@@ -16,13 +16,6 @@ import NodeCatalog
 import Token
 import Wire
 
-/// A function as a request's path names it.
-struct FunctionPlace {
-    let name: [UInt8]
-    /// Bytes of the path that are not the handler's `path`.
-    let base: Int
-}
-
 /// A link as a request's path names it.
 struct LinkPlace {
     /// Bytes of the path before the token.

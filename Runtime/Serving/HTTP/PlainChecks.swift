@@ -152,11 +152,12 @@ private struct PlainRequest {
     let exchange: Exchange
 }
 
-extension PublicService {
+extension CheckService {
     /// Serves a plain check; nil, and nothing has happened, for any other request.
     func plainCheck(
         _ head: borrowing RequestHead,
         _ bytes: Span<UInt8>,
+        keys: [RecognisedKey],
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) -> Disposition? {
@@ -164,7 +165,7 @@ extension PublicService {
             bytes.extracting(head.path.range).equals("/v1/check")
         else { return nil }
         let query: Span<UInt8> = bytes.extracting(head.query.range)
-        guard let question = PlainQuestion(query), let asker = checker(head, bytes),
+        guard let question = PlainQuestion(query), let asker = checker(head, bytes, keys),
             let place = plain.place(
                 stream: query.extracting(question.stream),
                 topic: query.extracting(question.topic),
@@ -183,12 +184,16 @@ extension PublicService {
     }
 
     /// Who asks, where that key was recognised before and may check.
-    private func checker(_ head: borrowing RequestHead, _ bytes: Span<UInt8>) -> RecognisedKey? {
+    private func checker(
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>,
+        _ keys: [RecognisedKey]
+    ) -> RecognisedKey? {
         guard head.authorization.isPresent else { return nil }
         let field: Span<UInt8> = bytes.extracting(head.authorization.range)
         guard field.starts(with: "Bearer ") else { return nil }
         let text: Span<UInt8> = field.extracting(droppingFirst: 7)
-        for known in recognised {
+        for known in keys {
             let kept: [UInt8] = known.text
             guard constantTimeEqual(kept.span, text) else { continue }
             return known.key.scopes.contains(.check) ? known : nil
@@ -296,7 +301,7 @@ extension PublicService {
         into answer: inout HTTPAnswer
     ) -> Disposition {
         let (asker, tagged, exchange) = (request.asker, request.tagged, request.exchange)
-        let verdict: Verdict = checks.verdict(
+        let verdict: Verdict = self.verdict(
             query,
             hit?.verdict,
             tag: request.tagName,
@@ -307,7 +312,7 @@ extension PublicService {
         guard worker.functions.counted.isEmpty else {
             let reply = CheckReply([copy(address)], tagged: tagged)
             let later = CountedChecks.Answer.http(exchange, reply, [(verdict, true)])
-            checks.count(
+            count(
                 worker.functions.takeCounted(),
                 of: [query],
                 asker.tenant,

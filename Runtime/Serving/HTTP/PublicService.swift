@@ -16,21 +16,6 @@ import Suppression
 import Token
 import Wire
 
-/// An API key as it was presented, and what it opens under the present catalog.
-final class RecognisedKey {
-    let text: [UInt8]
-    let tenant: KnownTenant
-    let key: KnownKey
-    let sender: Sender
-
-    init(text: [UInt8], tenant: KnownTenant, key: KnownKey) {
-        sender = Sender(key: key)
-        self.text = text
-        self.tenant = tenant
-        self.key = key
-    }
-}
-
 /// Authorises the requests of the public HTTP listener, and passes each to its route.
 final class PublicService: HTTPService {
     let worker: WorkerContext
@@ -46,8 +31,7 @@ final class PublicService: HTTPService {
     private let optOuts: OptOutRoute
     private let preferences: PreferenceRoutes
     private let addresses: AddressRoutes
-    private(set) var recognised: [RecognisedKey] = []
-    var plain: PlainChecks
+    private var recognised: [RecognisedKey] = []
     /// The principal of the API key behind each import and job.
     var requestKeys: [Exchange: UInt64] = [:]
     /// Until when expired keys have had their running requests stopped.
@@ -69,13 +53,12 @@ final class PublicService: HTTPService {
         optOuts = OptOutRoute(worker: worker, writes: writes)
         preferences = PreferenceRoutes(worker: worker, writes: writes, records: records)
         addresses = AddressRoutes(worker: worker, jobs: jobs)
-        plain = PlainChecks(node: worker.config.name)
     }
 
     /// Drops what was derived from the previous settings, and stops the requests of revoked keys.
     func settingsChanged() {
         recognised.removeAll()
-        plain.forget()
+        checks.plain.forget()
         introduction = nil
         stopRevokedRequests()
     }
@@ -189,7 +172,9 @@ final class PublicService: HTTPService {
         exchange: Exchange,
         into answer: inout HTTPAnswer
     ) -> Disposition {
-        if let plain = plainCheck(head, bytes, exchange, into: &answer) { return plain }
+        if let plain = checks.plainCheck(head, bytes, keys: recognised, exchange, into: &answer) {
+            return plain
+        }
         if let challenges, ChallengeService.matches(head, bytes) {
             return challenges.serve(head: head, bytes: bytes, exchange: exchange, into: &answer)
         }
@@ -515,78 +500,4 @@ extension Refused {
         .notFound,
         "No such path on the public listener; Docs/reference/http.md lists them."
     )
-}
-
-extension Span<UInt8> {
-    func starts(with prefix: StaticString) -> Bool {
-        guard count >= prefix.utf8CodeUnitCount else { return false }
-        return prefix.withUTF8Buffer { buffer in
-            for i in 0..<buffer.count where unsafe buffer[i] != self[i] { return false }
-            return true
-        }
-    }
-
-    func equals(_ word: StaticString) -> Bool {
-        count == word.utf8CodeUnitCount && starts(with: word)
-    }
-}
-
-/// A name that no register has, or one that was deleted.
-enum UnknownPlace: Error {
-    case stream
-    case topic
-
-    /// What an HTTP client hears.
-    var refused: Refused {
-        switch self {
-        case .stream: Refused(.notFound, "Unknown stream; `quell stream list` shows them.")
-        case .topic:
-            Refused(.notFound, "Unknown topic of this stream; `quell topic list` shows them.")
-        }
-    }
-}
-
-extension KnownTenant {
-    /// Where mail belongs, and what it carries.
-    typealias Place = (scope: Scope, streamClass: StreamClass)
-
-    /// What a check asks about: as `place`, and `*` as the stream means any mail of the tenant,
-    /// which every reason stops.
-    func asked(stream: Span<UInt8>, topic: Span<UInt8>) throws(UnknownPlace) -> Place {
-        if stream.equals("*") { return (.tenant, .marketing) }
-        return try place(stream: stream, topic: topic)
-    }
-
-    /// Where a suppression is stored: as `asked`, and a deleted stream or topic counts.
-    ///
-    /// Mail that was sent before the deletion still brings opt-outs.
-    func recordPlace(stream: Span<UInt8>, topic: Span<UInt8>) throws(UnknownPlace) -> Place {
-        if stream.equals("*") { return (.tenant, .marketing) }
-        guard let entry = streams.find(stream) else { throw .stream }
-        let isWhole: Bool = topic.isEmpty || topic.equals("*")
-        guard let id = isWhole ? TopicID.any : entry.topics.find(topic)?.id else { throw .topic }
-        return (Scope(stream: entry.id, topic: id), entry.streamClass)
-    }
-
-    /// Whether checks accept these names, which they do not after a deletion.
-    func hasMail(stream: [UInt8], topic: [UInt8]) -> Bool {
-        (try? asked(stream: stream.span, topic: topic.span)) != nil
-    }
-
-    /// The scope of `recordPlace`, or 404.
-    func recordScope(stream: [UInt8], topic: [UInt8]) throws(Refused) -> Scope {
-        do {
-            return try recordPlace(stream: stream.span, topic: topic.span).scope
-        } catch { throw error.refused }
-    }
-
-    /// Finds stream and topic by name; `*` and an empty topic mean all.
-    func place(stream: Span<UInt8>, topic: Span<UInt8>) throws(UnknownPlace) -> Place {
-        guard let entry = streams.find(stream), !entry.isDeleted else { throw .stream }
-        if topic.isEmpty || topic.equals("*") {
-            return (Scope(stream: entry.id, topic: .any), entry.streamClass)
-        }
-        guard let found = entry.topics.find(topic), !found.isDeleted else { throw .topic }
-        return (Scope(stream: entry.id, topic: found.id), entry.streamClass)
-    }
 }

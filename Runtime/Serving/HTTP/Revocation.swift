@@ -76,11 +76,3 @@ extension PublicService {
         worker.completeHTTP(exchange) { $0.refuse(Refused(.unauthorized, detail)) }
     }
 }
-
-extension WorkerContext {
-    /// The key of a running request, unless it was revoked or has expired since.
-    func unexpiredKey(_ principal: UInt64) -> KnownKey? {
-        guard let key = catalog.key(principal: principal) else { return nil }
-        return key.limits.expiresMillis == nil || key.expiry(at: now()) == nil ? key : nil
-    }
-}

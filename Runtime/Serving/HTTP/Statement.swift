@@ -17,8 +17,8 @@ import Wire
 
 /// Signs in the name of one node.
 struct Witness: Sendable {
-    fileprivate let notary: Notary
-    fileprivate let head: LedgerHead?
+    let notary: Notary
+    let head: LedgerHead?
     private let node: String
 
     /// - Throws: before the cluster's secret is here.
@@ -45,51 +45,6 @@ struct Witness: Sendable {
             json.endObject()
         }
         return notary.signed(bytes)
-    }
-}
-
-/// A statement of nothing but the head, which a loop gives to all who ask within a second.
-struct Introduction {
-    fileprivate static let keptMillis: UInt64 = 1_000
-
-    fileprivate let key: String
-    fileprivate let statement: String
-    fileprivate let head: LedgerHead?
-    fileprivate let millis: UInt64
-}
-
-extension PublicService {
-    /// The public key and the head, for anybody, on a loop that takes opt-outs as well.
-    func introduce(into answer: inout HTTPAnswer) throws(Refused) {
-        let millis = Clock.wallMilliseconds()
-        let told: Introduction
-        // A clock that was set back wraps to a great age.
-        if let kept = introduction, kept.head == worker.catalog.ledgerHead,
-            millis &- kept.millis < Introduction.keptMillis
-        {
-            told = kept
-        } else {
-            let witness = try Witness(worker.catalog, node: worker.config.name)
-            told = Introduction(
-                key: witness.notary.publicText,
-                statement: witness.states("head") { _ in },
-                head: witness.head,
-                millis: millis
-            )
-            introduction = told
-        }
-        answer.json { json in
-            json.beginObject()
-            json.field("key", told.key)
-            json.key("keys")
-            json.beginArray()
-            for key in worker.catalog.receiptKeys.reversed() where key.notary != nil {
-                json.string(hexText(key.publicKey))
-            }
-            json.endArray()
-            json.field("statement", told.statement)
-            json.endObject()
-        }
     }
 }
 

@@ -139,17 +139,14 @@ class FencedUndoJob: RemovalJob {
 
 /// Lets an undo by time read its list once it knows which imports others have repeated.
 final class TimeUndoPreparation: FencedUndoJob {
-    private let session: ImportSession
+    var done: (UndoFence, _ repeatedImports: Set<ImportID>) -> Void = { _, _ in }
 
-    init(_ session: ImportSession, writes: WriteQueue, on worker: WorkerContext) {
-        self.session = session
-        session.repeatedImports = nil
-        super.init(session.exchange, session.plan.tenant, undoing: nil, writes: writes, on: worker)
+    init(_ exchange: Exchange, _ tenant: TenantID, writes: WriteQueue, on worker: WorkerContext) {
+        super.init(exchange, tenant, undoing: nil, writes: writes, on: worker)
     }
 
     override func undo(on worker: WorkerContext) throws -> Bool {
-        session.fence = fence
-        session.repeatedImports = repeated.repeatedImports
+        done(fence, repeated.repeatedImports)
         return true
     }
 }

@@ -72,15 +72,3 @@ extension Reason {
         return self == other || optOuts.contains(self) && optOuts.contains(other)
     }
 }
-
-extension Proof {
-    /// Whether the evidence shows that the recipient agreed to get mail.
-    ///
-    /// Every kind of undo is stored as a consent too, but it only corrects one write.
-    func isRecipientsConsent(_ ring: TokenKeyRing) -> Bool {
-        guard let json = lines(ring).first
-        else { return false }
-        let others: [String] = ["undo", "import taken back", "imported exception", "probation"]
-        return !others.contains(json["method"]?.string ?? "")
-    }
-}

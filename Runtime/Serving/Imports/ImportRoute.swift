@@ -109,7 +109,9 @@ final class ImportService {
             session.form = FormBody()
         }
         if plan.undo != nil, worker.catalog.has(.provenance) {
-            let job = TimeUndoPreparation(session, writes: writes, on: worker)
+            session.repeatedImports = nil
+            let job = TimeUndoPreparation(exchange, plan.tenant, writes: writes, on: worker)
+            job.done = { (session.fence, session.repeatedImports) = ($0, $1) }
             guard jobs.begin(job, into: &answer) == .later else { return .answered }
         } else if plan.origin != nil, worker.cache == nil {
             session.maySkipRows = worker.view.mayAllow(worker.now())

@@ -13,49 +13,6 @@ import Servers
 import Suppression
 import Wire
 
-/// What an undo records in each recipient's history and in the audit log.
-struct ImportUndoNote {
-    /// The API key, as `KnownKey.principal`.
-    let actor: UInt64
-    /// The evidence of each consent.
-    let evidence: [UInt8]
-    private let summary: [UInt8]
-
-    /// `undo` is the ID or the time, as text.
-    init(undo: String, by asker: RecognisedKey, _ catalog: Catalog) {
-        var json: [UInt8] = []
-        json.appendJSON { json in
-            json.beginObject()
-            json.field("method", "import taken back")
-            json.field("import", undo)
-            json.field("key", asker.key.name)
-            json.field("tenant", String(decoding: asker.tenant.name, as: UTF8.self))
-            json.endObject()
-        }
-        actor = asker.key.principal
-        evidence = catalog.attributed(json, to: asker.key, isBulk: true)
-        summary = json
-    }
-
-    /// The evidence of an exception that the undo extends to these writes.
-    ///
-    /// A history needs them, because such an exception may leave a newer write uncovered.
-    func evidence(covering writes: [Dot]) -> [UInt8] {
-        var member: [UInt8] = []
-        member.appendJSON { json in
-            json.beginObject()
-            json.key("covers")
-            json.beginArray()
-            for write in writes { json.string(write.historyID) }
-            json.endArray()
-            json.endObject()
-        }
-        return evidence.dropLast() + [UInt8(ascii: ",")] + member.dropFirst()
-    }
-
-    func auditEntry(atMillis millis: UInt64) -> Draft { .undoAct(summary, atMillis: millis) }
-}
-
 /// An undo by time.
 struct ImportUndoPlan {
     /// When the import started, in milliseconds since 1970.

@@ -1,4 +1,4 @@
-// Reads the records that preferences are shown from, and writes a change step by step.
+// Writes a change of preferences step by step.
 
 import Cluster
 import EventLoop
@@ -11,29 +11,6 @@ import Suppression
 import Wire
 
 extension WorkerContext {
-    /// The records under a hash, if this node could also return `allow` from them.
-    func completeRecords(of person: Person) throws(Refused) -> RecipientRecords {
-        try needMarks()
-        let now: Instant = now()
-        guard !view.memory().hasSeenRecently(person) else {
-            throw Refused(.unavailable, "An import is still being written to disk; try again.")
-        }
-        let doubt = Refused(
-            .unavailable,
-            "This node cannot confirm that its data is up to date. Try another node."
-        )
-        let found: RecipientRecords
-        do { found = try view.records(of: person, now: now) } catch { throw doubt }
-        let state: RecordsState = view.state(
-            of: Query(person, (.tenant, .marketing)),
-            keys: found.records.map(\.key),
-            hasCorruptRecord: found.records.contains { $0.mark == nil },
-            now: now
-        )
-        guard state == .complete, view.mayAllow(now) else { throw doubt }
-        return found
-    }
-
     /// Adds evidence to the consents and the external ID to every record, and cuts long steps.
     func prepared(
         _ steps: [[Draft]],
@@ -66,14 +43,6 @@ extension WorkerContext {
             }
         }
         return prepared
-    }
-
-    /// Completes the response of a request to either HTTP listener.
-    func respond(to caller: Caller, _ body: (inout HTTPAnswer) -> Void) {
-        guard caller.door == .admin else { return completeHTTP(caller.exchange, body) }
-        var answer = HTTPAnswer(after: [], isHead: false, closes: false, keepsOldAlive: false)
-        body(&answer)
-        answerAdmin(caller.exchange, answer)
     }
 }
 

@@ -33,12 +33,24 @@ enum RESPOwed {
     case denied(RESPDenied)
 }
 
+/// Serves XREAD and XRANGE.
+protocol RESPFeed: AnyObject {
+    func followRESP(
+        _ batch: borrowing RESPBatch,
+        _ bytes: Span<UInt8>,
+        _ tenant: KnownTenant,
+        _ key: KnownKey,
+        _ exchange: Exchange,
+        into replies: inout RESPReplies
+    ) -> Disposition
+}
+
 /// Serves the commands of the RESP listener on one worker thread.
 final class RESPCommands: RESPService {
     let worker: WorkerContext
     private let writes: WriteQueue
     private let checks: CheckService
-    private let feed: FeedService
+    private let feed: any RESPFeed
     let door: LoopDoor
     /// Reused for each run of checks.
     private var prepared = PreparedChecks()
@@ -49,7 +61,7 @@ final class RESPCommands: RESPService {
         worker: WorkerContext,
         writes: WriteQueue,
         checks: CheckService,
-        feed: FeedService,
+        feed: any RESPFeed,
         door: LoopDoor
     ) {
         self.worker = worker

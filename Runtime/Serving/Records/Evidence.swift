@@ -9,6 +9,7 @@ import Address
 import Cluster
 import NodeAPI
 import NodeCatalog
+import NodeShared
 import Storage
 import Suppression
 import Token
@@ -93,6 +94,16 @@ extension WorkerContext {
 }
 
 extension Proof {
+    /// Whether the evidence shows that the recipient agreed to get mail.
+    ///
+    /// Every kind of undo is stored as a consent too, but it only corrects one write.
+    func isRecipientsConsent(_ ring: TokenKeyRing) -> Bool {
+        guard let json = lines(ring).first
+        else { return false }
+        let others: [String] = ["undo", "import taken back", "imported exception", "probation"]
+        return !others.contains(json["method"]?.string ?? "")
+    }
+
     /// The evidence, and then perhaps the covered write IDs; empty if it cannot be opened.
     func lines(_ ring: TokenKeyRing) -> [JSONValue] {
         guard let text = try? ring.openEvidence(evidence, of: key) else { return [] }

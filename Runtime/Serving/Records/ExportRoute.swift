@@ -3,10 +3,12 @@
 // The export starts once a majority of the voters has confirmed, after the request arrived, that
 // the node is up to date. The result is in the response's headers, so the rows stay as they are.
 
+import Address
 import Cluster
 import EventLoop
 import NodeAPI
 import NodeCatalog
+import NodeConfig
 import NodeShared
 import Servers
 import Storage
@@ -175,4 +177,120 @@ extension Refused {
         "This tenant has domain rules, which a join on each address's own hash would miss. Match "
             + "the hashes in `also` of POST /v1/people too, and pass --match all (`match=all`)."
     )
+}
+
+/// GET /v1/export: every mark of a tenant, a line each, as the state has it.
+final class ExportJob: StateJob {
+    var freshness: ExportFreshness = .stale
+    /// The export has every write that was durable at this time; nil if that is unknown.
+    var completeUntilMillis: UInt64?
+    /// The reader has said that it matches the hashes of domains too.
+    var matchesAll: Bool = false
+    var includes: Inclusions = Inclusions()
+    private var last: MarkKey?
+
+    override func read(_ tenant: KnownTenant, on worker: WorkerContext) throws -> Bool {
+        // Asked for each piece: rules may be enabled while an export waits or runs.
+        guard matchesAll || tenant.domainRules == .off else {
+            if hasBegun { throw Refused.needsMatchAll }
+            worker.completeHTTP(exchange) { $0.refuse(.needsMatchAll) }
+            return true
+        }
+        if includes.addresses { try tenant.requireStoredAddresses() }
+        if !hasBegun {
+            hasBegun = true
+            worker.beginHTTP(exchange) {
+                $0.start(.ok)
+                $0.field("Quell-Freshness", self.freshness.rawValue)
+                if let millis = self.completeUntilMillis {
+                    $0.field("Quell-Complete-Until", Timestamp.text(millis: millis))
+                }
+                $0.openStream("application/x-ndjson")
+            }
+        }
+        let seconds = worker.now().wallMillis / 1_000
+        let pepper = tenant.digester.fingerprint
+        var lines: [UInt8] = []
+        var count = 0
+        var newest = last
+        var marks: [(key: MarkKey, mark: Mark?)] = []
+        try worker.view.forEachMark(
+            of: tenant.id,
+            after: last,
+            limit: Limits.exportPerTurnCount
+        ) { key, mark in
+            count += 1
+            newest = key
+            marks.append((key, mark))
+        }
+        for (key, mark) in marks {
+            if key.reason.holdsOnlyConsents, mark?.suppressions.isEmpty == true,
+                !(includes.exceptions && key.reason.isException)
+            {
+                continue
+            }
+            var row = try worker.row(key, mark, tenant, pepper: pepper, atSeconds: seconds)
+            if includes.addresses {
+                row.address = try worker.storedAddress(of: key.person, tenant) ?? []
+            }
+            lines.appendExportRow(row)
+        }
+        last = newest
+        if !lines.isEmpty, !worker.sendHTTP(exchange, lines.span) { isWaiting = true }
+        guard count < Limits.exportPerTurnCount else { return false }
+        worker.finishHTTP(exchange)
+        return true
+    }
+}
+
+extension WorkerContext {
+    /// A record as the export and the list of recipients show it.
+    func row(
+        _ key: MarkKey,
+        _ mark: Mark?,
+        _ tenant: KnownTenant,
+        pepper: UInt64?,
+        atSeconds seconds: UInt64
+    ) throws -> ExportRow {
+        let ref = tenant.text(of: try view.ref(of: key), key)
+        var row = ExportRow(key, mark, tenant, pepper: pepper, ref: ref, atSeconds: seconds)
+        row.stoppedSinceMillis = try view.stoppedAgain(key, mark, atSeconds: seconds)
+        if let wide = key.overridden {
+            let isActive = try view.isActiveException(key, mark, atSeconds: seconds)
+            row.overrides = (tenant.words(of: wide.scope)?.stream, wide.reason, isActive)
+        }
+        return row
+    }
+}
+
+extension ExportRow {
+    /// A mark with the names of its scope; damage counts as suppressed.
+    ///
+    /// - Parameters:
+    ///   - pepper: the fingerprint of the tenant's.
+    ///   - ref: what the sender calls the person.
+    init(
+        _ key: MarkKey,
+        _ mark: Mark?,
+        _ tenant: KnownTenant,
+        pepper: UInt64?,
+        ref: [UInt8]?,
+        atSeconds seconds: UInt64
+    ) {
+        let words = tenant.words(of: key.scope)
+        let live = mark?.suppressions.filter { $0.isLive(atSeconds: seconds) } ?? []
+        self.init(
+            recipient: key.person.recipient,
+            stream: words?.stream,
+            topic: words?.topic,
+            reason: key.reason,
+            isSuppressed: mark == nil || !live.isEmpty,
+            sinceMillis: live.map(\.since.wallMillis).filter { $0 > 0 }.min(),
+            untilMillis: mark?.end(atSeconds: seconds).map { $0 * 1_000 },
+            ids: nil,
+            source: live.max { $0.time < $1.time }?.shownSource,
+            pepper: pepper,
+            ref: ref
+        )
+    }
 }

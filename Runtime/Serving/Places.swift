@@ -1,0 +1,89 @@
+// Finds the stream and the topic that a request names.
+
+import Address
+import Cluster
+import EventLoop
+import FunctionHost
+import FunctionKit
+import NodeAPI
+import NodeCatalog
+import NodeConfig
+import NodeShared
+import Servers
+import Suppression
+import Token
+import Wire
+
+/// A name that no register has, or one that was deleted.
+enum UnknownPlace: Error {
+    case stream
+    case topic
+
+    /// What an HTTP client hears.
+    var refused: Refused {
+        switch self {
+        case .stream: Refused(.notFound, "Unknown stream; `quell stream list` shows them.")
+        case .topic:
+            Refused(.notFound, "Unknown topic of this stream; `quell topic list` shows them.")
+        }
+    }
+}
+
+extension KnownTenant {
+    /// Where mail belongs, and what it carries.
+    typealias Place = (scope: Scope, streamClass: StreamClass)
+
+    /// What a check asks about: as `place`, and `*` as the stream means any mail of the tenant,
+    /// which every reason stops.
+    func asked(stream: Span<UInt8>, topic: Span<UInt8>) throws(UnknownPlace) -> Place {
+        if stream.equals("*") { return (.tenant, .marketing) }
+        return try place(stream: stream, topic: topic)
+    }
+
+    /// Where a suppression is stored: as `asked`, and a deleted stream or topic counts.
+    ///
+    /// Mail that was sent before the deletion still brings opt-outs.
+    func recordPlace(stream: Span<UInt8>, topic: Span<UInt8>) throws(UnknownPlace) -> Place {
+        if stream.equals("*") { return (.tenant, .marketing) }
+        guard let entry = streams.find(stream) else { throw .stream }
+        let isWhole: Bool = topic.isEmpty || topic.equals("*")
+        guard let id = isWhole ? TopicID.any : entry.topics.find(topic)?.id else { throw .topic }
+        return (Scope(stream: entry.id, topic: id), entry.streamClass)
+    }
+
+    /// Whether checks accept these names, which they do not after a deletion.
+    func hasMail(stream: [UInt8], topic: [UInt8]) -> Bool {
+        (try? asked(stream: stream.span, topic: topic.span)) != nil
+    }
+
+    /// The scope of `recordPlace`, or 404.
+    func recordScope(stream: [UInt8], topic: [UInt8]) throws(Refused) -> Scope {
+        do {
+            return try recordPlace(stream: stream.span, topic: topic.span).scope
+        } catch { throw error.refused }
+    }
+
+    /// Finds stream and topic by name; `*` and an empty topic mean all.
+    func place(stream: Span<UInt8>, topic: Span<UInt8>) throws(UnknownPlace) -> Place {
+        guard let entry = streams.find(stream), !entry.isDeleted else { throw .stream }
+        if topic.isEmpty || topic.equals("*") {
+            return (Scope(stream: entry.id, topic: .any), entry.streamClass)
+        }
+        guard let found = entry.topics.find(topic), !found.isDeleted else { throw .topic }
+        return (Scope(stream: entry.id, topic: found.id), entry.streamClass)
+    }
+}
+
+extension Span<UInt8> {
+    func starts(with prefix: StaticString) -> Bool {
+        guard count >= prefix.utf8CodeUnitCount else { return false }
+        return prefix.withUTF8Buffer { buffer in
+            for i in 0..<buffer.count where unsafe buffer[i] != self[i] { return false }
+            return true
+        }
+    }
+
+    func equals(_ word: StaticString) -> Bool {
+        count == word.utf8CodeUnitCount && starts(with: word)
+    }
+}
