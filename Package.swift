@@ -322,8 +322,8 @@ let package = Package(
             name: "quell",
             dependencies: [
                 "Backups", "BulkLists", "CCommit", "ChildProcess", "Client", "CommandSupport",
-                "Forwarding", "FunctionProjects", "Node", "NodeCatalog", "NodeConfig", "Serving",
-                "RecipientPages", "SettingsFile", "Suppression", "Token",
+                "Forwarding", "FunctionProjects", "InboundMail", "Node", "NodeCatalog",
+                "NodeConfig", "RecipientPages", "SettingsFile", "Suppression", "Token",
                 "CPortable", "Disk", pinnedOnly,
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
@@ -401,12 +401,69 @@ let package = Package(
             swiftSettings: strict
         ),
         .target(
+            name: "WorkerCore",
+            dependencies: [
+                "Address", "CheckFunction", "Cluster", "EventLoop", "FunctionHost", "FunctionKit",
+                "Milter", "NodeAPI", "NodeCatalog", "NodeConfig", "NodeShared",
+                "PreferencesFunction", "RecipientPages", "Servers", "Storage", "Suppression",
+                "Token", "UnsubscribeFunction", "Wire",
+            ],
+            path: "Runtime/WorkerCore",
+            swiftSettings: strict
+        ),
+        .target(
+            name: "Records",
+            dependencies: [
+                "Address", "Cluster", "EventLoop", "FunctionKit", "NodeAPI", "NodeCatalog",
+                "NodeConfig", "NodeShared", "PreferencesFunction", "RecipientPages", "Servers",
+                "Storage", "Suppression", "Token", "Wire", "WorkerCore",
+            ],
+            path: "Runtime/Records",
+            swiftSettings: strict
+        ),
+        .target(
+            name: "Imports",
+            dependencies: [
+                "Address", "Cluster", "EventLoop", "Lists", "NodeAPI", "NodeCatalog", "NodeShared",
+                "Records", "Servers", "Storage", "Suppression", "Wire", "WorkerCore",
+            ],
+            path: "Runtime/Imports",
+            swiftSettings: strict
+        ),
+        .target(
+            name: "ChangeFeed",
+            dependencies: [
+                "Cluster", "EventLoop", "FunctionHost", "NodeAPI", "NodeCatalog", "NodeShared",
+                "Records", "Servers", "Storage", "Suppression", "Wire", "WorkerCore",
+            ],
+            path: "Runtime/ChangeFeed",
+            swiftSettings: strict
+        ),
+        .target(
+            name: "FunctionRoutes",
+            dependencies: [
+                "Address", "Cluster", "FunctionHost", "FunctionKit", "Lists", "NodeAPI",
+                "NodeCatalog", "NodeConfig", "NodeShared", "Records", "Servers", "Storage",
+                "Suppression", "Token", "Wire", "WorkerCore",
+            ],
+            path: "Runtime/FunctionRoutes",
+            swiftSettings: strict
+        ),
+        .target(
+            name: "InboundMail",
+            dependencies: [
+                "ChildProcess", "Cluster", "Disk", "EventLoop", "Mail", "NodeAPI", "NodeCatalog",
+                "NodeConfig", "NodeShared", "Servers", "Suppression", "Token", "Wire", "WorkerCore",
+            ],
+            path: "Runtime/InboundMail",
+            swiftSettings: strict
+        ),
+        .target(
             name: "Serving",
             dependencies: [
-                "Address", "CheckFunction", "ChildProcess", "Cluster", "EventLoop", "FunctionHost",
-                "FunctionKit", "Lists", "Mail", "NodeAPI", "NodeCatalog", "NodeConfig",
-                "NodeShared", "PreferencesFunction", "Servers", "Storage", "Suppression", "Token",
-                "Milter", "RecipientPages", "UnsubscribeFunction", "Wire", "Disk",
+                "Address", "ChangeFeed", "Cluster", "EventLoop", "FunctionHost", "FunctionRoutes",
+                "Imports", "InboundMail", "NodeAPI", "NodeCatalog", "NodeConfig", "NodeShared",
+                "Records", "Servers", "Storage", "Suppression", "Token", "Wire", "WorkerCore",
             ],
             path: "Runtime/Serving",
             swiftSettings: strict
@@ -414,9 +471,9 @@ let package = Package(
         .target(
             name: "Node",
             dependencies: [
-                "Address", "AdminAPI", "Backups", "Cluster", "EventLoop", "FunctionHost",
-                "FunctionKit", "NodeAPI", "NodeCatalog", "NodeConfig", "NodeShared", "Servers",
-                "Serving", "Storage", "Suppression", "Token", "Wire", "Disk",
+                "Address", "AdminAPI", "Backups", "Cluster", "Disk", "EventLoop", "FunctionHost",
+                "FunctionKit", "InboundMail", "NodeAPI", "NodeCatalog", "NodeConfig", "NodeShared",
+                "Servers", "Serving", "Storage", "Suppression", "Token", "Wire", "WorkerCore",
             ],
             path: "Runtime/Node",
             swiftSettings: strict
@@ -432,18 +489,18 @@ let package = Package(
         .testTarget(
             name: "ServingTests",
             dependencies: [
-                "Cluster", "EventLoop", "FunctionHost", "FunctionKit", "Lists", "NodeAPI",
-                "NodeCatalog", "NodeConfig", "NodeShared", "Servers", "Serving", "Storage",
-                "Suppression", "Token", "Wire",
+                "Cluster", "EventLoop", "FunctionHost", "FunctionKit", "Imports", "Lists",
+                "NodeAPI", "NodeCatalog", "NodeConfig", "NodeShared", "Servers", "Serving",
+                "Storage", "Suppression", "Token", "Wire", "WorkerCore",
             ],
             swiftSettings: strict
         ),
         .testTarget(
             name: "NodeTests",
             dependencies: [
-                "AdminAPI", "Backups", "Cluster", "EventLoop", "FunctionHost", "FunctionKit",
-                "FunctionProjects", "Node", "NodeAPI", "NodeCatalog", "NodeConfig", "NodeShared",
-                "Servers", "Serving", "Storage", "Suppression", "Token", "Wire",
+                "AdminAPI", "Backups", "ChangeFeed", "Cluster", "EventLoop", "FunctionHost",
+                "FunctionKit", "FunctionProjects", "Node", "NodeAPI", "NodeCatalog", "NodeConfig",
+                "NodeShared", "Servers", "Storage", "Suppression", "Token", "Wire", "WorkerCore",
             ],
             swiftSettings: strict
         ),

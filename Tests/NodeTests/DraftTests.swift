@@ -8,7 +8,7 @@ import Testing
 import Wire
 
 @testable import Node
-@testable import Serving
+@testable import WorkerCore
 
 @Suite struct DraftTests {
     private let now: UInt64 = 1_700_000_000

@@ -6,9 +6,9 @@ import Storage
 import Suppression
 import Testing
 
+@testable import ChangeFeed
 @testable import Node
 @testable import NodeShared
-@testable import Serving
 
 private let own = Origin(node: NodeID(raw: 1), epoch: Epoch(raw: 1))
 private let tenant = TenantID(raw: 7)

@@ -6,8 +6,8 @@ import Lists
 import Suppression
 import Testing
 
+@testable import Imports
 @testable import Servers
-@testable import Serving
 
 @Suite struct ImportWriteTests {
     @Test("rows that end by themselves wait like all others of an import")

@@ -6,7 +6,7 @@ import Testing
 import Wire
 
 @testable import NodeAPI
-@testable import Serving
+@testable import WorkerCore
 
 @Suite struct PlainChecksTests {
     @Test("what it takes for plain has these four names alone, and these values")

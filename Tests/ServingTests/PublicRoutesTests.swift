@@ -9,6 +9,7 @@ import Wire
 
 @testable import NodeShared
 @testable import Serving
+@testable import WorkerCore
 
 private let ada: String = "ada@example.com"
 

@@ -3,7 +3,7 @@
 import Cluster
 import Testing
 
-@testable import Serving
+@testable import WorkerCore
 
 @Suite struct RESPDeniedTests {
     /// First words that phpredis turns into `false`: library.c, redis_error_throw.

@@ -3,7 +3,7 @@
 import Suppression
 import Testing
 
-@testable import Serving
+@testable import WorkerCore
 
 struct RuleBreakersTests {
     private let key = RuleBreakers.Key(sender: 1, streamClass: .marketing)

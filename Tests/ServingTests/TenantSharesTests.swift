@@ -3,7 +3,8 @@
 import Suppression
 import Testing
 
-@testable import Serving
+@testable import Imports
+@testable import WorkerCore
 
 private let (a, b, c) = (TenantID(raw: 1), TenantID(raw: 2), TenantID(raw: 3))
 

@@ -15,6 +15,7 @@ import Wire
 @testable import NodeShared
 @testable import Servers
 @testable import Serving
+@testable import WorkerCore
 
 /// An HTTP response as it would be sent.
 struct TestResponse {

@@ -3,7 +3,7 @@
 import Suppression
 import Testing
 
-@testable import Serving
+@testable import WorkerCore
 
 @Suite struct TrackedExpiryTests {
     @Test("each person is due once, at their earliest expiry")

@@ -82,22 +82,51 @@ enum ImportTable {
         "Runtime/RecipientPages": [
             "Cluster", "FunctionKit", "NodeAPI", "NodeCatalog", "Suppression", "Wire",
         ],
-        "Runtime/Serving": platform.union([
-            "Address", "ChildProcess", "Cluster", "EventLoop", "Foundation", "FunctionHost",
-            "FunctionKit", "Lists", "Mail", "NodeAPI", "NodeCatalog", "NodeConfig", "NodeShared",
-            "Milter", "RecipientPages", "Servers", "Storage", "Suppression", "Token", "Wire",
-            "Disk",
-        ]),
+        "Runtime/WorkerCore": [
+            "Address", "Cluster", "EventLoop", "FunctionHost", "FunctionKit", "Glibc", "Milter",
+            "NodeAPI", "NodeCatalog", "NodeConfig", "NodeShared", "RecipientPages", "Servers",
+            "Storage", "Suppression", "Synchronization", "Token", "Wire",
+        ],
+        "Runtime/Records": [
+            "Address", "Cluster", "EventLoop", "FunctionKit", "NodeAPI", "NodeCatalog",
+            "NodeConfig", "NodeShared", "PreferencesFunction", "RecipientPages", "Servers",
+            "Storage", "Suppression", "Token", "Wire", "WorkerCore",
+        ],
+        "Runtime/Imports": [
+            "Address", "Cluster", "EventLoop", "Lists", "NodeAPI", "NodeCatalog", "NodeShared",
+            "Records", "Servers", "Storage", "Suppression", "Wire", "WorkerCore",
+        ],
+        "Runtime/ChangeFeed": [
+            "Cluster", "EventLoop", "Foundation", "FunctionHost", "NodeAPI", "NodeCatalog",
+            "NodeShared", "Records", "Servers", "Storage", "Suppression", "Wire", "WorkerCore",
+        ],
+        "Runtime/FunctionRoutes": [
+            "Address", "Cluster", "FunctionHost", "FunctionKit", "Lists", "NodeAPI", "NodeCatalog",
+            "NodeConfig", "NodeShared", "Records", "Servers", "Storage", "Suppression", "Token",
+            "Wire", "WorkerCore",
+        ],
+        "Runtime/InboundMail": [
+            "ChildProcess", "Cluster", "Disk", "EventLoop", "Foundation", "Glibc", "Mail",
+            "NodeAPI", "NodeCatalog", "NodeConfig", "NodeShared", "Servers", "Suppression",
+            "Synchronization", "Token", "Wire", "WorkerCore",
+        ],
+        "Runtime/Serving": [
+            "Address", "ChangeFeed", "Cluster", "EventLoop", "Foundation", "FunctionHost",
+            "FunctionRoutes", "Imports", "InboundMail", "NodeAPI", "NodeCatalog", "NodeConfig",
+            "NodeShared", "Records", "Servers", "Storage", "Suppression", "Synchronization",
+            "Token", "Wire", "WorkerCore",
+        ],
         "Runtime/Node": platform.union([
-            "Address", "AdminAPI", "Backups", "Cluster", "EventLoop", "Foundation", "FunctionHost",
-            "FunctionKit", "NodeAPI", "NodeCatalog", "NodeConfig", "NodeShared", "Servers",
-            "Serving", "Storage", "Suppression", "Token", "Wire", "Disk",
+            "Address", "AdminAPI", "Backups", "Cluster", "Disk", "EventLoop", "Foundation",
+            "FunctionHost", "FunctionKit", "InboundMail", "NodeAPI", "NodeCatalog", "NodeConfig",
+            "NodeShared", "Servers", "Serving", "Storage", "Suppression", "Token", "Wire",
+            "WorkerCore",
         ]),
         "Sources/quell": platform.union([
             "ArgumentParser", "Backups", "BulkLists", "CCommit", "ChildProcess", "Client",
-            "CommandSupport", "Forwarding", "Foundation", "FunctionProjects", "Node", "NodeCatalog",
-            "NodeConfig", "RecipientPages", "Serving", "SettingsFile", "Suppression", "Token",
-            "Disk",
+            "CommandSupport", "Disk", "Forwarding", "Foundation", "FunctionProjects", "InboundMail",
+            "Node", "NodeCatalog", "NodeConfig", "RecipientPages", "SettingsFile", "Suppression",
+            "Token",
         ]),
     ]
 
@@ -106,7 +135,7 @@ enum ImportTable {
 
     /// Imports of a file that its row does not name.
     ///
-    /// `functionFolders` are the folders in Functions/, in lower case; Serving builds those in.
+    /// `functionFolders` are the folders in Functions/, in lower case; WorkerCore builds those in.
     static func findings(in file: SourceFile, functionFolders: Set<String>) -> [Finding] {
         let folder = file.path.split(separator: "/").prefix(2).joined(separator: "/")
         let row = file.isUnder("Functions") ? functions : allowed[folder]
@@ -118,7 +147,9 @@ enum ImportTable {
         return imports(of: file).compactMap { line, module in
             let known = module == "FoundationEssentials" ? "Foundation" : module
             if row.contains(known) { return nil }
-            if folder == "Runtime/Serving", functionFolders.contains(builtIn(module)) { return nil }
+            if folder == "Runtime/WorkerCore", functionFolders.contains(builtIn(module)) {
+                return nil
+            }
             return Finding(
                 path: file.path,
                 line: line,

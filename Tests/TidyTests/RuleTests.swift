@@ -24,7 +24,7 @@ struct RuleTests {
         #expect(wrong("    import Wire\n", at: pure) == 1)
         #expect(wrong("// import Wire\nlet s = \"import Wire\"\n", at: pure) == 0)
         #expect(wrong("public import Suppression\n", at: "Sources/Wire/Reader.swift") == 0)
-        #expect(wrong("import UnsubscribeFunction\n", at: "Runtime/Serving/Jobs.swift") == 0)
+        #expect(wrong("import UnsubscribeFunction\n", at: "Runtime/WorkerCore/Jobs.swift") == 0)
         #expect(wrong("import UnsubscribeFunction\n", at: "Runtime/Servers/HTTP.swift") == 1)
         #expect(wrong("import Suppression\n", at: "Functions/check/Check.swift") == 1)
         #expect(wrong("let a = 1\n", at: "Sources/Stray/A.swift") == 1)

@@ -9,11 +9,11 @@ import Cluster
 import NodeCatalog
 import NodeConfig
 import NodeShared
-import Serving
 import Storage
 import Suppression
 import Token
 import Wire
+import WorkerCore
 
 /// Treats the hard bounces of a domain as temporary while that domain reports too many.
 final class BounceProbation {

@@ -7,6 +7,7 @@
 import NodeConfig
 import Servers
 import Wire
+import WorkerCore
 
 /// Serves the ACME listener, and the same paths on the public listener.
 final class ChallengeService: HTTPService {

@@ -15,6 +15,7 @@ import NodeAPI
 import NodeCatalog
 import Token
 import Wire
+import WorkerCore
 
 /// A link as a request's path names it.
 struct LinkPlace {

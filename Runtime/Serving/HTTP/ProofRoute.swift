@@ -1,14 +1,13 @@
 // GET /v1/proof: the key with which this node signs statements.
 
-import Cluster
 import EventLoop
 import NodeAPI
 import NodeCatalog
 import NodeConfig
-import Servers
 import Suppression
 import Token
 import Wire
+import WorkerCore
 
 /// A statement of nothing but the head, which a loop gives to all who ask within a second.
 struct Introduction {

@@ -2,19 +2,22 @@
 //
 // A route either answers at once or sends a write to the node loop and answers later.
 
-import Address
+import ChangeFeed
 import Cluster
 import EventLoop
 import FunctionHost
-import FunctionKit
+import FunctionRoutes
+import Imports
 import NodeAPI
 import NodeCatalog
 import NodeConfig
 import NodeShared
+import Records
 import Servers
 import Suppression
 import Token
 import Wire
+import WorkerCore
 
 /// Authorises the requests of the public HTTP listener, and passes each to its route.
 final class PublicService: HTTPService {

@@ -6,13 +6,16 @@
 // reaches requests that are waiting for a slow client. Writes that were already sent to the log
 // are not taken back.
 
+import ChangeFeed
 import Cluster
+import Imports
 import NodeAPI
 import NodeCatalog
 import NodeShared
+import Records
 import Servers
-import Suppression
 import Wire
+import WorkerCore
 
 extension PublicService {
     /// Remembers the key of a request that continues as an import or a job.

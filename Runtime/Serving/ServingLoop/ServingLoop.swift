@@ -3,16 +3,22 @@
 // The loop serves no request itself. It creates a service for each listener, passes the node
 // loop's messages to them, and gives each its share of a turn, in a fixed order.
 
+import ChangeFeed
 import Cluster
 import EventLoop
+import FunctionRoutes
+import Imports
+import InboundMail
 import NodeAPI
 import NodeCatalog
 import NodeConfig
 import NodeShared
+import Records
 import Servers
 import Storage
 import Suppression
 import Wire
+import WorkerCore
 
 /// Runs the services of one worker thread.
 final class ServingLoop: Turn {

@@ -6,6 +6,7 @@
 package import EventLoop
 import Foundation
 package import FunctionHost
+package import InboundMail
 import NodeAPI
 package import NodeCatalog
 package import NodeConfig

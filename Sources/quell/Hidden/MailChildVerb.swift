@@ -1,10 +1,10 @@
 // What a node runs itself for: the MIME of mails that it takes over LMTP.
 //
-// Hidden: no person has a use for it. The work is done in Runtime/Serving/Mail/MailChild.swift.
+// Hidden: no person has a use for it. The work is done in Runtime/InboundMail/MailChild.swift.
 
 import ArgumentParser
 import CommandSupport
-import Serving
+import InboundMail
 
 struct MailChildVerb: ParsableCommand {
     static let configuration = CommandConfiguration(

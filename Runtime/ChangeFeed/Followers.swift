@@ -1,0 +1,439 @@
+// GET /v1/changes: a tenant's marks as they change, as lines of JSON or as server-sent events.
+//
+//     {"cursor":"L-N","person":"00..ff","ref":null,"stream":"marketing","topic":"*",
+//      "reason":"unsubscribe","suppressed":true,"since":"...","until":null,"source":"one-click"}
+//
+// An answer as lines ends after `wait`, or at some thousand of them, with the place and the age of
+// what it said: {"cursor":"L-N","staleness_ms":214}. Events go on until the reader leaves, and
+// every second one of the type `fresh` says the same. Without a valid lease both end: the reader
+// goes to another node.
+//
+// A reader costs its place and what it has not taken of its last piece. One that is slow gets no
+// piece until it has; nobody waits for it.
+
+import Cluster
+import EventLoop
+package import NodeAPI
+import NodeCatalog
+package import NodeShared
+import Records
+package import Servers
+import Storage
+import Suppression
+package import Wire
+package import WorkerCore
+
+/// One answer that follows the feed.
+package struct Follower {
+    enum Form: Equatable {
+        /// A line of JSON for each mark, and an end.
+        case lines
+        /// Server-sent events.
+        case events
+        /// The one reply to a command of RESP.
+        case entries(count: Int, isRange: Bool)
+    }
+
+    let tenant: TenantID
+    /// The key that it came with, which may be revoked meanwhile.
+    package let principal: UInt64
+    let form: Form
+    var reader: FeedReader
+    let askedNanos: UInt64
+    /// When an answer as lines ends, once everything was told.
+    let endNanos: UInt64
+    var linesLeft = Limits.feedLinesCount
+    var includesAddresses: Bool = false
+    package var hasBegun = false
+    /// For its client to read.
+    package var isWaiting = false
+    /// There was nothing more to tell.
+    var isCurrent = false
+    var freshNanos: UInt64 = 0
+    /// A record without an external ID gets one of the recipient's other records.
+    var sharesRefs: Bool = false
+
+    var isEvents: Bool { form == .events }
+
+    /// Whether an answer as lines ends here.
+    ///
+    /// While there is more to tell, only where another node would go on further than it began:
+    /// whoever asks one node after the other would hear the same for ever.
+    func isOver(after progress: FeedReader.Progress, isAhead: Bool, nowNanos: UInt64) -> Bool {
+        if linesLeft <= 0, isAhead { return true }
+        guard nowNanos >= endNanos else { return false }
+        let isLate = nowNanos > endNanos + Limits.feedArrivalNanos
+        return switch progress {
+        case .end: true
+        case .waits: isLate
+        case .more: isLate && isAhead
+        }
+    }
+}
+
+/// Everybody who follows the feed on one loop.
+package struct Followers {
+    private(set) var feed = LoopFeed()
+    package var readers: [Caller: Follower] = [:]
+    /// The node ends.
+    package var isEnding = false
+    /// The node loop sends news.
+    fileprivate var isFed = false
+    /// When the last reader was here.
+    fileprivate var lastNanos: UInt64 = 0
+    fileprivate var told: [ToldMark] = []
+    /// Something has come since everybody was looked at.
+    private var isNews = false
+    private var lookedNanos: UInt64 = 0
+
+    package mutating func take(_ news: FeedNews) {
+        feed.take(news)
+        isNews = true
+    }
+
+    /// Whether also those are looked at who were told everything: in most turns nothing has come.
+    fileprivate mutating func isDue(nowNanos: UInt64) -> Bool {
+        guard isNews || nowNanos >= lookedNanos + Limits.feedLookNanos else { return false }
+        isNews = false
+        lookedNanos = nowNanos
+        return true
+    }
+
+    /// Lets go what the state has by now.
+    fileprivate mutating func trim(through watermark: UInt64) { feed.trim(through: watermark) }
+
+    /// Nobody was here for long.
+    fileprivate mutating func rest() {
+        isFed = false
+        feed = LoopFeed()
+    }
+}
+
+extension RequestHead {
+    /// Whether the client asked for server-sent events.
+    package func wantsEvents(in bytes: Span<UInt8>) -> Bool {
+        values(of: "accept", in: bytes).contains { value in
+            value.split(separator: UInt8(ascii: ",")).contains { type in
+                let name = type.drop { $0 == 0x20 }.prefix { $0 != UInt8(ascii: ";") && $0 != 0x20 }
+                return name.map(\.lowercasedASCII) == Array("text/event-stream".utf8)
+            }
+        }
+    }
+}
+
+/// Serves the change feed to the HTTP and RESP clients of one worker thread.
+package final class FeedService {
+    let worker: WorkerContext
+    package var followers = Followers()
+
+    package init(worker: WorkerContext) {
+        self.worker = worker
+    }
+
+    /// Begins an answer that follows the feed.
+    package func follow(
+        _ call: Call,
+        by asker: RecognisedKey,
+        _ exchange: Exchange,
+        _ isEvents: Bool,
+        _ lastEvent: [UInt8]?,
+        into answer: inout HTTPAnswer
+    ) throws -> Disposition {
+        try worker.needMarks()
+        guard hasRoomForFollower(of: asker.tenant.id) else {
+            answer.unavailable(
+                "This worker thread has too many change feed readers. Try another node."
+            )
+            return .answered
+        }
+        let name = call.parameter("stream") ?? []
+        let scope =
+            name.isEmpty
+            ? Scope.tenant
+            : try worker.resolveWide(asker.tenant, stream: name, topic: [UInt8(ascii: "*")])
+        let place = lastEvent.flatMap { $0.isEmpty ? nil : $0 } ?? call.parameter("after") ?? []
+        guard let start = FeedStart(text: place) else {
+            throw Refused(
+                .badRequest,
+                "`after` is not a valid cursor. Send the last cursor you received, unchanged."
+            )
+        }
+        guard let wait = seconds(call.parameter("wait") ?? []) else {
+            throw Refused(
+                .badRequest,
+                "`wait` must be 0s to \(Limits.feedWaitSeconds)s, such as `30s`."
+            )
+        }
+        let refs: [UInt8]? = call.parameter("refs")
+        guard refs == nil || refs == Array("recipient".utf8) else {
+            throw Refused(.badRequest, "`refs` must be `recipient`.")
+        }
+        let seal = place.drop { $0 != FeedStart.sealMark }
+        if !seal.isEmpty, !seal.elementsEqual(followers.feed.seal.utf8) {
+            _ = worker.node.post(.sealedCursor(Array(seal.prefix(Limits.cursorSealBytes))))
+        }
+        let now = Clock.bootNanoseconds()
+        var follower = Follower(
+            tenant: asker.tenant.id,
+            principal: asker.key.principal,
+            form: isEvents ? .events : .lines,
+            reader: FeedReader(
+                start,
+                tenant: asker.tenant.id,
+                stream: scope.stream == .any ? nil : scope.stream,
+                nowNanos: now
+            ),
+            askedNanos: now,
+            endNanos: now + wait * 1_000_000_000,
+            sharesRefs: refs != nil
+        )
+        let includes: Inclusions = try call.inclusions(for: asker)
+        follower.reader.includesExceptions = includes.exceptions
+        follower.includesAddresses = includes.addresses
+        begin(follower, for: Caller(door: .http, exchange: exchange))
+        return .later
+    }
+
+    /// Whether one more may follow for a tenant.
+    func hasRoomForFollower(of tenant: TenantID) -> Bool {
+        let takers = followers.readers.values.map(\.tenant)
+        return TenantPlaces(count: Limits.followersCount).hasRoom(for: tenant, takers: takers)
+    }
+
+    /// Has somebody told from the next turn on.
+    func begin(_ follower: Follower, for caller: Caller) {
+        followers.readers[caller] = follower
+        beginFollowing()
+    }
+
+    /// Has the node loop send news, if it does not.
+    func beginFollowing() {
+        guard !followers.isFed else { return }
+        followers.isFed = worker.node.post(.follow(loop: worker.index, true))
+    }
+
+    /// Tells everybody a piece; true if somebody can be told more at once.
+    package func tellFollowers() -> Bool {
+        guard followers.isFed || !followers.readers.isEmpty else { return false }
+        let now = worker.now()
+        // Also while nobody is here: news go on for a minute.
+        if followers.feed.isLong {
+            do { followers.trim(through: try worker.view.watermark()) } catch {
+                worker.view.vouch(.void)
+            }
+        }
+        guard !followers.readers.isEmpty else {
+            // Whoever asks again and again finds the news of the time between.
+            if now.bootNanos > followers.lastNanos + Limits.feedIdleNanos,
+                worker.node.post(.follow(loop: worker.index, false))
+            {
+                followers.rest()
+            }
+            return false
+        }
+        followers.lastNanos = now.bootNanos
+        beginFollowing()
+        let isDue = followers.isDue(nowNanos: now.bootNanos)
+        let share = max(Limits.feedTurnCount / followers.readers.count, 16)
+        var goesOn = false
+        for caller in Array(followers.readers.keys) {
+            guard var one = followers.readers[caller], !one.isWaiting, isDue || !one.isCurrent
+            else { continue }
+            let isOver =
+                if case .entries(let count, let isRange) = one.form {
+                    answerEntries(
+                        &one,
+                        caller.exchange,
+                        now,
+                        count: min(count, share),
+                        isRange: isRange
+                    )
+                } else {
+                    tell(&one, caller.exchange, now, share)
+                }
+            // Sending may have ended the connection, and the reader with it.
+            guard followers.readers[caller] != nil else { continue }
+            followers.readers[caller] = isOver ? nil : one
+            if !isOver, !one.isWaiting, !one.isCurrent { goesOn = true }
+        }
+        return goesOn
+    }
+
+    /// The tenant of somebody who follows; nil once it is deleted, or the key may not follow any
+    /// more.
+    func tenant(of one: Follower) -> KnownTenant? {
+        guard let key = worker.unexpiredKey(one.principal), key.scopes.contains(.changes),
+            let tenant = worker.catalog.tenant(one.tenant), !tenant.isDeleted
+        else { return nil }
+        return tenant
+    }
+
+    /// Tells one of them a piece; true when its answer is over.
+    private func tell(
+        _ one: inout Follower,
+        _ exchange: Exchange,
+        _ now: Instant,
+        _ share: Int
+    ) -> Bool {
+        guard let tenant = tenant(of: one) else {
+            worker.abortHTTP(exchange, hasBegun: one.hasBegun)
+            return true
+        }
+        let isFresh = worker.view.mayAllow(now) && !followers.isEnding
+        var told: [ToldMark] = []
+        swap(&told, &followers.told)
+        defer { swap(&told, &followers.told) }
+        told.removeAll(keepingCapacity: true)
+        var progress = FeedReader.Progress.waits
+        var addresses: [[UInt8]?] = []
+        if isFresh {
+            do {
+                progress = try one.reader.read(
+                    followers.feed,
+                    &worker.view,
+                    now: now,
+                    limit: share,
+                    into: &told
+                )
+                if one.includesAddresses {
+                    addresses = try told.map {
+                        try worker.storedAddress(of: $0.key.person, tenant, feed: followers.feed)
+                    }
+                }
+            } catch {
+                worker.abortHTTP(exchange, hasBegun: one.hasBegun)
+                return true
+            }
+        }
+        for at in told.indices where one.sharesRefs {
+            // If another record is unreadable, the entry is still sent.
+            told[at] = (try? told[at].withRecipientsRef(followers.feed, &worker.view)) ?? told[at]
+        }
+        if case .more = progress { one.isCurrent = false } else { one.isCurrent = true }
+        guard one.hasBegun || one.reader.hasArrived else {
+            guard
+                !isFresh
+                    || now.bootNanos > max(one.askedNanos + Limits.feedArrivalNanos, one.endNanos)
+            else { return false }
+            worker.completeHTTP(exchange) {
+                $0.unavailable(
+                    "This node cannot confirm that its data is up to date. Try another node."
+                )
+            }
+            return true
+        }
+        var bytes: [UInt8] = []
+        if !one.hasBegun {
+            one.hasBegun = true
+            worker.beginHTTP(exchange) {
+                $0.start(.ok)
+                $0.field("Cache-Control", "no-store")
+                $0.openStream(one.isEvents ? "text/event-stream" : "application/x-ndjson")
+            }
+        }
+        let seconds = now.wallMillis / 1_000
+        for (at, mark) in told.enumerated() {
+            if one.isEvents { bytes.append(event: nil, id: mark.cursor.text) }
+            // An exception that cannot be judged is told as inactive, which suppresses.
+            let isActive = try? worker.view.isActiveException(
+                mark.key,
+                mark.mark,
+                atSeconds: seconds
+            )
+            var row = ChangeRow(mark, tenant, atSeconds: seconds, isActive: isActive == true)
+            if one.includesAddresses { row.add(address: addresses[at]) }
+            bytes.append(row)
+            if one.isEvents { bytes.append(0x0A) }
+        }
+        one.linesLeft -= told.count
+        var isOver = !isFresh
+        if !one.isEvents, !isOver {
+            isOver = one.isOver(
+                after: progress,
+                isAhead: one.reader.isAhead,
+                nowNanos: now.bootNanos
+            )
+        }
+        let isDue = one.isEvents && now.bootNanos >= one.freshNanos + Limits.feedFreshNanos
+        if isOver || isDue, let cursor = one.reader.cursor {
+            one.freshNanos = now.bootNanos
+            let text = cursor.text + followers.feed.seal
+            if one.isEvents { bytes.append(event: "fresh", id: text) }
+            let staleness = followers.feed.stalenessNanos(after: progress, now: now)
+            bytes.append(cursor: text, stalenessNanos: staleness)
+            if one.isEvents { bytes.append(0x0A) }
+        }
+        if !bytes.isEmpty, !worker.sendHTTP(exchange, bytes.span) { one.isWaiting = true }
+        if isOver { worker.finishHTTP(exchange) }
+        return isOver
+    }
+}
+
+extension FeedStart {
+    /// Stands between a cursor and its seal.
+    fileprivate static let sealMark = UInt8(ascii: ".")
+
+    /// Reads `after`; nil for what is no cursor.
+    init?(text: [UInt8]) {
+        if text.isEmpty || text == Array("0".utf8) || text == Array("0-0".utf8) {
+            self = .state
+        } else if text == Array("$".utf8) {
+            self = .end
+        } else if let cursor = FeedCursor(text: Array(text.prefix { $0 != FeedStart.sealMark })) {
+            self = .behind(cursor)
+        } else {
+            return nil
+        }
+    }
+}
+
+extension [UInt8] {
+    /// Appends the head of a server-sent event.
+    fileprivate mutating func append(event: String?, id: String) {
+        if let event { append(contentsOf: "event: \(event)\n".utf8) }
+        append(contentsOf: "id: \(id)\ndata: ".utf8)
+    }
+
+    /// Appends a mark and its LF.
+    fileprivate mutating func append(_ row: ChangeRow) {
+        appendJSON { json in
+            json.beginObject()
+            json.field("cursor", row.cursor)
+            for (name, value) in row.fields {
+                json.key(name)
+                switch value {
+                case .null: json.null()
+                case .flag(let flag): json.bool(flag)
+                case .text(let text): json.string(text.span)
+                }
+            }
+            json.endObject()
+        }
+        append(0x0A)
+    }
+
+    /// Appends where a reader is, how old what it knows is, and a LF.
+    fileprivate mutating func append(cursor: String, stalenessNanos: UInt64?) {
+        appendJSON { json in
+            json.beginObject()
+            json.field("cursor", cursor)
+            json.key("staleness_ms")
+            if let stalenessNanos { json.integer(stalenessNanos / 1_000_000) } else { json.null() }
+            json.endObject()
+        }
+        append(0x0A)
+    }
+}
+
+/// Reads `30s` or `30`; nil for anything else, and for too long.
+private func seconds(_ text: [UInt8]) -> UInt64? {
+    if text.isEmpty { return 0 }
+    let digits = text.last == UInt8(ascii: "s") ? text.dropLast() : text[...]
+    guard (1...4).contains(digits.count) else { return nil }
+    var value: UInt64 = 0
+    for digit in digits {
+        guard (0x30...0x39).contains(digit) else { return nil }
+        value = value * 10 + UInt64(digit - 0x30)
+    }
+    return value <= Limits.feedWaitSeconds ? value : nil
+}

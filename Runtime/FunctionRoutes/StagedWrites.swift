@@ -1,0 +1,323 @@
+// What a function at /f/NAME/ staged, on its way to the marks: one write a person, some hundreds at
+// once, and the answer when all of them are acknowledged.
+//
+//     effects ─► who is meant ─► old news? ─► stamped drafts ─► writes ─► answer
+//
+// Services repeat themselves: a batch whose answer was lost comes again, single events come in
+// other batches, for a day and longer. So that none of it changes anything,
+//
+//     an event that comes again     has the stamp of the first time, and so its write: no node
+//                                   mints another for 24 hours (RequestStamps.swift), and where a
+//                                   consent has lifted the first one since, it stays lifted
+//     one that has ended since      is left out: the mailbox was full a month ago
+//
+// Both need the event's own time, which the function tells; without it an event is from now. What
+// no node has seen is written, however old it is: a consent lifts what it names and nothing else.
+
+import Address
+import Cluster
+import FunctionHost
+import FunctionKit
+import Lists
+import NodeAPI
+import NodeCatalog
+import NodeConfig
+package import NodeShared
+import Records
+import Servers
+import Storage
+import Suppression
+import Wire
+package import WorkerCore
+
+/// What one request has staged.
+struct StagedWrites {
+    let name: [UInt8]
+    let batch: StagedBatch
+    let rule: RetryRule
+    fileprivate let drafts:
+        [(write: [Draft], stamp: RequestStamp?, domain: NamedDomain?, label: CountLabel)]
+    fileprivate var next = 0
+    fileprivate var waiting = 0
+    /// The records of the soft bounces that may still be on their way.
+    fileprivate var bouncing: Set<MarkKey> = []
+    /// The weakest of all acknowledgments.
+    fileprivate var durability = Durability.quorum
+}
+
+extension FunctionService {
+    /// Writes what a function staged; its answer waits for that.
+    func stage(
+        _ replies: StagedBatch,
+        of name: [UInt8],
+        _ tenant: KnownTenant,
+        _ call: Call,
+        _ rule: RetryRule,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) -> Disposition {
+        let doubtful: [AddressEffect] = replies.effects.filter(\.unlessKnown)
+        let echoes: EchoFilter? = doubtful.isEmpty ? nil : EchoFilter(call, tenant, worker)
+        if let echoes, echoes.needsCurrentRecords, worker.cache == nil,
+            jobs.hasRoom(for: tenant.id),
+            doubtful.flatMap({ people($0.address, tenant) })
+                .contains(where: { echoes.echo(about: $0) == nil })
+        {
+            let wait: EchoWait = EchoWait(exchange, of: tenant.id)
+            wait.resume = { [self] (isCurrent: Bool) in
+                var batch: StagedBatch = replies
+                batch.isNodeCurrent = isCurrent
+                if beginWrites(&batch, of: name, tenant, echoes, rule, exchange) { return }
+                worker.completeHTTP(exchange) { batch.respond(nil, rule, into: &$0) }
+            }
+            jobs[exchange] = wait
+            return .later
+        }
+        var batch: StagedBatch = replies
+        if beginWrites(&batch, of: name, tenant, echoes, rule, exchange) { return .later }
+        batch.respond(nil, rule, into: &answer)
+        return .answered
+    }
+
+    /// False if the batch has nothing to write; the caller then responds.
+    private func beginWrites(
+        _ batch: inout StagedBatch,
+        of name: [UInt8],
+        _ tenant: KnownTenant,
+        _ echoes: EchoFilter?,
+        _ rule: RetryRule,
+        _ exchange: Exchange
+    ) -> Bool {
+        let keys = meant(&batch, of: name, tenant, echoes)
+        if let failure = batch.failure { noteRefusal(name, failure.detail) }
+        let drafts = keys.compactMap { key, atMillis, effect in
+            stamped(key, atMillis, tenant).map { draft, stamp in
+                let domain = worker.domain(of: key, among: effect.readings, tenant)
+                let stored: [Draft] = worker.drafts(storing: effect.readings, with: key, tenant)
+                return (stored + [draft], stamp, domain, label(of: key, effect, tenant))
+            }
+        }
+        functions.count(name, drafts.count, as: .staged)
+        functions.count(name, keys.count - drafts.count, as: .ignored)
+        guard !drafts.isEmpty else { return false }
+        staged[exchange] = StagedWrites(name: name, batch: batch, rule: rule, drafts: drafts)
+        goOnStaging(exchange)
+        return true
+    }
+
+    private func label(
+        of key: MarkKey,
+        _ effect: AddressEffect,
+        _ tenant: KnownTenant
+    ) -> CountLabel {
+        let address: [UInt8] = effect.address
+        let tag: TagHash = worker.accept(reportedTag: effect.tag, of: tenant)
+        func isOwn(_ text: [UInt8]) -> Bool {
+            worker.recipient(text.span, tenant) == key.person.recipient
+        }
+        let isFound = isOwn(address) || ListAddress.readings(address.span).contains(where: isOwn)
+        return isFound ? worker.labelOfLastAddress(tag) : CountLabel(tag: tag)
+    }
+
+    /// Sends as many writes as may be on their way.
+    private func goOnStaging(_ exchange: Exchange) {
+        guard var writes = staged[exchange] else { return }
+        while writes.waiting < Limits.stagedWritesCount, writes.next < writes.drafts.count {
+            let (write, stamp, domain, label) = writes.drafts[writes.next]
+            if case .suppress(let key, _, _)? = write.last, key.reason == .softBounce {
+                // The tenant's rule counts only the days that are stored already.
+                if writes.waiting == 0 { writes.bouncing = [] }
+                guard writes.bouncing.insert(key).inserted else { break }
+            }
+            self.writes.send(
+                write,
+                policy: worker.config.policy,
+                stamp: stamp,
+                caller: Caller(door: .staged, exchange: exchange, part: UInt32(writes.next)),
+                about: domain,
+                label: label,
+                pending: .staged
+            )
+            writes.next += 1
+            writes.waiting += 1
+        }
+        staged[exchange] = writes
+    }
+
+    /// One person's write has ended.
+    ///
+    /// The first refusal is the answer: the service sends all again, and what was written by then
+    /// is known.
+    package func stagedAnswered(_ caller: Caller, _ outcome: WriteOutcome) {
+        let exchange = caller.exchange
+        guard var writes = staged[exchange] else { return }
+        switch outcome {
+        case .refused(let refusal):
+            staged[exchange] = nil
+            noteRefusal(writes.name, refusal.detail)
+            worker.completeHTTP(exchange) {
+                if writes.rule == .anyFailure { return refusal.write(into: &$0) }
+                $0.fail(.unavailable, refusal.detail, writes.rule)
+            }
+        case .durable(let durability, _, _):
+            writes.waiting -= 1
+            if durability == .local { writes.durability = .local }
+            staged[exchange] = writes
+            if writes.next < writes.drafts.count { return goOnStaging(exchange) }
+            guard writes.waiting == 0 else { return }
+            staged[exchange] = nil
+            worker.completeHTTP(exchange) {
+                writes.batch.respond(writes.durability, writes.rule, into: &$0)
+            }
+        }
+    }
+
+    /// The marks that effects on addresses stand for, each once; logs and counts the others.
+    ///
+    /// What is no address is nobody's, and no check allows it: where others are named as well, a
+    /// service would send all of them again for ever.
+    private func meant(
+        _ batch: inout StagedBatch,
+        of name: [UInt8],
+        _ tenant: KnownTenant,
+        _ echoes: EchoFilter?
+    ) -> [(key: MarkKey, atMillis: UInt64, effect: AddressEffect)] {
+        var keys: [(key: MarkKey, atMillis: UInt64, effect: AddressEffect)] = []
+        var places: [MarkKey: [UInt64: Int]] = [:]
+        var strayCount = 0
+        for effect in batch.effects {
+            var people = people(effect.address, tenant)
+            guard !people.isEmpty else {
+                strayCount += 1
+                continue
+            }
+            if effect.unlessKnown, let echoes {
+                people.removeAll { subject in
+                    guard let echo = echoes.echo(about: subject) else { return false }
+                    functions.note(name, echo.logLine)
+                    let isHarmless: Bool = echo == .active || echo == .repaired
+                    functions.count(name, 1, as: isHarmless ? .echo : .skipped)
+                    return true
+                }
+                if people.isEmpty { batch.echoCount += 1 }
+                if !people.isEmpty, echoes.needsCurrentRecords, !batch.isNodeCurrent {
+                    batch.failure = Refused(
+                        .unavailable,
+                        "This node lacks current records, so it cannot tell a stop from an entry "
+                            + "that Quell forwarded. The other events were stored. Try a voter."
+                    )
+                    continue
+                }
+            }
+            guard !people.isEmpty, let (scope, reason) = record(for: effect, name, tenant, &batch)
+            else { continue }
+            for person in people.map(\.person) {
+                let key = MarkKey(person: person, scope: scope, reason: reason)
+                // Soft bounces of different days stay apart, because a tenant's rule counts days.
+                let day: UInt64 = reason == .softBounce ? effect.atMillis / 86_400_000 : 0
+                if let place = places[key]?[day] {
+                    // Of two events the later counts; one without a time is from now.
+                    let before = keys[place].atMillis
+                    keys[place].atMillis =
+                        min(before, effect.atMillis) == 0 ? 0 : max(before, effect.atMillis)
+                } else {
+                    places[key, default: [:]][day] = keys.count
+                    keys.append((key, effect.atMillis, effect))
+                }
+            }
+        }
+        functions.count(name, strayCount, as: .unread)
+        if strayCount + batch.unreadCount > 0 {
+            functions.note(name, "skipped an event that is unrecognized or has no valid address")
+        }
+        if strayCount > 0, strayCount == batch.effects.count {
+            batch.failure = Refused(
+                .unprocessable,
+                "The request contains no valid e-mail address. Nothing was suppressed."
+            )
+        }
+        return keys
+    }
+
+    /// The scope and reason to store; an unknown name widens the scope, so that the opt-out holds.
+    ///
+    /// - Returns: nil if the name may be unknown only because this node lacks settings.
+    private func record(
+        for effect: AddressEffect,
+        _ name: [UInt8],
+        _ tenant: KnownTenant,
+        _ batch: inout StagedBatch
+    ) -> (Scope, Reason)? {
+        guard !effect.stream.isEmpty else { return (.tenant, effect.reason) }
+        if let scope = try? tenant.recordScope(stream: effect.stream, topic: effect.topic) {
+            if !tenant.hasMail(stream: effect.stream, topic: effect.topic) {
+                functions.note(name, "stored an opt-out for a deleted stream or topic only")
+            }
+            return (scope, tenant.heard(effect.reason, in: scope))
+        }
+        guard worker.missingSettings == nil else {
+            batch.failure = Refused(.unavailable, "This node lacks some settings. Try another.")
+            return nil
+        }
+        functions.count(name, 1, as: .widened)
+        if let scope = try? tenant.recordScope(stream: effect.stream, topic: []) {
+            functions.note(name, "unknown topic `\(shown(effect.topic))`: stopped the whole stream")
+            return (scope, tenant.heard(effect.reason, in: scope))
+        }
+        // The stream that was meant may be transactional, so the provider must keep the event.
+        batch.failure = Refused(
+            .notFound,
+            "Unknown stream `\(shown(effect.stream))`; `quell stream list` shows them. Its "
+                + "opt-outs were stored for all marketing mail, and the other events as usual."
+        )
+        return (.tenant, effect.reason == .manual ? .unsubscribe : effect.reason)
+    }
+
+    /// A name for the log, which must never contain an address.
+    private func shown(_ name: [UInt8]) -> String {
+        name.contains(UInt8(ascii: "@")) ? "?" : String(decoding: name, as: UTF8.self)
+    }
+
+    /// Whom an address means.
+    ///
+    /// Services write `Ada <ada@example.com>`, as lists do. Nobody where it is a whole list: a
+    /// write has room for some spellings of each person and no more.
+    private func people(_ address: [UInt8], _ tenant: KnownTenant) -> [RecordSubject] {
+        if let subject = try? worker.subject(address: address, tenant) { return [subject] }
+        let readings = ListAddress.readings(address.span)
+        guard readings.count <= Limits.spellingsCount else { return [] }
+        return readings.compactMap { try? worker.subject(address: $0, tenant) }
+    }
+
+    /// The write for an event, known by whom it is about, why and when; nil for old news.
+    private func stamped(
+        _ key: MarkKey,
+        _ atMillis: UInt64,
+        _ tenant: KnownTenant
+    ) -> (draft: Draft, stamp: RequestStamp?)? {
+        let nowMillis = worker.now().wallMillis
+        // A clock that is ahead must not make a mark that outlives its reason.
+        let at = atMillis == 0 ? nowMillis : min(atMillis, nowMillis)
+        let end = key.reason.end(nowSeconds: at / 1_000)
+        if end > 0, end <= nowMillis / 1_000 { return nil }
+        guard atMillis > 0 else { return (worker.draft(key, .function, until: end), nil) }
+        var event: [UInt8] = []
+        key.encode(into: &event)
+        event.append(bigEndian: atMillis)
+        let id = tenant.digester.requestID(apiKey: StagedWrites.door.span, header: event.span)
+        return (
+            worker.draft(key, .function, until: end),
+            RequestStamp(id: id, body: SipHash.checksum.hash(event.span))
+        )
+    }
+}
+
+extension AddressEffect {
+    /// The address as it came, and those that it may contain.
+    fileprivate var readings: [[UInt8]] { [address] + ListAddress.readings(address.span) }
+}
+
+extension StagedWrites {
+    /// Stands where a request of the API has the hash of its key.
+    fileprivate static let door = Array("quell-events-of-functions-000001".utf8)
+}

@@ -1,0 +1,24 @@
+// Bounds of inbound mail: unit in the name, derivation beside it.
+
+enum Limits {
+    /// Mails that wait for the process that reads them, of 256 KiB at most: half a second of it.
+    static let mailOrdersCount = 256
+    /// Nanoseconds that one mail may take to read: a thousand times what the largest does.
+    static let mailReadNanos: UInt64 = 5_000_000_000
+    /// Mails whose failure in the parser is remembered until the mail server delivers them again.
+    static let failedMailsCount = 4_096
+    /// Messages in the review folder: 1 GiB at most, so that strangers cannot fill the disk.
+    static let reviewMailsCount = 4_096
+    /// Mails that one process reads: what the library may forget to free stays small.
+    static let mailsPerChildCount = 10_000
+    /// Bytes between a node and that process: a mail as the listener keeps it, and its envelope.
+    static let mailFrameBytes = 262_144 + 64
+    /// Nanoseconds after which a mail is put off: the queue and its write; Postfix waits for ten
+    /// minutes.
+    static let mailAnswerNanos: UInt64 = 60_000_000_000
+    /// Age of a lease with which a seal is called none of ours: twelve renewals, and a newer key
+    /// has hardly been to a recipient and back.
+    static let mailProofNanos: UInt64 = 3_000_000_000
+    /// Tenants that a mailbox is tried with whose key no register names.
+    static let mailTenantsCount = 64
+}

@@ -1,0 +1,206 @@
+// Whom a mail may suppress.
+//
+//     to a sealed mailbox     its person: anything to `u...`, a dead address by `b...` alone
+//     a complaint             the person of a link or a sealed mailbox that it quotes
+//     "unsubscribe"           the author, where our mail server vouches; the person of what it
+//                             quotes, unless that may be a copy of somebody else's message
+
+import Cluster
+import Mail
+import NodeCatalog
+import NodeConfig
+import NodeShared
+import Suppression
+import Token
+import WorkerCore
+
+/// What becomes of a mail for one recipient.
+enum MailVerdict {
+    /// With what the sender calls the person, and the same person's other addresses.
+    case suppress(MarkKey, [UInt8], also: [MarkKey], CountLabel)
+    case nothing(String)
+    case unproven(String)
+    /// A person must read it.
+    case review
+    /// The mail server keeps it.
+    case later(String)
+
+    static let behind = "this node cannot confirm that it has every link key"
+
+    /// Nil while it has none.
+    var outcome: MailOutcome? {
+        switch self {
+        case .suppress(let key, _, _, _):
+            switch key.reason {
+            case .complaint: .complaint
+            case .hardBounce: .bounce
+            case .softBounce: .softBounce
+            default: .optOut
+            }
+        case .nothing: .nothing
+        case .unproven: .unproven
+        case .review: .review
+        case .later: nil
+        }
+    }
+}
+
+extension InboundMailService {
+    /// Whether what does not open here opens nowhere.
+    var knowsAllKeys: Bool {
+        let moment = worker.now()
+        if let cache = worker.cache { return cache.mayAllow(moment) }
+        let age = worker.view.stalenessNanos(now: moment) ?? .max
+        return worker.view.mayAllow(moment) && age < Limits.mailProofNanos
+    }
+
+    /// Whom a sealed mailbox is about.
+    func claims(of mailbox: [UInt8], _ id: UInt32) throws(TokenError) -> MailClaims {
+        let owners: [KnownTenant] = worker.catalog.tenants(.hasLinkKey(id))
+        // A key that no register names is made from the cluster's secret, once for each tenant.
+        let others = worker.catalog.tenants(.exists, atMost: Limits.mailTenantsCount + owners.count)
+            .filter { tenant in !owners.contains { $0 === tenant } }.prefix(Limits.mailTenantsCount)
+        for tenant in owners + others {
+            do throws(TokenError) {
+                return try tenant.ring.openMailbox(mailbox, nowMillis: worker.now().wallMillis)
+            } catch {
+                if error == .expired { throw error }
+            }
+        }
+        throw .forged
+    }
+
+    /// What a mail means for one of its recipients.
+    func judge(_ reading: MailReading, for recipient: [UInt8]) -> MailVerdict {
+        let mailbox = MailPlace.mailbox(of: recipient)
+        if let found = sealed(mailbox) { return judge(reading, found) }
+        switch reading.kind {
+        case .noise: return .nothing("automatic message, ignored")
+        case .other: return .review
+        case .deadAddress, .bounce: return .nothing("unverified bounce, ignored")
+        case .complaint:
+            if let claims = quoted(in: reading).first { return suppress(claims, .complaint) }
+            // A 5xx would end the provider's reports.
+            return unless(reading, .nothing("no Quell link found"))
+        case .stop: return judgeRequest(reading, to: mailbox)
+        }
+    }
+
+    private func sealed(_ mailbox: [UInt8]) -> MailClaims? {
+        guard let id = SealedMailbox.key(of: mailbox) else { return nil }
+        do { return try claims(of: mailbox, id) } catch { return nil }
+    }
+
+    /// A mailbox that is sealed says who is meant.
+    private func judge(_ reading: MailReading, _ found: MailClaims) -> MailVerdict {
+        // The opt-out mailbox has no room for the tag and reference of its link.
+        let links: [LinkClaims] = found.purpose == .unsubscribe ? quoted(in: reading) : []
+        let own: LinkClaims =
+            links.first { $0.person == found.claims.person && $0.scope == found.claims.scope }
+            ?? found.claims
+        return switch (reading.kind, found.purpose) {
+        case (.complaint, _): suppress(own, .complaint)
+        case (.noise, .unsubscribe) where reading.isAway: .nothing("automatic reply, ignored")
+        case (.stop, _), (.other, .unsubscribe), (.noise, .unsubscribe):
+            suppress(own, .unsubscribe)
+        case (.noise, .returnPath): .nothing("automatic message, ignored")
+        case (.other, .returnPath): .review
+        case (.deadAddress, .returnPath): suppress(found.claims, .hardBounce)
+        case (.bounce, .returnPath) where reading.isSoftBounce: suppress(found.claims, .softBounce)
+        case (.bounce, .returnPath): .nothing("the address may still be valid")
+        case (.deadAddress, .unsubscribe), (.bounce, .unsubscribe): .nothing("a bounce")
+        }
+    }
+
+    /// Somebody asks to stop, at a mailbox that names nobody.
+    private func judgeRequest(_ reading: MailReading, to mailbox: [UInt8]) -> MailVerdict {
+        let links = quoted(in: reading)
+        let isVouched =
+            worker.config.authservID.map { reading.vouchers.contains(Array($0.utf8)) } ?? false
+        let unproven = MailVerdict.unproven(
+            "cannot verify the sender or the list; use the unsubscribe link of the message"
+        )
+        guard isVouched, reading.tie != .named else {
+            return links.first.map { suppress($0, .unsubscribe) } ?? unless(reading, unproven)
+        }
+        if let own = links.first(where: { author(reading, $0.person.tenant) == $0.person }) {
+            return suppress(own, .unsubscribe)
+        }
+        if let link = links.first {
+            guard let person = author(reading, link.person.tenant) else { return unproven }
+            let label: CountLabel = worker.labelOfLastAddress(link.label.tag)
+            let own = LinkClaims(person: person, scope: link.scope, label: label)
+            // The message has reached its author under another address: both are to be left alone.
+            return reading.tie == .answered
+                ? suppress(link, .unsubscribe, also: person) : suppress(own, .unsubscribe)
+        }
+        switch MailPlace.find(MailPlace.name(in: mailbox), in: worker.catalog, isForOptOut: true) {
+        case .success(let place):
+            guard let person = author(reading, place.tenant.id) else { return unproven }
+            let label: CountLabel = worker.labelOfLastAddress()
+            // A link that does not open yet may name other mail than the mailbox does.
+            return unless(
+                reading,
+                suppress(LinkClaims(person: person, scope: place.scope, label: label), .unsubscribe)
+            )
+        case .failure(let mistake):
+            // Nobody but an alias writes to such a mailbox: the mail waits until that is mended.
+            if mailbox.contains(0x2f) || mailbox.contains(0x3d) { return .later(mistake.text) }
+            guard knowsAllKeys else { return .later(MailVerdict.behind) }
+            return .unproven("\(mistake.text); use the unsubscribe link of the message")
+        }
+    }
+
+    /// This verdict, unless the mail quotes what a node that is not behind might open.
+    private func unless(_ reading: MailReading, _ verdict: MailVerdict) -> MailVerdict {
+        let quotesNothing = reading.links.isEmpty && reading.mailboxes.isEmpty
+        return quotesNothing || knowsAllKeys ? verdict : .later(MailVerdict.behind)
+    }
+
+    private func suppress(
+        _ claims: LinkClaims,
+        _ reason: Reason,
+        also other: Person? = nil
+    ) -> MailVerdict {
+        // A deleted tenant's opt-outs count again when it is restored.
+        guard let tenant = worker.catalog.tenant(claims.person.tenant), !tenant.isErased else {
+            return .nothing("the tenant was erased")
+        }
+        // A bounce is about the mailbox, whichever stream the message belonged to.
+        let scope = reason == .hardBounce || reason == .softBounce ? .tenant : claims.scope
+        let heard = tenant.heard(reason, in: scope)
+        return .suppress(
+            MarkKey(person: claims.person, scope: scope, reason: heard),
+            claims.ref,
+            also: other.map { [MarkKey(person: $0, scope: scope, reason: heard)] } ?? [],
+            claims.label
+        )
+    }
+
+    /// Of the links and sealed mailboxes that a mail names, those that are ours.
+    func quoted(in reading: MailReading) -> [LinkClaims] {
+        reading.links.compactMap { worker.opened($0)?.1 }
+            + reading.mailboxes.compactMap { sealed($0)?.claims }
+    }
+
+    /// Who the author is to a tenant.
+    private func author(_ reading: MailReading, _ id: TenantID) -> Person? {
+        let address = reading.author
+        guard let tenant = worker.catalog.tenant(id),
+            let recipient = worker.recipient(address.span, tenant)
+        else { return nil }
+        return Person(tenant: id, recipient: recipient)
+    }
+}
+
+extension MailPlace {
+    /// What stands before the `@`.
+    static func mailbox(of address: [UInt8]) -> [UInt8] {
+        Array(address[..<(address.lastIndex(of: 0x40) ?? address.endIndex)])
+    }
+
+    /// A mailbox names mail as Postfix's tables do, with `=` for the `@` behind a tenant.
+    fileprivate static func name(in mailbox: [UInt8]) -> [UInt8] {
+        mailbox.map { $0 == 0x3d ? 0x40 : $0 }
+    }
+}

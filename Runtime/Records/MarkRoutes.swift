@@ -1,0 +1,318 @@
+// /v1/suppressions and /v1/consents: write a mark, show what stands, lift by naming what was shown.
+
+import Address
+import Cluster
+import FunctionKit
+package import NodeAPI
+import NodeCatalog
+import NodeShared
+package import Servers
+import Suppression
+import Token
+package import Wire
+package import WorkerCore
+
+/// The routes that read, write and remove the suppression records of a tenant.
+package struct RecordRoutes {
+    let worker: WorkerContext
+    package let writes: WriteQueue
+    let jobs: JobQueue
+
+    package init(worker: WorkerContext, writes: WriteQueue, jobs: JobQueue) {
+        self.worker = worker
+        self.writes = writes
+        self.jobs = jobs
+    }
+
+    package func suppressions(
+        _ call: Call,
+        by asker: RecognisedKey,
+        into answer: inout HTTPAnswer
+    ) throws {
+        let subject = try worker.subject(in: call, asker.tenant)
+        let proves = asker.key.scopes.contains(.consent)
+        let own = try show(subject.person, subject.rule, asker.tenant, proves: proves)
+        let rules = try subject.addressDomain.map {
+            try show($0.person, $0, asker.tenant, proves: false)
+        }
+        answer.json { json in
+            json.beginObject()
+            json.key("marks")
+            own(&json)
+            // Apart from `marks`, whose IDs a caller passes to a consent for the address.
+            if let rules {
+                json.key("domain_marks")
+                rules(&json)
+            }
+            json.endObject()
+        }
+    }
+
+    package func suppress(
+        _ call: Call,
+        by asker: RecognisedKey,
+        _ exchange: Exchange
+    ) throws -> Disposition {
+        try call.refuseRepeated("address")
+        let tenant = asker.tenant
+        let body = try call.json()
+        try body.refuseOtherCase(of: ["address", "stream", "topic", "reason", "until", "ref"])
+        let (mark, subject) = try markKey(body, tenant, reason: .unsubscribe)
+        if subject.rule != nil, !DomainRules.reasons.contains(mark.reason) {
+            throw Refused(.badRequest, "A domain rule's `reason` is manual, legal or unsubscribe.")
+        }
+        let until = try mark.reason.end(of: body, nowMillis: worker.now().wallMillis)
+        let stamp = try stamp(call, body, tenant, asker.key)
+        let ref = try worker.ref(body)
+        guard subject.rule == nil || ref.isEmpty else {
+            throw Refused(.badRequest, "A domain rule has no `ref`.")
+        }
+        let named = worker.drafts(naming: [(mark, subject.rule?.reference ?? ref)], tenant)
+        let about: AskedReceipt.Subject =
+            try subject.rule.map { .domain($0.text) } ?? .address(body.required("address"))
+        let isWeak = tenant.isWeak(mark.reason, in: try scope(of: body, tenant))
+        let tag: TagHash = try worker.accept(tagOf: body, of: tenant, beyondLimit: .other)
+        let label = subject.rule == nil ? worker.labelOfLastAddress(tag) : CountLabel(tag: tag)
+        let address: String = body["address"]?.string ?? ""
+        let stored: [Draft] = worker.drafts(storing: [Array(address.utf8)], with: mark, tenant)
+        writes.send(
+            stored + named + [worker.draft(mark, .api, until: until)],
+            policy: .strict,
+            stamp: stamp,
+            caller: writes.caller(of: call, exchange, about: about),
+            by: asker.key,
+            label: label,
+            pending: .suppression(tenant: tenant.id, mark, isWeak: isWeak)
+        )
+        return .later
+    }
+
+    package func consent(
+        _ call: Call,
+        by asker: RecognisedKey,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) throws -> Disposition {
+        let tenant = asker.tenant
+        let body = try call.json()
+        let (mark, subject) = try markKey(body, tenant, reason: nil)
+        let isProtected: Bool = [.legal, .erasure].contains(mark.reason) || subject.rule != nil
+        guard !isProtected || asker.key.scopes.contains(.consent) else {
+            throw Refused(
+                .forbidden,
+                "Removing a legal block, an erasure or a domain rule needs the scope `consent`."
+            )
+        }
+        let asked = try scope(of: body, tenant)
+        let streamClass = tenant.streams.first { $0.id == asked.stream }?.streamClass ?? .marketing
+        let place: KnownTenant.Place = (asked, streamClass)
+        guard try worker.view.mark(mark)?.isOverfull != true else {
+            throw Refused(
+                .unprocessable,
+                "More than \(Suppression.Limits.markOriginsCount) node runs have written this "
+                    + "record, so it suppresses for good and no consent can remove it."
+            )
+        }
+        guard let observed = body["observed"], !observed.isNull else {
+            let ids = try standing(mark).map { worker.consentID(tenant: tenant.id, mark, $0) }
+            answer.needsObserved(ids, stops: try worker.stops(of: subject, at: place, tenant))
+            return .answered
+        }
+        let evidence = try evidence(body, of: mark, tenant)
+        let dots = try observedDots(observed, mark, tenant)
+        let left = try standing(mark).filter { !dots.contains($0) }
+            .map { worker.consentID(tenant: tenant.id, mark, $0) }
+        let before: Mark = try worker.view.mark(mark) ?? Mark()
+        let already: Int = dots.count { before.covers($0) }
+        let stored: [UInt8] = worker.catalog.attributed(evidence, to: asker.key, isBulk: false)
+        let draft = Draft.consent(mark, covers: dots, evidence: stored)
+        let stops = try worker.stops(of: subject, at: place, tenant, after: (mark, dots))
+        writes.send(
+            [draft],
+            policy: .strict,
+            stamp: try stamp(call, body, tenant, asker.key),
+            caller: Caller(door: call.door, exchange: exchange),
+            pending: .consent(covered: dots.count, already: already, left: left, stops: stops)
+        )
+        return .later
+    }
+
+    private func scope(of body: JSONValue, _ tenant: KnownTenant) throws -> Scope {
+        try tenant.recordScope(
+            stream: Array(try body.required("stream").utf8),
+            topic: Array((try body.optional("topic") ?? "*").utf8)
+        )
+    }
+
+    /// address or domain, stream, topic, reason -> key.
+    private func markKey(
+        _ body: JSONValue,
+        _ tenant: KnownTenant,
+        reason fallback: Reason?
+    ) throws -> (key: MarkKey, subject: RecordSubject) {
+        let subject = try worker.subject(in: body, tenant)
+        let scope = try scope(of: body, tenant)
+        let word = try body.optional("reason")
+        let usual = fallback.map { tenant.heard($0, in: scope) }
+        guard let reason = word.map({ Reason(named: $0) }) ?? usual else {
+            let known = Reason.known.compactMap(\.name).joined(separator: ", ")
+            throw Refused(.badRequest, "`reason` must be one of: \(known).")
+        }
+        return (MarkKey(person: subject.person, scope: scope, reason: reason), subject)
+    }
+
+    /// The dots that suppress this key now.
+    private func standing(_ key: MarkKey) throws -> [Dot] {
+        try worker.view.mark(key)?.suppressions.map(\.dot) ?? []
+    }
+
+    private func observedDots(
+        _ observed: JSONValue,
+        _ key: MarkKey,
+        _ tenant: KnownTenant
+    ) throws -> [Dot] {
+        guard let items = observed.array,
+            (1...Suppression.Limits.observedIDsCount).contains(items.count)
+        else {
+            throw Refused(
+                .badRequest,
+                "`observed` must be a list of write IDs from the record's `ids`, at most "
+                    + "\(Suppression.Limits.observedIDsCount) in one request."
+            )
+        }
+        return try items.map { item in
+            guard let text = item.string.map({ Array($0.utf8) }) else {
+                throw Refused(.badRequest, "`observed` contains an item that is not a string.")
+            }
+            do { return try tenant.ring.openConsent(text.span, of: key) } catch {
+                throw Refused(
+                    .badRequest,
+                    "An ID in `observed` does not belong to this address, scope and reason; fetch "
+                        + "the IDs again."
+                )
+            }
+        }
+    }
+
+    /// Writes the list of the records under one hash.
+    ///
+    /// `proves` adds the evidence of consents, which is for whoever may write one.
+    private func show(
+        _ person: Person,
+        _ rule: RuleDomain?,
+        _ tenant: KnownTenant,
+        proves: Bool
+    ) throws -> (inout JSONWriter) -> Void {
+        let seconds = worker.now().wallMillis / 1_000
+        var shown: [(key: MarkKey, mark: Mark?)] = []
+        try worker.view.forEachMark(of: person) { shown.append(($0, $1)) }
+        let proofs = proves ? try worker.view.proofs(of: person) : []
+        var refs: [MarkKey: [UInt8]] = [:]
+        var active: Set<MarkKey> = []
+        for (key, mark) in shown {
+            refs[key] = tenant.text(of: try worker.view.ref(of: key), key)
+            if try worker.view.isActiveException(key, mark, atSeconds: seconds) {
+                active.insert(key)
+            }
+        }
+        return { [shown, refs, active] json in
+            json.beginArray()
+            for (key, mark) in shown {
+                json.beginObject()
+                self.write(key, mark, tenant, seconds, into: &json)
+                if let ref = rule?.reference ?? refs[key] { json.reference(ref) }
+                if let wide = key.overridden {
+                    json.overrides(stream: tenant.words(of: wide.scope)?.stream, wide.reason)
+                    json.field("active", active.contains(key))
+                }
+                json.consents(of: key, in: proofs, tenant.ring)
+                json.endObject()
+            }
+            json.endArray()
+        }
+    }
+
+    private func write(
+        _ key: MarkKey,
+        _ mark: Mark?,
+        _ tenant: KnownTenant,
+        _ seconds: UInt64,
+        into json: inout JSONWriter
+    ) {
+        let words = tenant.words(of: key.scope)
+        json.field("stream", words.map { String(decoding: $0.stream, as: UTF8.self) })
+        json.field("topic", words.map { String(decoding: $0.topic, as: UTF8.self) })
+        json.field("reason", key.reason.word)
+        json.field("suppressed", mark?.isSuppressed(atSeconds: seconds) ?? true)
+        json.key("since")
+        if let since = mark?.since(atSeconds: seconds) {
+            json.time(millis: since.wallMillis)
+        } else {
+            json.null()
+        }
+        if let end = mark?.end(atSeconds: seconds) ?? mark?.ended(atSeconds: seconds) {
+            json.key("until")
+            json.time(millis: end * 1_000)
+        }
+        json.key("ids")
+        json.beginArray()
+        for suppression in mark?.suppressions ?? [] {
+            json.string(worker.consentID(tenant: tenant.id, key, suppression.dot).span)
+        }
+        json.endArray()
+        json.field("source", mark?.suppressions.last?.shownSource.name)
+    }
+}
+
+extension Mark {
+    /// When it ended by itself; nil while it suppresses, and for what a consent has lifted.
+    fileprivate func ended(atSeconds now: UInt64) -> UInt64? {
+        isSuppressed(atSeconds: now) ? nil : suppressions.map(\.expiresSeconds).max()
+    }
+}
+
+extension HTTPAnswer {
+    /// 409: a consent must name what it lifts; these are the ids to name.
+    mutating func needsObserved(_ ids: [[UInt8]], stops: JSONValue) {
+        var bytes: [UInt8] = []
+        bytes.appendJSON { json in
+            json.beginObject()
+            json.field("type", "about:blank")
+            json.field("title", "Conflict")
+            json.field("status", 409)
+            json.field("detail", "Pass the write IDs that this consent removes as `observed`.")
+            json.key("ids")
+            json.beginArray()
+            for id in ids { json.string(id.span) }
+            json.endArray()
+            json.key("stopped_by")
+            json.value(stops)
+            json.endObject()
+        }
+        start(.conflict)
+        send("application/problem+json", bytes.span)
+    }
+}
+
+extension RecordRoutes {
+    /// The idempotency key of a request, with what its body is known by.
+    func stamp(
+        _ call: Call,
+        _ body: JSONValue,
+        _ tenant: KnownTenant,
+        _ key: KnownKey
+    ) throws -> RequestStamp? {
+        guard !call.idempotencyKey.isEmpty else { return nil }
+        guard call.idempotencyKey.count <= NodeAPI.Limits.idempotencyKeyBytes else {
+            throw Refused(.badRequest, "`Idempotency-Key` is longer than 256 bytes.")
+        }
+        return RequestStamp(
+            id: tenant.digester.requestID(
+                apiKey: key.hash.span,
+                header: call.idempotencyKey.span
+            ),
+            body: SipHash.checksum.hash((call.path + call.body).span),
+            meaning: SipHash.checksum.hash((call.path + Array(body.canonical.text.utf8)).span)
+        )
+    }
+}

@@ -1,0 +1,126 @@
+// Jobs that wait for a checkpoint or a lease before they read records.
+//
+// Every subclass is in this module, because other modules cannot subclass a `package` class.
+
+import Cluster
+import EventLoop
+import NodeAPI
+import NodeCatalog
+import NodeShared
+package import Servers
+package import Suppression
+package import Wire
+package import WorkerCore
+
+/// A walk over a tenant's marks, once the state has all that was written before the question.
+package class StateJob: Job {
+    package let exchange: Exchange
+    package var isWaiting = true
+    package var lastTurn: UInt64 = 0
+    package let tenant: TenantID
+    /// The listener that the request came to.
+    var door: Call.Door = .http
+    var caller: Caller { Caller(door: door, exchange: exchange, asksForNodes: self is ReportJob) }
+    /// Nothing is read before the state shows this; nil until the node loop has said.
+    package var through: UInt64? { didSet { isWaiting = false } }
+    private var waitsForState = true
+    /// Some of the answer has left.
+    package var hasBegun = false
+    let askedNanos = Clock.bootNanoseconds()
+
+    init(_ exchange: Exchange, _ tenant: TenantID) {
+        self.exchange = exchange
+        self.tenant = tenant
+    }
+
+    package func step(on worker: WorkerContext) -> Bool {
+        guard let through else {
+            isWaiting = true
+            return false
+        }
+        do {
+            guard let tenant = worker.catalog.tenant(tenant) else { return abort(on: worker) }
+            waitsForState = try waitsForState && !worker.view.shows(through)
+            if waitsForState {
+                isWaiting = true
+                return false
+            }
+            return try read(tenant, on: worker)
+        } catch { return abort(on: worker) }
+    }
+
+    private func abort(on worker: WorkerContext) -> Bool {
+        if door == .admin {
+            worker.respond(to: caller) { $0.unavailable("This node cannot read its records.") }
+        } else {
+            // A stream that ends without its last chunk is an error to every client.
+            worker.abortHTTP(exchange, hasBegun: hasBegun)
+        }
+        return true
+    }
+
+    /// The node loop had no room for the question, or its answer had none here.
+    func isForgotten(atNanos now: UInt64) -> Bool {
+        through == nil && now - askedNanos > NodeShared.Limits.answerDeadlineNanos
+    }
+
+    /// A turn may have brought what it waits for.
+    func lookAgain() {
+        if waitsForState, through != nil { isWaiting = false }
+    }
+
+    /// Does a piece; true when the answer is complete.
+    func read(_ tenant: KnownTenant, on worker: WorkerContext) throws -> Bool {
+        preconditionFailure("each kind of walk has its own")
+    }
+}
+
+extension JobQueue {
+    /// Wakes the jobs that wait for a checkpoint or a lease.
+    package func wakeWalks() {
+        for case let walk as StateJob in jobs.values { walk.lookAgain() }
+    }
+
+    /// Refuses the walks whose request for a checkpoint was never answered.
+    package func refuseOverdue(now: UInt64) {
+        for case let walk as StateJob in jobs.values {
+            walk.lookAgain()
+            guard walk.isForgotten(atNanos: now) else { continue }
+            self[walk.exchange] = nil
+            worker.respond(to: walk.caller) {
+                $0.unavailable("This node is too busy; try again later.")
+            }
+        }
+    }
+
+    /// Begins a walk; the node loop says up to where the state must be.
+    package func begin(_ job: StateJob, into answer: inout HTTPAnswer) -> Disposition {
+        let exchange = job.exchange
+        guard hasRoom(for: job.tenant, into: &answer) else { return .answered }
+        guard worker.node.post(.checkpoint(loop: worker.index, job.caller)) else {
+            answer.unavailable("This node is too busy; try again later.")
+            return .answered
+        }
+        self[exchange] = job
+        return .later
+    }
+}
+
+/// A webhook request that waits until a majority has confirmed that the node is up to date.
+package final class EchoWait: StateJob {
+    private var wait: LeaseWait = LeaseWait(askedNanos: Clock.bootNanoseconds())
+    package var resume: (_ isCurrent: Bool) -> Void = { _ in }
+
+    package init(_ exchange: Exchange, of tenant: TenantID) { super.init(exchange, tenant) }
+
+    override func lookAgain() { isWaiting = false }
+
+    override func isForgotten(atNanos now: UInt64) -> Bool { false }
+
+    package override func step(on worker: WorkerContext) -> Bool {
+        let outcome = wait.step(worker.view.lease, nowNanos: worker.now().bootNanos)
+        isWaiting = outcome == .waiting
+        if !isWaiting { resume(outcome == .current) }
+        return !isWaiting
+    }
+}

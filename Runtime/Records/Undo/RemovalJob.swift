@@ -1,0 +1,63 @@
+// A walk over a tenant's records that removes suppressions, one durable part at a time.
+
+import Cluster
+import EventLoop
+import NodeAPI
+import NodeShared
+import Servers
+import Suppression
+import Wire
+package import WorkerCore
+
+/// The writing half of `POST /v1/undo`, `POST /v1/import?undo=ID` and `POST /v1/addresses`.
+package class RemovalJob: StateJob {
+    private let writes: WriteQueue
+    /// The drafts that are written next; emptied when they are durable.
+    var part: [Draft] = []
+    private(set) var isWriting: Bool = false
+    /// When the part was first offered.
+    private var offeredNanos: UInt64?
+
+    init(_ exchange: Exchange, _ tenant: TenantID, writes: WriteQueue) {
+        self.writes = writes
+        super.init(exchange, tenant)
+    }
+
+    /// What an error message calls the request.
+    var title: String { "undo" }
+
+    /// Whether the part has been refused before.
+    var hasBeenOffered: Bool { offeredNanos != nil }
+
+    /// Sends the part to the node loop.
+    func offerPart() {
+        offeredNanos = offeredNanos ?? Clock.bootNanoseconds()
+        isWriting = true
+        let caller = Caller(door: .undo, exchange: exchange)
+        writes.send(part, policy: .strict, caller: caller, pending: .undone)
+    }
+
+    /// Takes the result of the part; after a temporary refusal, the job waits for `lookAgain`.
+    package func written(_ outcome: WriteOutcome, in jobs: JobQueue, on worker: WorkerContext) {
+        isWriting = false
+        switch outcome {
+        case .durable:
+            part = []
+            offeredNanos = nil
+            isWaiting = false
+        case .refused(let refusal)
+        where (refusal == .busy || refusal == .notDurable)
+            && Clock.bootNanoseconds() < (offeredNanos ?? 0) + Limits.undoPatienceNanos:
+            isWaiting = true
+        case .refused:
+            jobs[exchange] = nil
+            worker.completeHTTP(exchange) {
+                $0.unavailable(
+                    "The \(title) was interrupted and is incomplete. Send the request again."
+                )
+            }
+        }
+    }
+
+    override func lookAgain() { isWaiting = isWriting }
+}

@@ -1,0 +1,261 @@
+// POST /v1/undo: the hard bounces that were reported for a domain in a window are taken back.
+//
+//     walk the tenant's marks ──► a consent for each that is meant ──► a part is durable ──► go on
+//
+// Without `apply` they are only counted. Each consent names the dots that it lifts and carries the
+// operation as its evidence, so every person's history tells who took what back. Nothing but
+// reported bounces can be meant: no other suppression has a domain. Asking again is harmless, and
+// finishes an undo that broke off. With `tag`, the same walk removes page opt-outs (TagUndo.swift).
+
+import Cluster
+import EventLoop
+package import NodeAPI
+import NodeCatalog
+import NodeShared
+package import Servers
+import Storage
+import Suppression
+import Token
+package import Wire
+package import WorkerCore
+
+extension RecordRoutes {
+    package func undo(
+        _ call: Call,
+        by asker: RecognisedKey,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) throws -> Disposition {
+        let body = try call.json()
+        let isByTag: Bool = body["tag"] != nil
+        let names: Set<String> =
+            isByTag ? ["tag", "from", "to", "apply"] : ["reason", "domain", "from", "to", "apply"]
+        guard body.members?.allSatisfy({ names.contains($0.name) }) == true,
+            case .bool(let applies) = body["apply"] ?? .bool(false)
+        else {
+            throw Refused(
+                .badRequest,
+                "Send `reason` and `domain`, or `tag`; and `from`, `to` and `apply`: true."
+            )
+        }
+        guard try isByTag || body.required("reason") == Reason.hardBounce.name else {
+            throw Refused(
+                .badRequest,
+                "`reason` must be `hard_bounce`, also for bounces on probation."
+            )
+        }
+        let name = try body.required(isByTag ? "tag" : "domain")
+        let domain = isByTag || name == "*" ? nil : worker.tag(ofDomain: name.utf8, asker.tenant)
+        guard isByTag || domain != nil || name == "*" else {
+            throw Refused(
+                .unprocessable,
+                "`domain` must be the part of an address after the @, or `*`."
+            )
+        }
+        let millis = try timeRange(from: body.required("from"), to: body.required("to"))
+        let byTag = isByTag ? try TagUndo(name, millis, of: asker.tenant, on: worker) : nil
+        guard worker.view.mayAllow(worker.now()) else {
+            throw Refused(.unavailable, "This node may lack writes; try a node that is ready.")
+        }
+        let id = hexText(UInt64.random(in: .min ... .max))
+        var evidence: [UInt8] = []
+        evidence.appendJSON { json in
+            json.beginObject()
+            json.field("method", "undo")
+            json.field("operation", id)
+            json.field("key", asker.key.name)
+            json.field("tenant", String(decoding: asker.tenant.name, as: UTF8.self))
+            json.field(isByTag ? "tag" : "domain", name)
+            json.field("from", Timestamp.text(millis: millis.lowerBound))
+            json.field("to", Timestamp.text(millis: millis.upperBound))
+            json.endObject()
+        }
+        let record = applies ? (id: id, evidence: evidence, key: asker.key) : nil
+        let job = UndoJob(exchange, asker.tenant.id, domain, millis, record, writes: writes)
+        job.byTag = byTag
+        return jobs.begin(job, into: &answer)
+    }
+}
+
+/// One walk.
+final class UndoJob: RemovalJob {
+    /// Selects page opt-outs instead of bounces.
+    fileprivate var byTag: TagUndo?
+    /// Nil for any.
+    private let domain: DomainTag?
+    private let millis: ClosedRange<UInt64>
+    /// Nil for a preview.
+    private let record: (id: String, evidence: [UInt8], key: KnownKey)?
+    private var last: MarkKey?
+    private var isRead: Bool = false
+    private var hardCount: Int = 0
+    private var probationCount: Int = 0
+    private var optOutCount: Int = 0
+    private var keptCount: Int = 0
+    private var outsideCount: Int = 0
+
+    init(
+        _ exchange: Exchange,
+        _ tenant: TenantID,
+        _ domain: DomainTag?,
+        _ millis: ClosedRange<UInt64>,
+        _ record: (id: String, evidence: [UInt8], key: KnownKey)?,
+        writes: WriteQueue
+    ) {
+        self.domain = domain
+        self.millis = millis
+        self.record = record
+        super.init(exchange, tenant, writes: writes)
+    }
+
+    override func read(_ tenant: KnownTenant, on worker: WorkerContext) throws -> Bool {
+        if isWriting {
+            isWaiting = true
+        } else if !isRead, part.count < NodeShared.Limits.bouncesPerWriteCount {
+            try walk(tenant, on: worker)
+        } else if !part.isEmpty {
+            offerPart()
+        } else {
+            return ends(on: worker)
+        }
+        return false
+    }
+
+    /// A node that is cut off finds nothing left to do, and is the only one that knows: so it
+    /// answers once it has heard a majority since the question.
+    private func ends(on worker: WorkerContext) -> Bool {
+        let now = worker.now()
+        let waited = now.bootNanos - askedNanos
+        if worker.view.stalenessNanos(now: now) ?? .max < waited {
+            worker.completeHTTP(exchange) { self.write(into: &$0) }
+        } else if waited > NodeShared.Limits.answerDeadlineNanos {
+            worker.completeHTTP(exchange) {
+                $0.unavailable("This node cannot reach a majority of the voters.")
+            }
+        } else {
+            isWaiting = true
+        }
+        return !isWaiting
+    }
+
+    /// A soft bounce without expiry stands for repeated bounces, and is not on probation.
+    private func isOfDomain(_ said: SuppressingDot, isHard: Bool) -> Bool {
+        said.domain != nil && (domain == nil || said.domain == domain)
+            && (isHard || said.expiresSeconds > 0)
+    }
+
+    private func walk(_ tenant: KnownTenant, on worker: WorkerContext) throws {
+        var marks: [(key: MarkKey, mark: Mark?)] = []
+        try worker.view.forEachMark(of: tenant.id, after: last, limit: Limits.exportPerTurnCount) {
+            marks.append(($0, $1))
+        }
+        last = marks.last?.key
+        isRead = marks.count < Limits.exportPerTurnCount
+        for case (let key, let mark?) in marks {
+            if let byTag {
+                let decision: TagUndo.Decision = try byTag.decide(key, mark, on: worker)
+                if decision == .keep { keptCount += 1 }
+                guard decision == .remove else { continue }
+                optOutCount += 1
+                try remove(mark.suppressions, of: key, tenant, on: worker)
+                continue
+            }
+            let isHard = key.reason == .hardBounce
+            guard isHard || key.reason == .softBounce else { continue }
+            let writes: [SuppressingDot] = try mark.suppressions.map {
+                try write(beforeUndoneImports: $0, of: key, on: worker) ?? $0
+            }
+            let inWindow = writes.filter { millis.contains($0.time.wallMillis) }
+            let meant = inWindow.filter { isOfDomain($0, isHard: isHard) }
+            if !isHard,
+                meant.count < writes.count(where: { isOfDomain($0, isHard: false) }),
+                mark.isSuppressed(atSeconds: worker.now().wallMillis / 1_000)
+            {
+                outsideCount += 1
+            }
+            if isHard, meant.count < mark.suppressions.count {
+                if !meant.isEmpty || inWindow.contains(where: { $0.domain == nil }) {
+                    keptCount += 1
+                }
+                continue
+            }
+            if meant.isEmpty { continue }
+            if isHard { hardCount += 1 } else { probationCount += 1 }
+            let origins: [Origin] = meant.map(\.dot.origin)
+            let newest = mark.suppressions.filter { origins.contains($0.dot.origin) }
+            try remove(newest, of: key, tenant, on: worker)
+        }
+    }
+
+    /// The write that imports have replaced, if they are all undone and the history still has it.
+    private func write(
+        beforeUndoneImports suppression: SuppressingDot,
+        of key: MarkKey,
+        on worker: WorkerContext
+    ) throws -> SuppressingDot? {
+        guard let first = suppression.replaced.last, first.importID == nil else { return nil }
+        let origin: Origin = suppression.dot.origin
+        let undone: UndoneImports = worker.catalog.undoneImports(of: key.person.tenant)
+        guard suppression.writes.dropLast().allSatisfy({ undone.contains($0, of: origin) }) else {
+            return nil
+        }
+        let dot: Dot = Dot(origin: origin, sequence: first.sequence)
+        return try worker.view.past(of: key).suppressions.map(\.suppression).first { $0.dot == dot }
+    }
+
+    /// Adds a consent to the next part, unless this is a preview.
+    private func remove(
+        _ meant: [SuppressingDot],
+        of key: MarkKey,
+        _ tenant: KnownTenant,
+        on worker: WorkerContext
+    ) throws {
+        guard let record else { return }
+        if hardCount + probationCount + optOutCount == 1 {
+            part.append(.undoAct(record.evidence, atMillis: worker.now().wallMillis))
+        }
+        let sealed = try tenant.ring.sealEvidence(record.evidence, of: key)
+        let evidence = worker.catalog.attributed(sealed, to: record.key, isBulk: true)
+        part.append(.consent(key, covers: meant.map(\.dot), evidence: evidence))
+    }
+
+    private func write(into answer: inout HTTPAnswer) {
+        answer.json { json in
+            json.beginObject()
+            json.field("applied", record != nil)
+            json.field("operation", record?.id)
+            json.field("hard_bounces", hardCount)
+            json.field("on_probation", probationCount)
+            if byTag != nil { json.field("opt_outs", optOutCount) }
+            json.field("kept", keptCount)
+            json.field("outside", outsideCount)
+            json.endObject()
+        }
+    }
+}
+
+/// The milliseconds from one time or day to another; a second, like a day, counts to its end.
+func timeRange(from: String, to: String) throws -> ClosedRange<UInt64> {
+    let first: UInt64 = try from.moment("from", ofDay: "T00:00:00Z")
+    let last: UInt64 = try to.moment("to", ofDay: "T23:59:59Z") + (to.contains(".") ? 0 : 999)
+    guard first <= last else { throw Refused(.unprocessable, "`to` is earlier than `from`.") }
+    return first...last
+}
+
+extension String {
+    /// A time in milliseconds since 1970; a day alone means this time of it.
+    fileprivate func moment(_ name: String, ofDay time: String) throws -> UInt64 {
+        var text = self
+        // The log writes its offset without a colon.
+        if text.count == 24, text.dropLast(4).last.map({ "+-".contains($0) }) == true {
+            text.insert(":", at: text.index(text.endIndex, offsetBy: -2))
+        }
+        guard let millis = Timestamp.parse(text.utf8.count == 10 ? text + time : text) else {
+            throw Refused(
+                .unprocessable,
+                "`\(name)` must be a time such as 2030-01-31T12:00:00Z or 2030-01-31."
+            )
+        }
+        return millis
+    }
+}

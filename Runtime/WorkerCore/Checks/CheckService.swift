@@ -1,0 +1,252 @@
+// Decides whether mail may be sent, for every listener of one worker thread.
+//
+//     records (view, or cache) ──► the tenant's rules ──► frequency caps ──► response
+//
+// The records give the verdict. The rules can only make it stricter, and `apply` is the one place
+// that asks them. The three entry points differ in shape only: one query without
+// allocations, a batch with reasons, and a run of RESP commands without reasons.
+
+import Cluster
+package import EventLoop
+import FunctionKit
+package import NodeCatalog
+import NodeConfig
+package import NodeShared
+package import Suppression
+import Wire
+
+/// The checks of one worker thread.
+package final class CheckService {
+    let worker: WorkerContext
+    let jobs: JobQueue
+    let functions: LoopFunctions
+    let cache: LoopCache?
+    /// The queue of the thread that counts messages for frequency caps.
+    package let state: StateDoor
+    let loop: Loop
+    /// Checks that wait for that thread.
+    var counting = Counting()
+    /// The buffers of a RESP run that has waited on a cache node, for the next one.
+    var spareRun: PreparedChecks = PreparedChecks()
+    package var plain: PlainChecks
+    /// Reused buffers for a single query.
+    private var single: (queries: [Query?], decisions: [Decision]) = ([nil], [.deny])
+    /// The addresses of the queries that `verdict` or `judge` asks about.
+    private var seen: CheckedAddresses = CheckedAddresses()
+    private var hasher: BatchHasher = BatchHasher()
+
+    package init(worker: WorkerContext, jobs: JobQueue, state: StateDoor, loop: Loop) {
+        self.worker = worker
+        self.jobs = jobs
+        functions = worker.functions
+        cache = worker.cache
+        self.state = state
+        self.loop = loop
+        plain = PlainChecks(node: worker.config.name)
+    }
+
+    /// The verdict about one message, by the records or by a cached verdict; allocates nothing.
+    ///
+    /// The query must be about the address that `worker.recipient` has read last.
+    func verdict(
+        _ query: Query,
+        _ cached: Verdict?,
+        tag: [UInt8]? = nil,
+        by sender: Sender,
+        now: Instant
+    ) -> Verdict {
+        var verdict: Verdict = cached ?? worker.view.verdict(query, now: now)
+        let tenant: TenantID = query.person.tenant
+        guard let rules = functions.beginCheck(tenant) else { return verdict }
+        single.queries[0] = query
+        single.decisions[0] = verdict.decision
+        seen.truncate(to: 0)
+        if rules.seesAddresses { seen.append(worker.scratch) }
+        let run = CheckRun(tenant: tenant, sender: sender, nowMillis: now.wallMillis)
+        var context: SenderContext?
+        if let tag {
+            context = SenderContext()
+            context?.tag = tag
+        }
+        apply(rules, run, single.queries, seen, context: context, &single.decisions)
+        follow(single.decisions[0], at: 0, &verdict)
+        return verdict
+    }
+
+    /// The queries of some addresses, which stay valid while the tenant's settings are the same.
+    package typealias HashedAddresses = (queries: [Query?], tenant: KnownTenant)
+
+    /// What came of judging some addresses.
+    package enum Judged {
+        /// All have their verdicts; how stale the proof was, in nanoseconds, nil without one, and
+        /// what was asked.
+        case all(stalenessNanos: UInt64?, [Query?])
+        /// None has: a cache node asks for some of them, and they must be judged again then.
+        case asks(HashedAddresses)
+    }
+
+    /// Judges some addresses against one `now`.
+    ///
+    /// Some of the allows may be counted ones: then nothing is answered before `count`. A cache
+    /// node has nobody to count with, so it does not know.
+    package func judge(
+        _ addresses: AddressList,
+        readings: [OtherReading] = [],
+        hashed: HashedAddresses? = nil,
+        context: SenderContext = SenderContext(),
+        _ scope: Scope,
+        _ streamClass: StreamClass,
+        _ tenant: KnownTenant,
+        _ sender: Sender,
+        _ caller: Caller,
+        into verdicts: inout [(Verdict, isValid: Bool)]
+    ) -> Judged {
+        // Read after the request's last byte: this is the `now` that the lease is held against.
+        let asked = worker.now()
+        let first = verdicts.count
+        let place: KnownTenant.Place = (scope, streamClass)
+        let queries: [Query?]
+        let rules: TenantFunctions? = functions.beginCheck(tenant.id)
+        let seesAddresses: Bool = rules?.seesAddresses ?? false
+        if let hashed, hashed.tenant === tenant, !seesAddresses {
+            queries = hashed.queries
+            seen.truncate(to: 0)
+        } else {
+            queries = hasher.queries(
+                about: addresses,
+                of: tenant,
+                at: place,
+                keepsAddresses: seesAddresses,
+                in: &seen
+            )
+        }
+        if let cache {
+            guard let found = cache.begin(caller, judging: queries, wantsReasons: true, now: asked)
+            else { return .asks((queries, tenant)) }
+            for at in queries.indices { verdicts.append((found[at], queries[at] != nil)) }
+        } else {
+            worker.view.appendVerdicts(of: queries, now: asked, to: &verdicts)
+        }
+        for (position, text) in readings where addresses.ranges.indices.contains(position) {
+            let at: Int = first + position - addresses.ranges.startIndex
+            guard verdicts[at].0.decision == .allow,
+                let other = worker.query(text.span, tenant, at: place)
+            else { continue }
+            verdicts[at].0 =
+                cache?.verdict(other, now: asked) ?? worker.view.verdict(other, now: asked)
+        }
+        if let cache, cache.asks(for: caller) {
+            verdicts.removeSubrange(first...)
+            return .asks((queries, tenant))
+        }
+        if let rules {
+            var decisions: [Decision] = verdicts[first...].map(\.0.decision)
+            var run = CheckRun(tenant: tenant.id, sender: sender, nowMillis: asked.wallMillis)
+            run.isRecheck = context.isRecheck
+            let position: Int = addresses.ranges.startIndex
+            apply(rules, run, queries, seen, context: context, from: position, &decisions)
+            for at in decisions.indices { follow(decisions[at], at: at, &verdicts[first + at].0) }
+        }
+        let spent = Clock.bootNanoseconds() - asked.bootNanos
+        let count = UInt64(max(addresses.count, 1))
+        worker.metrics.checkAnswer.record(nanoseconds: spent / count, times: count)
+        if let cache { return .all(stalenessNanos: cache.stalenessNanos(now: asked), queries) }
+        return .all(stalenessNanos: worker.view.stalenessNanos(now: asked), queries)
+    }
+
+    /// Decides a run of RESP checks by the records; false if a cache node must wait for some.
+    func lookUp(_ run: inout PreparedChecks, for caller: Caller, now: Instant) -> Bool {
+        guard let cache else {
+            worker.view.decide(run.checks, now: now, into: &run.decisions)
+            return true
+        }
+        guard let found = cache.begin(caller, judging: run.checks, wantsReasons: false, now: now)
+        else { return false }
+        run.decisions = found.decisions
+        return !cache.asks(for: caller)
+    }
+
+    /// Asks the rules about the allows of a run that was looked up.
+    func tighten(_ run: inout PreparedChecks, by key: KnownKey, now: Instant) {
+        guard let rules = functions.beginCheck(key.tenant) else { return }
+        let asked: CheckRun = CheckRun(
+            tenant: key.tenant,
+            sender: Sender(key: key),
+            nowMillis: now.wallMillis,
+            allowsOnly: true
+        )
+        apply(rules, asked, run.checks, run.addresses, &run.decisions)
+    }
+
+    /// Replies to a run that is decided.
+    func answer(
+        _ run: inout PreparedChecks,
+        _ asked: Instant,
+        into replies: inout RESPReplies
+    ) {
+        let counts = run.answer(functions.postponed, into: &replies)
+        let spent = Clock.bootNanoseconds() - asked.bootNanos
+        let times = UInt64(max(counts.total, 1))
+        worker.metrics.checkAnswer.record(nanoseconds: spent / times, times: times)
+        worker.metrics.count(counts)
+    }
+
+    /// Judges again whoever has waited for a holder.
+    package func goOnChecking() {
+        guard let cache else { return }
+        cache.resumeMisses()
+        for (caller, request) in cache.takeReady() {
+            if let request = request as? any Waiting {
+                if !request.goOn(self) { cache.wait(request) }
+            } else if let job = jobs[caller.exchange] {
+                job.isWaiting = false
+            } else {
+                cache.forget(caller)
+            }
+        }
+    }
+
+    /// Combines the records' decisions with those of the tenant's rules.
+    ///
+    /// `first` is the position of the first query in the sender's request. A cache node cannot
+    /// count messages, so an allow under a frequency cap is `unknown` there.
+    private func apply(
+        _ rules: TenantFunctions,
+        _ run: CheckRun,
+        _ queries: [Query?],
+        _ addresses: CheckedAddresses,
+        context: SenderContext? = nil,
+        from first: Int = 0,
+        _ decisions: inout [Decision]
+    ) {
+        var name: [UInt8]?
+        functions.tighten(
+            by: rules.rules,
+            run,
+            queries,
+            addresses,
+            names: { worker.catalog.tenant(run.tenant)?.words(of: $0) },
+            context: { index in
+                if name == nil { name = worker.catalog.tenant(run.tenant)?.name }
+                return CheckContext(
+                    tenant: name ?? [],
+                    tag: context?.tag ?? [],
+                    attributes: context?.attributes(at: first + index) ?? CheckAttributes()
+                )
+            },
+            &decisions
+        )
+        guard cache != nil else { return }
+        for allow in functions.takeCounted() { decisions[allow.index] = .unknown }
+    }
+
+    /// Replaces a verdict that a rule has changed.
+    private func follow(_ decision: Decision, at index: Int, _ verdict: inout Verdict) {
+        guard decision != verdict.decision else { return }
+        verdict = Verdict(
+            decision: decision,
+            notBeforeMillis: functions.postponed[index],
+            ruleCause: functions.cause(index)
+        )
+    }
+}

@@ -1,0 +1,114 @@
+// Campaign tags in requests: what a tag may be, the labels of writes, and the counting of allows.
+
+import Address
+import Cluster
+package import NodeAPI
+package import NodeCatalog
+import NodeShared
+package import Suppression
+package import Wire
+
+/// What the allows of a check with a tag are counted under.
+struct TaggedCheck {
+    let tenant: TenantID
+    let scope: Scope
+    let tag: TagHash
+}
+
+extension TagHash {
+    /// The name under which tags beyond a node's daily limit are counted.
+    package static let otherName: String = "other"
+
+    /// Hashes a campaign's name; refuses one that no link could have.
+    package init(validating name: [UInt8]) throws(Refused) {
+        guard (1...Suppression.Limits.tagBytes).contains(name.count) else {
+            throw Refused(
+                .badRequest,
+                "`tag` must have 1 to \(Suppression.Limits.tagBytes) bytes, not \(name.count)."
+            )
+        }
+        guard let text = String(validating: name, as: UTF8.self),
+            !text.unicodeScalars.contains(where: { $0.properties.generalCategory == .control })
+        else { throw Refused(.badRequest, "`tag` must be UTF-8 without control characters.") }
+        guard !name.contains(UInt8(ascii: "@")) else {
+            throw Refused(.badRequest, "`tag` must have no `@`. Name a campaign, not a person.")
+        }
+        guard text != TagHash.otherName else {
+            throw Refused(.badRequest, "The tag `other` is reserved. Choose another name.")
+        }
+        self.init(name: name.span)
+    }
+}
+
+extension WorkerContext {
+    /// Accepts a request's tag and stores its name; call it after all other validation.
+    ///
+    /// A tag beyond the day's limit becomes `beyondLimit`; without one, the request is refused.
+    func accept(
+        tag name: [UInt8],
+        of tenant: KnownTenant,
+        beyondLimit: TagHash? = nil
+    ) throws(Refused) -> TagHash {
+        guard !name.isEmpty else { return .untagged }
+        let tag = try TagHash(validating: name)
+        try catalog.require(.counts)
+        let day: UInt16 = CountKey.day(ofMillis: now().wallMillis)
+        guard counts.admit(name, of: tenant.id, day: day) else {
+            if let beyondLimit { return beyondLimit }
+            throw Refused(
+                .unprocessable,
+                "This tenant has used \(NodeShared.Limits.tagsPerDayCount) different tags on this "
+                    + "node today. Use one tag for each campaign, not for each recipient."
+            )
+        }
+        return tag
+    }
+
+    /// Accepts the tag of a provider's report, which is never refused for it.
+    ///
+    /// A provider may return a tag for each message. So reports get only half of the day's tags,
+    /// and cannot make the node refuse checks and links.
+    package func accept(reportedTag name: [UInt8], of tenant: KnownTenant) -> TagHash {
+        guard !name.isEmpty, catalog.has(.counts), let tag = try? TagHash(validating: name) else {
+            return .untagged
+        }
+        let day: UInt16 = CountKey.day(ofMillis: now().wallMillis)
+        let most: Int = NodeShared.Limits.tagsPerDayCount / 2
+        return counts.admit(name, of: tenant.id, day: day, among: most) ? tag : .other
+    }
+
+    /// The same as `accept(tag:of:)` for the member `tag` of a body.
+    package func accept(
+        tagOf body: JSONValue,
+        of tenant: KnownTenant,
+        beyondLimit: TagHash? = nil
+    ) throws -> TagHash {
+        let name: [UInt8] = Array((try body.optional("tag") ?? "").utf8)
+        return try accept(tag: name, of: tenant, beyondLimit: beyondLimit)
+    }
+
+    /// The label for the address that `recipient` has read last; empty until finalization.
+    package func labelOfLastAddress(_ tag: TagHash = .untagged) -> CountLabel {
+        catalog.has(.counts) ? CountLabel(tag: tag, provider: scratch.provider) : CountLabel()
+    }
+
+    /// Counts the allows of a response, by provider.
+    func countAllows(
+        _ addresses: AddressList,
+        _ verdicts: [(Verdict, isValid: Bool)],
+        of check: TaggedCheck?
+    ) {
+        guard let check else { return }
+        var totals: [CountLabel: UInt64] = [:]
+        var canonical = CanonicalAddress()
+        addresses.each { at, address in
+            guard verdicts[at].0.decision == .allow else { return }
+            do { try canonical.read(address) } catch { return }
+            totals[CountLabel(tag: check.tag, provider: canonical.provider), default: 0] += 1
+        }
+        let day: UInt16 = CountKey.day(ofMillis: now().wallMillis)
+        for (label, total) in totals {
+            counts.allowed(total, of: check.tenant, day: day, check.scope, label)
+        }
+    }
+}

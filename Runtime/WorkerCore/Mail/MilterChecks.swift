@@ -1,0 +1,119 @@
+// Gives the milter what POST /v1/prepare or POST /v1/observe would do for a recipient.
+
+package import Milter
+import NodeAPI
+import NodeCatalog
+import NodeShared
+package import Servers
+import Suppression
+import Wire
+
+extension CheckService: MilterService {
+    package func prepare(
+        _ check: MilterCheck,
+        _ exchange: Exchange,
+        then finish: @escaping (MilterVerdict) -> Void
+    ) {
+        if let cause = worker.missingSettings {
+            return finish(.unknown("Quell: the node does not have all settings (\(cause.words))"))
+        }
+        let place: MailPlace
+        var context: SenderContext = SenderContext()
+        switch validate(check, &context) {
+        case .success(let found): place = found
+        case .failure(let cause): return finish(.misconfigured("Quell: \(cause.text)"))
+        }
+        let tag: TagHash
+        do { tag = try worker.accept(tag: check.tag, of: place.tenant) } catch {
+            return finish(.misconfigured("Quell: X-Quell-Tag: \(error.detail)"))
+        }
+        prepare(
+            check.recipient,
+            at: (place.scope, place.streamClass),
+            of: place.tenant,
+            by: Sender(mailServers: place.tenant.id),
+            message: check.message,
+            ref: check.ownsRef ? check.ref : [],
+            tag: tag,
+            context: context,
+            for: Caller(door: .milter, exchange: exchange)
+        ) { prepared in
+            if let link = prepared.link {
+                // An Unsubscribe button on a password reset would stop all password resets.
+                let headers = place.streamClass == .marketing ? link.headers : []
+                return finish(
+                    .allow(MilterLink(url: link.url, headers: headers, returnPath: link.returnPath))
+                )
+            }
+            switch MailWord(prepared.verdict, isValid: prepared.isValid) {
+            case .refuse(let text): finish(prepared.isValid ? .deny : .invalid(text))
+            case .wait(let text):
+                finish(prepared.verdict.decision == .unknown ? .unknown(text) : .later(text))
+            case .pass: finish(.later("Quell: the link could not be created"))
+            }
+        }
+    }
+
+    package func observe(
+        _ observation: MilterObservation,
+        _ exchange: Exchange,
+        then finish: @escaping () -> Void
+    ) {
+        var outcome: ObservedOutcome = .error
+        switch observation.step {
+        case .error: break
+        case .skip: outcome = .skip
+        case .check(let check):
+            if worker.missingSettings != nil { outcome = .unknown }
+            var context: SenderContext = SenderContext()
+            guard outcome != .unknown, case .success(let place) = validate(check, &context)
+            else { break }
+            let observed: ObservedCheck = ObservedCheck(
+                [check.recipient],
+                at: (place.scope, place.streamClass),
+                of: place.tenant.id,
+                by: Sender(mailServers: place.tenant.id),
+                context: context,
+                rule: observation.rule,
+                for: Caller(door: .milter, exchange: exchange)
+            )
+            if observed.start(self, later: { _ in finish() }) { finish() }
+            return
+        }
+        let named: KnownTenant? = observation.tenant.flatMap { worker.catalog.tenant(named: $0) }
+        if let tenant = named ?? worker.catalog.onlyTenant, !tenant.isDeleted {
+            worker.count([outcome], rule: observation.rule, of: tenant.id, in: .tenant)
+        }
+        finish()
+    }
+
+    package func count(_ outcome: MilterOutcome) { worker.metrics.milter[outcome.rawValue].add(1) }
+
+    /// Finds the stream, the topic and the context, and the mistakes that only the node can see.
+    private func validate(
+        _ check: MilterCheck,
+        _ context: inout SenderContext
+    ) -> Result<MailPlace, MailPlace.Mistake> {
+        var header: String = "X-Quell-Tag"
+        do {
+            if !check.tag.isEmpty { _ = try TagHash(validating: check.tag) }
+            context.tag = check.tag
+            header = "X-Quell-Attributes"
+            try context.add(header: check.attributes)
+            header = "X-Quell-Ref"
+            if !check.ref.isEmpty {
+                _ = try worker.ref(String(decoding: check.ref, as: UTF8.self), named: "The ID")
+            }
+        } catch {
+            let cause: String = (error as? Refused)?.detail ?? "\(error)"
+            return .failure(MailPlace.Mistake(text: "\(header): \(cause)"))
+        }
+        return MailPlace.find(check.streamAndTopic, in: worker.catalog).flatMap { place in
+            guard check.failsOpen, place.streamClass == .marketing else { return .success(place) }
+            let text: String =
+                "marketing mail from a sender in quell_fail_open_senders would leave unchecked in "
+                + "an outage; give it another envelope sender"
+            return .failure(MailPlace.Mistake(text: text))
+        }
+    }
+}

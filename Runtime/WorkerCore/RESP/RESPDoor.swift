@@ -1,0 +1,272 @@
+// The RESP listener (DESIGN 10.3): check and suppress for any Redis client.
+//
+//     AUTH tenant key                      or the key alone, which knows its tenant
+//     GET allow:marketing:news:a@b.c     1 only when sending is allowed, else nil; the form to use
+//     SISMEMBER marketing:news a@b.c       1 suppressed, 0 may be sent, -STALE unknown
+//     SADD marketing:news a@b.c            reason manual; answers after the gate
+//
+// `marketing:*` asks about any mail of the stream, `*:*` about any mail of the tenant.
+//
+// The positive form is safe against the wrong server: an empty Redis says nil as well, and nil
+// means do not send. In the compatibility form 0 would mean send, so whatever is not known is an
+// error there.
+
+import Cluster
+import NodeAPI
+package import NodeCatalog
+package import NodeShared
+package import Servers
+import Suppression
+import Token
+package import Wire
+
+/// What one command of a waiting run will answer.
+package enum RESPOwed {
+    /// So many were not suppressed before.
+    case added(Int)
+    /// Some members are not addresses; the others are written.
+    case addedInPart
+    /// Nothing was written for this command.
+    case denied(RESPDenied)
+}
+
+/// Serves XREAD and XRANGE.
+package protocol RESPFeed: AnyObject {
+    func followRESP(
+        _ batch: borrowing RESPBatch,
+        _ bytes: Span<UInt8>,
+        _ tenant: KnownTenant,
+        _ key: KnownKey,
+        _ exchange: Exchange,
+        into replies: inout RESPReplies
+    ) -> Disposition
+}
+
+/// Serves the commands of the RESP listener on one worker thread.
+package final class RESPCommands: RESPService {
+    let worker: WorkerContext
+    private let writes: WriteQueue
+    private let checks: CheckService
+    private let feed: any RESPFeed
+    let door: LoopDoor
+    /// Reused for each run of checks.
+    private var prepared = PreparedChecks()
+    /// Clients that cache responses.
+    var tracked = Tracked()
+
+    package init(
+        worker: WorkerContext,
+        writes: WriteQueue,
+        checks: CheckService,
+        feed: any RESPFeed,
+        door: LoopDoor
+    ) {
+        self.worker = worker
+        self.writes = writes
+        self.checks = checks
+        self.feed = feed
+        self.door = door
+    }
+
+    package func authenticate(user: Span<UInt8>, key: Span<UInt8>) -> UInt64? {
+        guard let presented = ApiKey(text: key),
+            let known = worker.catalog.key(hash: presented.hash),
+            let tenant = worker.catalog.tenant(known.tenant), !tenant.isDeleted,
+            isNamed(tenant, user) || isNobody(user), known.expiry(at: worker.now()) == nil
+        else { return nil }
+        known.meter.noteUse(at: worker.now())
+        return CatalogBuilder.prefix(known.hash)
+    }
+
+    package var lacksSettings: Bool { worker.missingSettings != nil }
+
+    private func isNamed(_ tenant: KnownTenant, _ user: Span<UInt8>) -> Bool {
+        guard tenant.name.count == user.count else { return false }
+        for i in user.indices where tenant.name[i] != user[i] { return false }
+        return true
+    }
+
+    /// Whether the client was given a password and no user: it sends none, or `default`, or `redis`
+    /// where it keeps answers. A tenant of that name is meant by it, and no other key opens it.
+    private func isNobody(_ user: Span<UInt8>) -> Bool {
+        if user.isEmpty { return true }
+        guard user.equals("default") || user.equals("redis") else { return false }
+        let name: String = user.equals("default") ? "default" : "redis"
+        return worker.catalog.tenant(named: Array(name.utf8))?.isDeleted ?? true
+    }
+
+    package func serve(
+        batch: borrowing RESPBatch,
+        bytes: Span<UInt8>,
+        exchange: Exchange,
+        session: inout RESPSession,
+        into replies: inout RESPReplies
+    ) -> Disposition {
+        guard let principal = session.principal, let key = worker.catalog.key(principal: principal),
+            let tenant = worker.catalog.tenant(key.tenant), !tenant.isDeleted
+        else {
+            session.principal = nil
+            for _ in batch.commands { replies.error(RESPDenied.revoked.text) }
+            return .answered
+        }
+        if let recorder = worker.resp?.recorder {
+            recorder.attribute(to: tenant.id.raw, name: tenant.name)
+            recorder.count(commands: batch.commands.count)
+        }
+        // Read after the requests' last byte: the `now` that the lease is held against.
+        let asked = worker.now()
+        if let refusal = key.refusal(of: batch.commands.count, at: asked) {
+            let denied: RESPDenied = if case .expired = refusal { .expired } else { .limited }
+            for _ in batch.commands { replies.error(denied.text) }
+            return .answered
+        }
+        if batch.isFeed {
+            return feed.followRESP(batch, bytes, tenant, key, exchange, into: &replies)
+        }
+        if batch.isWrite {
+            return write(batch, bytes, tenant, key, exchange, into: &replies)
+        }
+        guard key.scopes.contains(.check) else {
+            for _ in batch.commands { replies.error(RESPDenied.mayNotCheck.text) }
+            return .answered
+        }
+        // Moved out and back: fields of this object would be checked for exclusive access at every
+        // address, 10 % of the time of a check.
+        var run = PreparedChecks()
+        swap(&run, &prepared)
+        let keepsAddresses: Bool = worker.functions.of(tenant.id).seesAddresses
+        run.prepare(batch, bytes, tenant, worker.view.memory(), keepsAddresses: keepsAddresses)
+        if session.isTracking { note(run, batch, bytes, exchange) }
+        let caller = Caller(door: .resp, exchange: exchange)
+        guard checks.lookUp(&run, for: caller, now: asked) else {
+            let waiting = WaitingRun(run, caller, principal: principal)
+            worker.cache?.wait(waiting)
+            swap(&prepared, &checks.spareRun)
+            return .later
+        }
+        checks.tighten(&run, by: key, now: asked)
+        if !worker.functions.counted.isEmpty {
+            // The protocol has no room for a message's name.
+            let queries = run.checks
+            let answer = CountedChecks.Answer.resp(
+                exchange,
+                KeptChecks(run, worker.functions.postponed)
+            )
+            checks.count(worker.functions.takeCounted(), of: queries, tenant, message: nil, answer)
+            return .later
+        }
+        checks.answer(&run, asked, into: &replies)
+        swap(&run, &prepared)
+        return .answered
+    }
+}
+
+// MARK: writing
+
+extension RESPCommands {
+    /// A run of SADD and SREM: all suppressions of the run share one ticket.
+    private func write(
+        _ batch: borrowing RESPBatch,
+        _ bytes: Span<UInt8>,
+        _ tenant: KnownTenant,
+        _ key: KnownKey,
+        _ exchange: Exchange,
+        into replies: inout RESPReplies
+    ) -> Disposition {
+        var drafts: [Draft] = []
+        var staged = 0
+        var addresses: [MarkKey: [UInt8]] = [:]
+        var fresh: Set<MarkKey> = []
+        var owed: [RESPOwed] = []
+        for command in batch.commands {
+            let words = Array(batch.words[command.words])
+            guard command.name == .sadd else {
+                owed.append(.denied(.mayNotLift))
+                continue
+            }
+            do throws(RESPDenied) {
+                guard key.scopes.contains(.suppress) else { throw .mayNotSuppress }
+                let (keys, spellings) = try marks(words, bytes, tenant)
+                guard staged + keys.count <= Cluster.Limits.changesPerWriteCount else {
+                    throw .members
+                }
+                let count: Int = try added(keys, &fresh)
+                owed.append(keys.count == words.count - 1 ? .added(count) : .addedInPart)
+                staged += keys.count
+                drafts.append(draft(keys))
+                addresses.merge(spellings) { _, later in later }
+            } catch { owed.append(.denied(error)) }
+        }
+        let waiting = PendingWrite.Answer.resp(owed)
+        guard !drafts.isEmpty else {
+            WriteOutcome.refused(.busy).write(waiting, into: &replies)
+            return .answered
+        }
+        let caller = Caller(door: .resp, exchange: exchange)
+        let named = worker.drafts(naming: addresses.map { (key: $0.key, ref: $0.value) }, tenant)
+        drafts.insert(contentsOf: named, at: 0)
+        writes.send(drafts, policy: .strict, caller: caller, pending: waiting)
+        return .later
+    }
+
+    /// One write for all members; a list where that is smaller.
+    private func draft(_ keys: [MarkKey]) -> Draft {
+        if keys.count == 1 { return .suppress(keys[0], source: .resp, expiresSeconds: 0) }
+        return .list(
+            SuppressionList(
+                tenant: keys[0].person.tenant,
+                scope: keys[0].scope,
+                reason: keys[0].reason,
+                source: .resp,
+                recipients: keys.map(\.person.recipient)
+            )
+        )
+    }
+
+    /// The keys that one SADD names, without the members that are not addresses.
+    private func marks(
+        _ words: [RESPWord],
+        _ bytes: Span<UInt8>,
+        _ tenant: KnownTenant
+    ) throws(RESPDenied) -> (keys: [MarkKey], addresses: [MarkKey: [UInt8]]) {
+        guard let set = words.first, let name = RESPSetName(set, in: bytes) else { throw .setName }
+        let place: KnownTenant.Place
+        do {
+            place = try tenant.recordPlace(
+                stream: bytes.extracting(name.stream.range),
+                topic: bytes.extracting(name.topic.range)
+            )
+        } catch { throw RESPDenied(error) }
+        var keys: [MarkKey] = []
+        var addresses: [MarkKey: [UInt8]] = [:]
+        for word in words.dropFirst() {
+            guard let recipient = worker.recipient(bytes.extracting(word.range), tenant) else {
+                continue
+            }
+            let person = Person(tenant: tenant.id, recipient: recipient)
+            let key = MarkKey(person: person, scope: place.scope, reason: .manual)
+            keys.append(key)
+            let own: [UInt8] = worker.address(bytes.extracting(word.range), storedWith: key, tenant)
+            if !own.isEmpty { addresses[person.addressKey] = own }
+        }
+        guard !keys.isEmpty else { throw .member }
+        return (keys, addresses)
+    }
+
+    /// How many of these were not suppressed before, each key once in a run.
+    private func added(
+        _ keys: [MarkKey],
+        _ fresh: inout Set<MarkKey>
+    ) throws(RESPDenied) -> Int {
+        let seconds = worker.now().wallMillis / 1_000
+        var count = 0
+        for key in keys where !fresh.contains(key) {
+            let mark: Mark?
+            do { mark = try worker.known(key) } catch { throw .state }
+            guard mark?.isSuppressed(atSeconds: seconds) == false else { continue }
+            fresh.insert(key)
+            count += 1
+        }
+        return count
+    }
+}

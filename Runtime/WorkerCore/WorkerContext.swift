@@ -1,0 +1,279 @@
+// What all routes of one worker thread share: settings, records, functions and connections.
+//
+// Everything here belongs to that thread. Other threads are reached only through messages, so a
+// route cannot touch the Core. Work that spans several turns is kept by the service that does it.
+
+package import Address
+package import Cluster
+package import EventLoop
+package import NodeAPI
+package import NodeCatalog
+package import NodeConfig
+package import NodeShared
+package import Servers
+package import Suppression
+package import Token
+package import Wire
+
+/// The HTTP connections of a worker thread, for responses that are not ready at once.
+///
+/// `HTTPServer` documents the methods.
+package protocol HTTPResponder: AnyObject {
+    func complete(_ exchange: Exchange, _ body: (inout HTTPAnswer) -> Void) -> Bool
+    func begin(_ exchange: Exchange, _ body: (inout HTTPAnswer) -> Void) -> Bool
+    func send(_ exchange: Exchange, _ bytes: Span<UInt8>) -> Bool
+    func finish(_ exchange: Exchange)
+    func abort(_ exchange: Exchange)
+    func resume(_ exchange: Exchange)
+    func spend(_ exchange: Exchange) -> Bool
+    func peer(of exchange: Exchange) -> PeerKey?
+}
+
+extension HTTPServer: HTTPResponder {}
+
+/// An API key as it was presented, and what it opens under the present catalog.
+package final class RecognisedKey {
+    package let text: [UInt8]
+    package let tenant: KnownTenant
+    package let key: KnownKey
+    let sender: Sender
+
+    package init(text: [UInt8], tenant: KnownTenant, key: KnownKey) {
+        sender = Sender(key: key)
+        self.text = text
+        self.tenant = tenant
+        self.key = key
+    }
+}
+
+/// The state that the routes of one worker thread share.
+package final class WorkerContext {
+    package let index: Int
+    package let config: Config
+    package let metrics: LoopMetrics
+    /// The node loop's mailbox.
+    package let node: Mailbox<NodeMessage>
+    /// Whether the node may answer checks, and whether it accepts opt-outs.
+    package let readiness: PublishedReadiness
+    package let writability: PublishedReadiness
+    package let functions: LoopFunctions
+    let counts: CountInbox
+    /// Answers checks in place of the view on a cache node.
+    package let cache: LoopCache?
+    package var view: View
+    package private(set) var catalog: Catalog
+    /// The address that `recipient` has read last.
+    package private(set) var scratch = CanonicalAddress()
+    private var domainHashes: DomainHashCache = DomainHashCache()
+    /// The listeners; nil before and after the thread serves.
+    package var http: (any HTTPResponder)?
+    package var resp: RESPServer?
+    /// Counts the responses of the HTTP listener by tenant.
+    package var httpRecorder: RequestRecorder?
+    package var mail: [MailSpeech: MailServer] = [:]
+    package var lmtp: LMTPServer?
+
+    package init(
+        index: Int,
+        config: Config,
+        metrics: LoopMetrics,
+        node: Mailbox<NodeMessage>,
+        nodeMetrics: NodeMetrics,
+        functions: LoopFunctions,
+        view: consuming View,
+        catalog: Catalog
+    ) {
+        self.index = index
+        self.config = config
+        self.metrics = metrics
+        self.node = node
+        readiness = nodeMetrics.readiness
+        writability = nodeMetrics.writability
+        counts = nodeMetrics.counts
+        self.functions = functions
+        cache = config.isCache ? LoopCache(loop: index, node, metrics, config.cacheBounds) : nil
+        cache?.adopt(format: catalog.format)
+        self.view = view
+        self.catalog = catalog
+        self.view.adopt(catalog)
+    }
+
+    /// Switches to newer replicated settings.
+    package func adopt(_ newer: Catalog) {
+        catalog = newer
+        view.adopt(newer)
+        cache?.adopt(format: newer.format)
+    }
+
+    /// The two clocks, read now.
+    package func now() -> Instant {
+        let (bootNanos, wallMillis) = Clock.both()
+        return Instant(bootNanos: bootNanos, wallMillis: wallMillis)
+    }
+
+    /// A cache node has no marks to show, count or export.
+    package func needMarks() throws(Refused) {
+        guard cache != nil else { return }
+        throw Refused(
+            .unavailable,
+            "This node holds a cache only and stores no records. Use a node that holds all data."
+        )
+    }
+
+    /// The records under a hash, if this node could also return `allow` from them.
+    package func completeRecords(of person: Person) throws(Refused) -> RecipientRecords {
+        try needMarks()
+        let now: Instant = now()
+        guard !view.memory().hasSeenRecently(person) else {
+            throw Refused(.unavailable, "An import is still being written to disk; try again.")
+        }
+        let doubt = Refused(
+            .unavailable,
+            "This node cannot confirm that its data is up to date. Try another node."
+        )
+        let found: RecipientRecords
+        do { found = try view.records(of: person, now: now) } catch { throw doubt }
+        let state: RecordsState = view.state(
+            of: Query(person, (.tenant, .marketing)),
+            keys: found.records.map(\.key),
+            hasCorruptRecord: found.records.contains { $0.mark == nil },
+            now: now
+        )
+        guard state == .complete, view.mayAllow(now) else { throw doubt }
+        return found
+    }
+
+    /// The key of a running request, unless it was revoked or has expired since.
+    package func unexpiredKey(_ principal: UInt64) -> KnownKey? {
+        guard let key = catalog.key(principal: principal) else { return nil }
+        return key.limits.expiresMillis == nil || key.expiry(at: now()) == nil ? key : nil
+    }
+
+    /// Finds stream and topic by name; `*` and a missing topic mean all.
+    package func resolveWide(
+        _ tenant: KnownTenant,
+        stream: [UInt8],
+        topic: [UInt8]
+    ) throws -> Scope {
+        do throws(UnknownPlace) {
+            return try tenant.asked(stream: stream.span, topic: topic.span).scope
+        } catch { throw error.refused }
+    }
+
+    /// The digest of an address; nil when the address is malformed.
+    package func recipient(_ address: Span<UInt8>, _ tenant: KnownTenant) -> Recipient? {
+        do {
+            try scratch.read(address)
+        } catch { return nil }
+        return tenant.digester.recipient(of: scratch)
+    }
+
+    /// The check about an address and, with domain rules, its domain; nil if it is malformed.
+    func query(_ address: Span<UInt8>, _ tenant: KnownTenant, at place: KnownTenant.Place) -> Query?
+    {
+        guard let recipient = recipient(address, tenant) else { return nil }
+        let person = Person(tenant: tenant.id, recipient: recipient)
+        guard tenant.domainRules != .off else { return Query(person, place, domain: nil) }
+        return Query(person, place, domain: domainHashes.hash(of: scratch, tenant.digester))
+    }
+
+    /// The opaque id that a consent may name later; empty when the tenant's keys are gone.
+    package func consentID(tenant: TenantID, _ key: MarkKey, _ dot: Dot) -> [UInt8] {
+        guard let ring = catalog.tenant(tenant)?.ring else { return [] }
+        do { return try ring.sealConsent(dot, of: key) } catch { return [] }
+    }
+
+    /// Responds with 503 if a key, link or name may be unknown only because settings are missing.
+    ///
+    /// Callers do not retry a 401 or a 404, so such a response would lose an opt-out.
+    ///
+    /// - Returns: whether it has responded.
+    package func refusesForMissingSettings(into answer: inout HTTPAnswer) -> Bool {
+        guard let cause = missingSettings else { return false }
+        answer.unavailable("This node does not have all settings (\(cause.words)). Try another.")
+        return true
+    }
+
+    /// Why this node may lack settings that the cluster has; nil if it has them.
+    package var missingSettings: Unready? {
+        guard let cause = readiness.unready(now: Clock.bootNanoseconds()) else { return nil }
+        let expectsPeers: Bool = !config.join.isEmpty || catalog.clusterID == 0
+        let isWaiting: Bool = expectsPeers && [.starting, .noCatalog, .unlinked].contains(cause)
+        return isWaiting || [.joining, .noCluster, .damagedSettings].contains(cause) ? cause : nil
+    }
+
+    /// Counts the HTTP request that is being served for this tenant.
+    package func attribute(to tenant: KnownTenant) {
+        httpRecorder?.attribute(to: tenant.id.raw, name: tenant.name)
+    }
+
+    /// Opens a link as it came, or one of the few texts that it may have been.
+    package func opened(_ text: [UInt8]) -> (KnownTenant, LinkClaims)? {
+        if let found = open(text) { return found }
+        for candidate in MangledLink.candidates(text.span) {
+            if let found = open(candidate) { return found }
+        }
+        return nil
+    }
+
+    private func open(_ token: [UInt8]) -> (KnownTenant, LinkClaims)? {
+        guard let tenant = LinkToken.tenant(of: token.span).flatMap(catalog.tenant) else {
+            return nil
+        }
+        do {
+            let claims: LinkClaims = try tenant.ring.open(token.span)
+            attribute(to: tenant)
+            return (tenant, claims)
+        } catch { return nil }
+    }
+
+    /// Gives an answer back; where there is no room, whoever asked times out and asks again.
+    package func answerAdmin(_ exchange: Exchange, _ answer: consuming HTTPAnswer) {
+        _ = node.post(.relayed(exchange, RelayedAnswer(answer)))
+    }
+
+    // MARK: deferred and streamed HTTP responses
+
+    /// Completes an answer that was promised for later; nothing when the connection is gone.
+    package func completeHTTP(_ exchange: Exchange, _ body: (inout HTTPAnswer) -> Void) {
+        _ = http?.complete(exchange, body)
+    }
+
+    /// Completes the response of a request to either HTTP listener.
+    package func respond(to caller: Caller, _ body: (inout HTTPAnswer) -> Void) {
+        guard caller.door == .admin else { return completeHTTP(caller.exchange, body) }
+        var answer = HTTPAnswer(after: [], isHead: false, closes: false, keepsOldAlive: false)
+        body(&answer)
+        answerAdmin(caller.exchange, answer)
+    }
+
+    package func beginHTTP(_ exchange: Exchange, _ body: (inout HTTPAnswer) -> Void) {
+        _ = http?.begin(exchange, body)
+    }
+
+    /// False when the writer should wait for `drained`.
+    package func sendHTTP(_ exchange: Exchange, _ bytes: Span<UInt8>) -> Bool {
+        http?.send(exchange, bytes) ?? false
+    }
+
+    package func finishHTTP(_ exchange: Exchange) { http?.finish(exchange) }
+
+    /// Ends an answer that cannot be given whole: a reader must not take a part for the whole.
+    package func abortHTTP(_ exchange: Exchange, hasBegun: Bool) {
+        if hasBegun {
+            http?.abort(exchange)
+        } else {
+            completeHTTP(exchange) {
+                $0.unavailable("This node cannot read its state. Try another node.")
+            }
+        }
+    }
+
+    /// Counts an invalid token against its sender; false when that is over the limit.
+    package func withinBudget(_ exchange: Exchange) -> Bool { http?.spend(exchange) ?? true }
+
+    /// Whom the connection of a request is counted against.
+    package func peer(of exchange: Exchange) -> PeerKey? { http?.peer(of: exchange) }
+
+    package func resume(_ exchange: Exchange) { http?.resume(exchange) }
+}
