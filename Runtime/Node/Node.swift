@@ -11,6 +11,7 @@ import Cluster
 import EventLoop
 import Foundation
 import FunctionHost
+import InboundMail
 import NodeAPI
 import NodeCatalog
 public import NodeConfig
