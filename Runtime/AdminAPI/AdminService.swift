@@ -65,6 +65,7 @@ package final class AdminService: HTTPService {
     var tenantsLimit: Int = Limits.tenantsCount
     var unsaidKeys: UnsaidKeys = UnsaidKeys()
     var pendingKeyChanges: [PendingKeyChange] = []
+    var auditReads: [AuditRead] = []
     /// Requests for a new recovery key whose claim waits for a majority.
     var claimingRequests: [Exchange: RecoveryKeyRequest] = [:]
     /// The configuration of this node, then those of its connected peers.
@@ -208,7 +209,7 @@ package final class AdminService: HTTPService {
         case .forwarders, .endForwarders, .optOutTotals:
             return try relay(route, call, for: .admin(admin), exchange)
         case .tellHead: return try tellHead(call, by: admin, exchange)
-        case .trail: try trail(call, into: &answer)
+        case .trail: return try trail(call, exchange, into: &answer)
         case .leave: leave(into: &answer)
         case .leaveMember: return try leaveMember(call, exchange, into: &answer)
         case .evict: try evict(call, by: admin, into: &answer)

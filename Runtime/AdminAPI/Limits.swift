@@ -33,6 +33,8 @@ package enum Limits {
     /// Nanoseconds that a change of keys waits for a fresh proof, or for nodes to read their file:
     /// a few readings, and with the write's own 2 s below a client's deadline.
     static let keyChangeNanos: UInt64 = 2_500_000_000
+    /// Nanoseconds that a read of the audit log waits for a checkpoint; below a client's deadline.
+    static let auditReadNanos: UInt64 = 4_000_000_000
     /// Such changes that may wait at once; people make few, but scripts add existing topics again,
     /// many at a time.
     static let keyChangesCount = 256

@@ -134,6 +134,11 @@ package protocol NodeMonitor: AnyObject {
 
 /// The history and the audit log on this node's disk.
 package protocol HistoryReader: AnyObject {
+    /// The position in the write log of the last change that belongs in the audit log.
+    var lastAudited: UInt64 { get }
+    func requestCheckpoint()
+    /// Whether `acts` includes the changes up to this position.
+    func hasCheckpointed(_ sequence: UInt64) throws -> Bool
     func facts(after place: [UInt8], limit: Int) throws -> (facts: [Fact], next: [UInt8]?)
     func acts(after place: [UInt8], limit: Int) throws -> (acts: [Act], next: [UInt8]?)
     /// Whether the tenant is to be erased and this node has nothing left to delete.

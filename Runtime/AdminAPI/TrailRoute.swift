@@ -13,9 +13,51 @@ import Suppression
 import Token
 import Wire
 
+/// A request for the first page that waits until a checkpoint has stored the newest entries.
+struct AuditRead {
+    let exchange: Exchange
+    let through: UInt64
+    let deadlineNanos: UInt64
+}
+
 extension AdminService {
-    func trail(_ call: Call, into answer: inout HTTPAnswer) throws {
-        let page = try history.acts(after: try call.place(), limit: Limits.historyPageCount)
+    func trail(
+        _ call: Call,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) throws -> Disposition {
+        let place: [UInt8] = try call.place()
+        let last: UInt64 = history.lastAudited
+        guard place.isEmpty, try !history.hasCheckpointed(last) else {
+            try auditPage(after: place, into: &answer)
+            return .answered
+        }
+        history.requestCheckpoint()
+        let deadline: UInt64 = now().bootNanos + Limits.auditReadNanos
+        auditReads.append(AuditRead(exchange: exchange, through: last, deadlineNanos: deadline))
+        return .later
+    }
+
+    /// Responds to the reads whose checkpoint has finished or is overdue.
+    package func resumeAuditReads() {
+        while let read = auditReads.first {
+            let isStored: Bool = (try? history.hasCheckpointed(read.through)) == true
+            guard isStored || now().bootNanos >= read.deadlineNanos else { return }
+            auditReads.removeFirst()
+            listener.complete(read.exchange) { answer in
+                do { try auditPage(after: [], isComplete: isStored, into: &answer) } catch {
+                    answer.unavailable("This node cannot read its state.")
+                }
+            }
+        }
+    }
+
+    private func auditPage(
+        after place: [UInt8],
+        isComplete: Bool = true,
+        into answer: inout HTTPAnswer
+    ) throws {
+        let page = try history.acts(after: place, limit: Limits.historyPageCount)
         let authors = self.authors
         answer.json { json in
             json.beginObject()
@@ -48,6 +90,7 @@ extension AdminService {
             }
             json.endArray()
             json.field("next", page.next.map { hexText($0) })
+            if !isComplete { json.field("incomplete", true) }
             json.endObject()
         }
     }

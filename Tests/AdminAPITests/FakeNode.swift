@@ -285,6 +285,9 @@ extension FakeNode: RecoveryState, NodeMonitor, HistoryReader {
     }
 
     func acts(after place: [UInt8], limit: Int) -> (acts: [Act], next: [UInt8]?) { ([], nil) }
+    var lastAudited: UInt64 { 0 }
+    func requestCheckpoint() {}
+    func hasCheckpointed(_ sequence: UInt64) -> Bool { true }
 }
 
 extension FakeNode: FunctionDeployments, RepairControl, BackupControl {

@@ -116,6 +116,7 @@ final class NodeLoop: Turn {
     private var pace: WritePace
     private(set) var checkpointed: UInt64
     private var shownThrough: UInt64
+    private(set) var lastAudited: UInt64 = 0
     private(set) var backlog = ImportBacklog()
     /// What large imports were about that the state does not show yet.
     private(set) var recentImports = RecentImports()
@@ -315,6 +316,7 @@ final class NodeLoop: Turn {
         }
         admin?.serveReady()
         exporter?.serveReady()
+        adminService.resumeAuditReads()
         deploys.serveAsked()
         state.turn(peers)
         // Peers first: their commits run beside ours, and any majority may answer.
@@ -402,6 +404,7 @@ final class NodeLoop: Turn {
             isLogFull = true
             lastCommitted = max(lastCommitted, sequences.upperBound)
             progress.refused()
+            lastAudited = min(lastAudited, sequences.lowerBound - 1)
             backups.refused()
             step(.refused(first: sequences.lowerBound, last: sequences.upperBound))
             feed.refuse(sequences)
@@ -431,7 +434,8 @@ final class NodeLoop: Turn {
         case .audited(let audit): desk.audited(audit)
         case .proved(let isEqual):
             if isEqual { log.notice("all suppression records were verified", [:]) }
-        case .damaged(let findingsCount): desk.foundDamage(findingsCount)
+        case .damaged(let findingsCount):
+            desk.foundDamage(findingsCount)
         case .verified(let isWhole): desk.verified(isWhole: isWhole)
         case .writable: isLogFull = false
         case .raised(let file, let format): upgrade.raised(file, to: format)
@@ -615,6 +619,7 @@ final class NodeLoop: Turn {
     private func show(_ sequence: UInt64, _ change: Change) {
         defer { if hasGuests { guests.step(.did(.show(sequence: sequence, change))) } }
         keeper.insert(change)
+        if change.isAudited { lastAudited = max(lastAudited, sequence) }
         probation.countBounce(change)
         recorder.countImport(change)
         shownThrough = max(shownThrough, sequence)

@@ -112,6 +112,10 @@ extension NodeLoop: NodeMonitor {
 }
 
 extension NodeLoop: HistoryReader {
+    func requestCheckpoint() { store.requestCheckpoint() }
+
+    func hasCheckpointed(_ sequence: UInt64) throws -> Bool { try view.shows(sequence) }
+
     func facts(after place: [UInt8], limit: Int) throws -> (facts: [Fact], next: [UInt8]?) {
         try view.facts(after: place, limit: limit)
     }

@@ -37,19 +37,22 @@ extension Operation {
     static let trail = Operation(
         "Get one page of this node's audit log.",
         query: [.after],
-        answer: .object([
-            "acts": .list(
-                .object(
-                    [
-                        "at": Shape.time.orNull, "setting": .text, "generation": .text,
-                        "ended": .flag, "by": Shape.text.orNull, "what": Shape.text.orNull,
-                        "tenant": Shape.text.orNull,
-                    ],
-                    optional: ["signed_again": .flag]
-                )
-            ),
-            "next": Shape.text.orNull,
-        ])
+        answer: .object(
+            [
+                "acts": .list(
+                    .object(
+                        [
+                            "at": Shape.time.orNull, "setting": .text, "generation": .text,
+                            "ended": .flag, "by": Shape.text.orNull, "what": Shape.text.orNull,
+                            "tenant": Shape.text.orNull,
+                        ],
+                        optional: ["signed_again": .flag]
+                    )
+                ),
+                "next": Shape.text.orNull,
+            ],
+            optional: ["incomplete": .flag]
+        )
     )
 
     static let traffic = Operation(

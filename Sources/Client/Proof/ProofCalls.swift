@@ -138,16 +138,21 @@ extension QuellClient {
     }
 
     /// What admins did, as far as this node saw it.
-    public func trail() throws(ClientError) -> [ActRow] {
+    public func trail() throws(ClientError) -> [ActRow] { try auditLog().rows }
+
+    /// The same, and whether the node has stored its newest entries.
+    public func auditLog() throws(ClientError) -> (rows: [ActRow], isComplete: Bool) {
         var rows: [ActRow] = []
+        var isComplete: Bool = true
         var next: String? = ""
         while let place = next {
             let json = try ask(Request(.get, "/v1/trail", query: [("after", place)]))
             rows += try listing(json, "acts", ActRow.init).rows
+            if json["incomplete"] != nil { isComplete = false }
             next = json["next"]?.string
             guard next.map({ $0 > place }) ?? true else { throw unexpected("later page") }
         }
-        return rows
+        return (rows, isComplete)
     }
 
     /// Sets the days of some reasons, nil for no end; returns what holds then.

@@ -65,18 +65,27 @@ extension Act {
     }
 }
 
+extension Change {
+    /// Whether the checkpoint of this change adds an entry to the audit log.
+    public var isAudited: Bool { auditedRegister != nil || RecipientAct(self) != nil }
+
+    fileprivate var auditedRegister: Register? {
+        // The fence that precedes the undo of an import is no act; the undo has its own entry.
+        guard let register, register.generation > 0, !register.name.starts(with: "undo/".utf8),
+            // Nor is the status that a forwarder reports every few minutes.
+            !register.name.starts(with: "forwarder-status/".utf8)
+        else { return nil }
+        return register
+    }
+}
+
 extension Checkpoint {
     /// Notes the write of a register; a replay finds it there.
     mutating func keepAct(
         _ change: Change,
         _ transaction: borrowing WriteTransaction
     ) throws(StorageError) {
-        // The fence that precedes the undo of an import is no act; the undo has its own entry.
-        guard let register = change.register, register.generation > 0,
-            !register.name.starts(with: "undo/".utf8),
-            // Nor is the status that a forwarder reports every few minutes.
-            !register.name.starts(with: "forwarder-status/".utf8),
-            let dot = change.indexedDots.last
+        guard let register = change.auditedRegister, let dot = change.indexedDots.last
         else { return }
         let row = Act.row(of: register, atMillis: change.time.wallMillis)
         record.begin { $0.append(contentsOf: Act.prefix + dot.key) }

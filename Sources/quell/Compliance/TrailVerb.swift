@@ -8,7 +8,7 @@ struct TrailVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "trail",
         abstract: "Show the audit log of admin actions, resubscriptions and erasures.",
-        discussion: "Exit code 2: a node was not reached.\n\nEXAMPLE\n  quell trail"
+        discussion: "Exit code 2: a node was not reached, or is behind.\n\nEXAMPLE\n  quell trail"
     )
 
     @OptionGroup var options: RegisterOptions
@@ -16,8 +16,11 @@ struct TrailVerb: ParsableCommand {
     func run() throws {
         let nodes = try EveryNode(try options.target.adminDoors())
         var acts: [String: ActRow] = [:]
+        var isComplete: Bool = true
         try nodes.each { client throws(ClientError) in
-            for act in try client.trail() where acts[act.id]?.at == nil { acts[act.id] = act }
+            let log: (rows: [ActRow], isComplete: Bool) = try client.auditLog()
+            isComplete = isComplete && log.isComplete
+            for act in log.rows where acts[act.id]?.at == nil { acts[act.id] = act }
         }
         // A restored or new node lacks the retired admins' settings, and cannot flag their repeats.
         var firstAuthors: [String: String] = [:]
@@ -44,6 +47,10 @@ struct TrailVerb: ParsableCommand {
         if !options.json { table.write() }
         guard nodes.unreached.isEmpty else {
             note("not reached: \(nodes.unreached.joined(separator: ", ")); try again later")
+            finish(.unknown)
+        }
+        guard isComplete else {
+            note("a node has not stored its newest entries yet; try again, or run `quell doctor`")
             finish(.unknown)
         }
     }

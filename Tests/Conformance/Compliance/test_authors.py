@@ -101,3 +101,13 @@ def test_tenants_evictions_and_a_retired_admin(four):
         return sorted((act["by"], act["ended"], act.get("signed_again"))
                       for act in acts if act["what"] == "tenant bigclient")
     eventually(lambda: own_page() == expected, "the same over HTTP")
+
+
+def test_the_audit_log_has_an_action_once_it_is_acknowledged(tmp_path):
+    with Cluster(tmp_path / "dev", "--loops", "1") as one:
+        headers = {"Authorization": f"Bearer {one.admin_key}", "Content-Type": "application/json"}
+        for name in (f"shop{number}" for number in range(20)):
+            added = call(one.node.admin, "POST", "/v1/tenants", json.dumps({"name": name}), headers)
+            assert added.status in (200, 201), added
+            acts = call(one.node.admin, "GET", "/v1/trail", headers=headers).json()["acts"]
+            assert f"tenant {name}" in [act["what"] for act in acts]
