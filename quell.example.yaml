@@ -178,6 +178,8 @@ state_memory: 64MiB
 # Microseconds that a thread busy-waits for the next step of a write.
 # Default: 1000, or 0 with one core or a CPU quota.
 # busy_wait_us: 1000
+# Memory that speeds up denials in compact checks (Spark, Arrow). Allow 16MiB per million records.
+denial_memory: 0MiB
 # One of debug, info, notice, warning or error.
 log_level: info
 # `text`, or `json` for one object per line.

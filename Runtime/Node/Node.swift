@@ -239,6 +239,7 @@ public enum Node {
         options.movesLog = !config.isCache
         options.provedBehindCount = Suppression.Limits.provedBehindCount
         options.mends = true
+        options.denialBytes = config.isCache ? 0 : Int(config.denialBytes)
         options.wallMillis = { Clock.wallMilliseconds() }
         options.verifiedPerSecond = config.isCache ? 0 : config.verifiedPerSecond
         if let vigil = Vigil(micros: config.busyWaitMicros) {

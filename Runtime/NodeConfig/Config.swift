@@ -69,6 +69,8 @@ public struct Config: Sendable {
     public var isCache: Bool
     /// Bytes that the cache may take, all loops together.
     public var cacheMemoryBytes: UInt64
+    /// Memory for the reasons of denials; 0 for none.
+    public var denialBytes: UInt64
     /// Serving loops, at least 1.
     public var loops: Int
     /// Milliseconds of silence after which a kept HTTP connection ends.
@@ -268,6 +270,7 @@ public struct Config: Sendable {
             default: Limits.cacheMemoryBytes,
             in: Limits.cacheMemoryRange
         )
+        denialBytes = try reader.bytes(.denialMemory, default: 0, in: Limits.denialMemoryRange)
         let cores: Int = min(Cores.usable, Limits.loopsCount)
         loops = try reader.number(.loops, default: cores, in: 1...Limits.loopsCount)
         busyWaitMicros = try reader.number(

@@ -78,6 +78,8 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case holds = "storage_mode"
     /// What a cache may keep in memory.
     case cacheMemory = "cache_memory"
+    /// Memory for the reasons of denials.
+    case denialMemory = "denial_memory"
     /// Serving loops.
     case loops = "worker_threads"
     /// Microseconds that a thread stays awake for the next step of a write.

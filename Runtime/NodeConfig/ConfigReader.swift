@@ -104,6 +104,7 @@ struct ConfigReader {
         in range: ClosedRange<UInt64>
     ) throws(ConfigError) -> UInt64 {
         guard let value = values[key] else { return fallback }
+        if value.text == "0", range.contains(0) { return 0 }
         let digits = value.text.prefix { $0.isASCII && $0.isNumber }
         let units: [String: UInt64] = ["MiB": 1 << 20, "GiB": 1 << 30]
         guard digits.count <= 6, let number = UInt64(digits),

@@ -41,6 +41,8 @@ package enum Limits {
     static let cacheMemoryBytes: UInt64 = 64 << 20
     /// Bytes that it may be told: 16 MiB still serve 64 loops; 64 GiB are more than a list needs.
     static let cacheMemoryRange: ClosedRange<UInt64> = 16 << 20...64 << 30
+    /// Bytes of `denial_memory`.
+    static let denialMemoryRange: ClosedRange<UInt64> = 0...64 << 30
     /// Bytes that functions may keep on a node, as an operator may set it.
     static let stateMemoryRange: ClosedRange<UInt64> = (1 << 20)...(64 << 30)
     /// Serving loops: their stacks alone are 1 GiB of address space, and each is a reader of LMDB,

@@ -155,6 +155,7 @@ extension CheckJob {
             readings: readings,
             hashed: hashed?.queries.count == piece.count ? hashed : nil,
             context: context,
+            needsTimes: reply.hasTimes,
             scope,
             streamClass,
             tenant,

@@ -30,6 +30,8 @@ public struct StoreOptions: Sendable {
     var firstFormat: UInt64 = Format.firstReleased
     /// Lines of the smallest recipient filter.
     public var filterLines = Limits.filterLinesCount
+    /// The size of the `DenialTable`; 0 for none.
+    public var denialBytes: Int = 0
     /// For tests: how long changes gather before a checkpoint.
     var lingerMillis = Limits.checkpointLingerMillis
     /// For tests: marks that are read for a larger filter at once.

@@ -4,17 +4,17 @@ import functools
 import shutil
 import sys
 import time
+from collections.abc import Iterator
 
 import people
 import spark_driver
-from cluster import ROOT
+from cluster import ROOT, Node
 from processes import Failed, processor_seconds
 from references import Redis
 from rounds import alternate
-from session import Row, Session, middle, paired
+from session import Row, Session, paired
 
 CLIENT = ROOT / "Clients" / "Python"
-ROWS_PER_CORE_GOAL = 1.5e6
 # One row in `every` is suppressed, and neighbours are far apart in the list.
 WRITE = """
 import duckdb
@@ -48,41 +48,51 @@ result = seconds, duckdb.sql(f"SELECT count(*) FROM '{destination}/*.parquet'").
 """
 
 
+def configurations(session: Session) -> Iterator[tuple[str, Node]]:
+    """The full node with the default configuration, and then with `denial_memory`."""
+    node = session.full_node()
+    yield "default", node
+    node.stop()
+    node.run(env={"QUELL_DENIAL_MEMORY": f"{max(1, 16 * session.marks // 10**6)}MiB"})
+    # The table is filled while the node verifies its records.
+    time.sleep(2 * session.marks / 1e6)
+    try:
+        yield "denial_memory", node
+    finally:
+        node.stop()
+        node.run()
+
+
 def arrow_rows(session: Session) -> list[Row]:
     """arrow: rows a second through the Arrow function, per core of client and node together."""
     sys.path[:0] = [str(CLIENT), str(spark_driver.BUILT / "senders")]
     sample = people.sample(session.marks, min(session.marks, 500_000))
-    # The node reads the record of each denied row, so their share decides the rate.
     cleaner = [one for at, one in enumerate(sample) if int(one[4:16]) % 2 or at % 19 == 0]
-    return [arrow_row(session, sample, "half"), arrow_row(session, cleaner, "5%")]
+    rows = []
+    for name, node in configurations(session):
+        few, half = (functools.partial(arrow_rate, session, node, one) for one in (cleaner, sample))
+        rows.append(paired(
+            "arrow", f"Arrow rows per CPU second, half suppressed, {name} | 5% suppressed",
+            alternate(few, half, session.rounds, session.say), "M/s", ">= 0.85",
+            lambda ratio: ratio >= 0.85, scale=1e-6))
+    return rows
 
 
-def arrow_row(session: Session, sample: list[bytes], share: str) -> Row:
-    """The rate for one list of addresses, of which `share` are suppressed."""
+def arrow_rate(session: Session, node: Node, sample: list[bytes]) -> float:
+    """One round with this list of addresses."""
     import pyarrow
     from quell_client.arrow import allowed
-    node = session.full_node()
     table = pyarrow.table({"id": range(len(sample)), "email": [one.decode() for one in sample]})
     expected = sum(int(one[4:16]) % 2 for one in sample)
-    rates, shares = [], []
-    for turn in range(session.rounds):
-        count, end = 0, time.monotonic() + session.seconds
-        own, its = time.process_time(), processor_seconds(node.pid)
-        while time.monotonic() < end:
-            kept = allowed(table, "email", stream="marketing", topic="news", nodes=[node.http],
-                           key=node.cluster.api_key)
-            if kept.num_rows != expected:
-                raise Failed(f"{kept.num_rows:,} rows were allowed, not {expected:,}")
-            count += len(sample)
-        own, its = time.process_time() - own, processor_seconds(node.pid) - its
-        rates.append(count / (own + its))
-        shares.append(own / (own + its))
-        session.say(f"round {turn + 1}: {rates[-1]:,.0f} rows/s, {shares[-1]:.0%} in the client")
-    return Row(
-        "arrow", f"Arrow filter, {share} suppressed: rows per CPU second of client and node",
-        f"{middle(rates) / 1e6:.3g} M/s", goal=">= 1.5 M/s",
-        is_met=middle(rates) >= ROWS_PER_CORE_GOAL,
-        figures={"ours": rates, "client_share": shares})
+    count, end = 0, time.monotonic() + session.seconds
+    used = time.process_time() + processor_seconds(node.pid)
+    while time.monotonic() < end:
+        kept = allowed(table, "email", stream="marketing", topic="news", nodes=[node.http],
+                       key=node.cluster.api_key)
+        if kept.num_rows != expected:
+            raise Failed(f"{kept.num_rows:,} rows were allowed, not {expected:,}")
+        count += len(sample)
+    return count / (time.process_time() + processor_seconds(node.pid) - used)
 
 
 def spark_rows(session: Session) -> list[Row]:
@@ -105,13 +115,14 @@ def spark_rows(session: Session) -> list[Row]:
                 raise Failed(f"{kept:,} of {count:,} rows were allowed, not all but 1 in {every}")
             return count / seconds
         rows = []
-        for share, every in (("half", 2), ("5%", 20)):
-            spark.run(WRITE, marks=session.marks, count=count, every=every, **files)
-            jobs = [functools.partial(rate, job, every) for job in (REDIS, QUELL)]
-            jobs[0](), jobs[1]()  # The first jobs start the workers and warm up the JVMs.
-            rows.append(paired(
-                "spark", f"Spark job over {count:,} Parquet rows, {share} suppressed | Redis "
-                "SMISMEMBER with hiredis", alternate(jobs[0], jobs[1], session.rounds, session.say),
-                "M/s", "> 1", lambda ratio: ratio > 1, scale=1e-6))
+        for name, _ in configurations(session):
+            for share, every in (("half", 2), ("5%", 20)):
+                spark.run(WRITE, marks=session.marks, count=count, every=every, **files)
+                jobs = [functools.partial(rate, job, every) for job in (REDIS, QUELL)]
+                jobs[0](), jobs[1]()  # The first jobs start the workers and warm up the JVMs.
+                rows.append(paired(
+                    "spark", f"Spark, {count:,} rows, {share} suppressed, {name} | Redis",
+                    alternate(jobs[0], jobs[1], session.rounds, session.say),
+                    "M/s", ">= 1.3", lambda ratio: ratio >= 1.3, scale=1e-6))
     shutil.rmtree(folder)
     return rows

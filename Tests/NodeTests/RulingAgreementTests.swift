@@ -109,7 +109,7 @@ private struct Writer {
             var decisions: [Decision] = []
             var batch: [(Verdict, isValid: Bool)] = []
             view.decide(queries, now: now, into: &decisions)
-            view.appendVerdicts(of: queries, now: now, to: &batch)
+            view.appendVerdicts(of: queries, now: now, needsTimes: true, to: &batch)
             for (at, query) in queries.enumerated() {
                 let ruling = known.ruling(on: query)
                 let expected = ruling.denial ?? .allow

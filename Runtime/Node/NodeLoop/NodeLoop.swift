@@ -387,6 +387,12 @@ final class NodeLoop: Turn {
         }
     }
 
+    /// The table cannot forget what a corrupt record or a refused write has put into it.
+    private func retireDenials() {
+        guard keeper.denials?.retire() == true else { return }
+        log.notice("after a disk fault, denial_memory is not used until the next start", [:])
+    }
+
     private func stored(_ event: StoreEvent) {
         switch event {
         case .committed(let through, let count, let nanoseconds):
@@ -404,6 +410,7 @@ final class NodeLoop: Turn {
             isLogFull = true
             lastCommitted = max(lastCommitted, sequences.upperBound)
             progress.refused()
+            if sequences.lowerBound <= shownThrough { retireDenials() }
             lastAudited = min(lastAudited, sequences.lowerBound - 1)
             backups.refused()
             step(.refused(first: sequences.lowerBound, last: sequences.upperBound))
@@ -435,6 +442,7 @@ final class NodeLoop: Turn {
         case .proved(let isEqual):
             if isEqual { log.notice("all suppression records were verified", [:]) }
         case .damaged(let findingsCount):
+            retireDenials()
             desk.foundDamage(findingsCount)
         case .verified(let isWhole): desk.verified(isWhole: isWhole)
         case .writable: isLogFull = false

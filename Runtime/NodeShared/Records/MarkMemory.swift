@@ -106,11 +106,14 @@ package final class MarkKeeper {
 
     /// Bytes of the tables, for the metric.
     package var bytes: Int {
-        [memory.filter, memory.older, memory.newer, successor].reduce(0) { $0 + ($1?.bytes ?? 0) }
+        [memory.filter, memory.older, memory.newer, successor]
+            .reduce(memory.filter.denials?.bytes ?? 0) { $0 + ($1?.bytes ?? 0) }
     }
 
     /// Whether imports should wait.
     package var isNearlyFull: Bool { memory.filter.isNearlyFull }
+
+    package var denials: DenialTable? { memory.filter.denials }
 
     /// Whether peers must wait for a larger filter; never if none can be made.
     package var load: FilterLoad {
@@ -126,6 +129,7 @@ package final class MarkKeeper {
     /// Makes a committed change known, before any loop hears of it.
     package func insert(_ change: Change) {
         memory.filter.insert(change)
+        memory.filter.denials?.insert(change)
         successor?.insert(change)
     }
 
@@ -173,7 +177,10 @@ package final class MarkKeeper {
     package func grow(shown sequence: UInt64, expecting more: Int = 0) -> RecipientFilter? {
         guard mayGrow, successor == nil, memory.filter.isCrowded(adding: more) else { return nil }
         do {
-            let larger = try RecipientFilter(lineCount: memory.filter.successorLineCount)
+            let larger = try RecipientFilter(
+                lineCount: memory.filter.successorLineCount,
+                denials: memory.filter.denials
+            )
             successor = larger
             return larger
         } catch {

@@ -398,27 +398,42 @@ package struct View: ~Copyable {
     }
 
     /// Appends what `verdict` gives for each query, faster; nil stands for a malformed address.
+    ///
+    /// Without `needsTimes`, a denial may come from `denial_memory` and then lacks `since`.
     package mutating func appendVerdicts(
         of queries: [Query?],
         now: Instant,
+        needsTimes: Bool,
         to verdicts: inout [(Verdict, isValid: Bool)]
     ) {
-        let memory: MarkMemory = memory()
+        let filter: RecipientFilter = memory().filter
+        let denials: DenialTable? = needsTimes ? nil : filter.denials
         let unmarked: Verdict = mayAllow(now) ? .allow : .unknown
         let first: Int = verdicts.count
         var pending: [Int] = []
-        for case let query? in queries { memory.filter.prefetch(query.person.recipient) }
+        var denied: [Int] = []
+        for case let query? in queries { filter.prefetch(query.person.recipient) }
         for query in queries {
             guard let query else {
                 verdicts.append((Verdict(decision: .deny), false))
                 continue
             }
-            var isUnmarked: Bool = memory.filter.probe(query) == .absent
-            if let domain = query.ofDomain, memory.filter.probe(domain) != .absent {
-                isUnmarked = false
+            var answer: FilterAnswer = filter.probe(query)
+            if let domain = query.ofDomain, filter.probe(domain) != .absent { answer = .ask }
+            if answer == .denied, let denials {
+                denials.prefetch(query.person.recipient)
+                denied.append(verdicts.count - first)
+            } else if answer != .absent {
+                pending.append(verdicts.count - first)
             }
-            if !isUnmarked { pending.append(verdicts.count - first) }
-            verdicts.append((isUnmarked ? unmarked : Verdict.unknown, true))
+            verdicts.append((answer == .absent ? unmarked : Verdict.unknown, true))
+        }
+        for at in denied {
+            if let query = queries[at], let reason = denials?.reason(against: query) {
+                verdicts[first + at].0 = Verdict(decision: .deny, reason: reason)
+            } else {
+                pending.append(at)
+            }
         }
         lookUp(queries, at: pending, now: now) { verdicts[first + $0].0 = $1 }
     }

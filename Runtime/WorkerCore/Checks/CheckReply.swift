@@ -44,6 +44,9 @@ struct CheckReply {
         self.tagged = tagged
     }
 
+    /// Whether the response says since when a recipient is suppressed.
+    var hasTimes: Bool { if case .compact = form { false } else { true } }
+
     /// How many addresses one turn handles.
     var pieceCount: Int {
         if case .prepared = form { return Limits.linksPerTurnCount }

@@ -102,6 +102,7 @@ extension CheckService {
             addresses,
             readings: question.readings,
             context: question.context,
+            needsTimes: reply.hasTimes,
             scope,
             streamClass,
             tenant,

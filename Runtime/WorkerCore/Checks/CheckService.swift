@@ -94,6 +94,7 @@ package final class CheckService {
         readings: [OtherReading] = [],
         hashed: HashedAddresses? = nil,
         context: SenderContext = SenderContext(),
+        needsTimes: Bool = true,
         _ scope: Scope,
         _ streamClass: StreamClass,
         _ tenant: KnownTenant,
@@ -125,7 +126,12 @@ package final class CheckService {
             else { return .asks((queries, tenant)) }
             for at in queries.indices { verdicts.append((found[at], queries[at] != nil)) }
         } else {
-            worker.view.appendVerdicts(of: queries, now: asked, to: &verdicts)
+            worker.view.appendVerdicts(
+                of: queries,
+                now: asked,
+                needsTimes: needsTimes,
+                to: &verdicts
+            )
         }
         for (position, text) in readings where addresses.ranges.indices.contains(position) {
             let at: Int = first + position - addresses.ranges.startIndex

@@ -23,7 +23,6 @@
 // (`FilterFill`), while every change goes into both.
 
 internal import CLMDB
-internal import Glibc
 public import Suppression
 internal import Synchronization
 
@@ -52,65 +51,34 @@ public struct FilterEntry: Equatable, Sendable {
 
 /// Fingerprints of all marks.
 public final class RecipientFilter: Sendable {
-    /// A pointer is not Sendable; it crosses threads as a number, as in `Environment`.
-    private let address: UInt
-    private let mappedBytes: Int
+    /// The table of `denial_memory`. A scan that fills this filter fills that table too.
+    public let denials: DenialTable?
+    private let memory: TableMemory
     private let lineCount: UInt64
     private let taken = Atomic<Int>(0)
     private let overflowed = Atomic<Bool>(false)
 
     /// An empty table.
     ///
-    /// - Parameter lineCount: of 64 bytes and 16 slots each; rounded up to whole huge pages, but
-    ///   for the small tables of tests.
-    public init(lineCount: Int) throws(StorageError) {
+    /// A line has 64 bytes and 16 slots; `lineCount` is rounded up to whole huge pages, but for the
+    /// small tables of tests.
+    public init(lineCount: Int, denials: DenialTable? = nil) throws(StorageError) {
         precondition(lineCount > 0)
-        let huge = Limits.hugePageBytes
         let bytes = lineCount * Limits.filterLineBytes
-        let isSmall = bytes < huge
-        let wanted = isSmall ? huge : (bytes + huge - 1) / huge * huge
-        // One page more than needed, so that an aligned start can be cut out of it.
-        let mapped = unsafe mmap(
-            nil,
-            wanted + huge,
-            PROT_READ | PROT_WRITE,
-            MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE,
-            -1,
-            0
-        )
-        guard let mapped = unsafe mapped, unsafe mapped != MAP_FAILED else {
-            throw systemError("mmap", path: "the recipient filter")
-        }
-        let start = UInt(bitPattern: mapped)
-        let aligned = (start + UInt(huge) - 1) / UInt(huge) * UInt(huge)
-        if aligned > start { unsafe munmap(mapped, Int(aligned - start)) }
-        let end = start + UInt(wanted + huge)
-        if end > aligned + UInt(wanted) {
-            unsafe munmap(
-                UnsafeMutableRawPointer(bitPattern: aligned + UInt(wanted)),
-                Int(end - aligned) - wanted
-            )
-        }
-        // Advice only: without huge pages each probe costs a TLB miss more.
-        if !isSmall {
-            unsafe madvise(
-                UnsafeMutableRawPointer(bitPattern: aligned),
-                wanted,
-                MADV_HUGEPAGE
-            )
-        }
-        address = aligned
-        mappedBytes = wanted
-        self.lineCount = UInt64(isSmall ? lineCount : wanted / Limits.filterLineBytes)
+        let mapped = try TableMemory(bytes: bytes, for: "the recipient filter")
+        self.lineCount = UInt64(mapped.bytes / Limits.filterLineBytes)
+        self.denials = denials
+        memory = mapped
     }
 
     /// A table that so many marks fill as a start should.
-    convenience init(marks: Int, atLeast lineCount: Int) throws(StorageError) {
+    convenience init(marks: Int, _ options: StoreOptions) throws(StorageError) {
         let slots = marks * 100 / Limits.filterFilledPercent
-        try self.init(lineCount: max(slots / Limits.filterSlotsCount + 1, lineCount))
+        try self.init(
+            lineCount: max(slots / Limits.filterSlotsCount + 1, options.filterLines),
+            denials: options.denialBytes > 0 ? DenialTable(bytes: options.denialBytes) : nil
+        )
     }
-
-    deinit { unsafe munmap(UnsafeMutableRawPointer(bitPattern: address), mappedBytes) }
 
     /// Fingerprints that a line holds.
     public static var slotsPerLine: Int { Limits.filterSlotsCount }
@@ -146,7 +114,7 @@ public final class RecipientFilter: Sendable {
 
     /// Asks for a recipient's line, so that a later `probe` finds it near.
     public func prefetch(_ recipient: Recipient) {
-        let line = address + UInt(firstLine(recipient)) * UInt(Limits.filterLineBytes)
+        let line = memory.address + UInt(firstLine(recipient)) * UInt(Limits.filterLineBytes)
         unsafe quell_prefetch(UnsafeRawPointer(bitPattern: line))
     }
 
@@ -356,7 +324,7 @@ public final class RecipientFilter: Sendable {
 
     @inline(__always)
     private func slots(of line: UInt64) -> UnsafePointer<Atomic<UInt32>> {
-        let place = address + UInt(line) * UInt(Limits.filterLineBytes)
+        let place = memory.address + UInt(line) * UInt(Limits.filterLineBytes)
         guard let raw = unsafe UnsafeRawPointer(bitPattern: place) else {
             preconditionFailure("a table has an address")
         }
@@ -376,14 +344,19 @@ enum Fingerprint {
     /// independent; the digest is keyed, so nobody can choose them.
     @inline(__always)
     static func hash(_ person: Person, _ scope: Scope) -> UInt32 {
+        let hash = UInt32(truncatingIfNeeded: longHash(person, scope)) & hashMask
+        return hash == 0 ? 4 : hash
+    }
+
+    /// All 64 bits of that hash.
+    @inline(__always)
+    static func longHash(_ person: Person, _ scope: Scope) -> UInt64 {
         let place = UInt64(scope.stream.raw) << 32 | UInt64(scope.topic.raw)
         var mixed = person.recipient.low ^ person.tenant.raw &* 0x9e37_79b9_7f4a_7c15
         mixed ^= place &* 0xd6e8_feb8_6659_fd93
         mixed ^= mixed >> 32
         mixed = mixed &* 0xd6e8_feb8_6659_fd93
-        mixed ^= mixed >> 32
-        let hash = UInt32(truncatingIfNeeded: mixed) & hashMask
-        return hash == 0 ? 4 : hash
+        return mixed ^ mixed >> 32
     }
 
     /// What a mark puts into its slot, at a scope.

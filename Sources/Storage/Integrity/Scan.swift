@@ -108,6 +108,7 @@ struct MarkScan {
         }
         try verifier?.endSnapshot(cursor)
         faultyRows = faultsCount > faultsBefore ? RowRange(start: start, count: count) : nil
+        if !found { filter?.denials?.finishFilling() }
         return found
     }
 
@@ -154,6 +155,7 @@ struct MarkScan {
             // A value that cannot be read asks: the look-up finds the damage and denies.
             let asks = !Mark.deniesForEver(encoded: value.extracting(0..<count))
             if let print = Fingerprint.print(of: key, asks: asks) { prints.append(print) }
+            filter?.denials?.insert(key, needsRecord: asks)
         } catch {
             strangeCount += 1
         }

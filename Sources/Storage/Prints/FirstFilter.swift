@@ -99,14 +99,14 @@ extension Checkpoint {
         let marks = try Snapshot(environment).count(tables.marks)
         var seal = try Snapshot(environment).printsSeal(tables)
         if let sealed = seal, isSound, key != nil, marks >= options.provedBehindCount {
-            let filter = try RecipientFilter(marks: marks, atLeast: options.filterLines)
+            let filter = try RecipientFilter(marks: marks, options)
             if try state.load(filter, sealed) {
                 tally.prove(behind: filter)
                 return (filter, false)
             }
             seal = nil
         }
-        let filter = try RecipientFilter(marks: marks, atLeast: options.filterLines)
+        let filter = try RecipientFilter(marks: marks, options)
         var scan = MarkScan(filter: filter, key: key)
         var anew = seal == nil ? PrintsAnew(state, newestMost: newestPrintsCount) : nil
         var hasMore = true

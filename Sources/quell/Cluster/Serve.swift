@@ -37,7 +37,7 @@ struct Serve: ParsableCommand {
     var directory: String?
     @Option(
         name: .long,
-        help: "Public HTTP port; the other listeners use the next seven ports. (default: 8100)"
+        help: "Public HTTP port; the other listeners use the next eight ports. (default: 8100)"
     )
     var basePort: String?
     @Option(name: .long, help: "IP address that the listeners bind. (default: 127.0.0.1)")
@@ -181,6 +181,8 @@ struct Serve: ParsableCommand {
     var storageMode: String?
     @Option(name: .long, help: "Memory limit for the cache of a cache node. (default: 64MiB)")
     var cacheMemory: String?
+    @Option(name: .long, help: "Memory that speeds up denials in compact checks. (default: 0MiB)")
+    var denialMemory: String?
     @Option(name: .long, help: "Number of threads that serve requests. (default: number of cores)")
     var workerThreads: String?
     @Option(name: .long, help: "How long an idle HTTP connection stays open. (default: 620s)")
@@ -320,7 +322,7 @@ struct Serve: ParsableCommand {
             (.zone, zone), (.region, region), (.join, join),
             (.bootstrap, bootstrap ? "true" : nil), (.voters, voters), (.clusterKey, clusterKey),
             (.adminKeyFile, adminKeyFile), (.holds, storageMode),
-            (.cacheMemory, cacheMemory), (.loops, workerThreads),
+            (.cacheMemory, cacheMemory), (.denialMemory, denialMemory), (.loops, workerThreads),
             (.idleTimeout, idleTimeout), (.trustedProxies, trustedProxies),
             (.proxyProtocol, proxyProtocol),
             (.stalenessBound, stalenessBound), (.afterDark, maxOfflineAction),

@@ -55,6 +55,9 @@ class Testbed:
         self.provider.lists = defaultdict(set)
         threading.Thread(target=self.provider.serve_forever, daemon=True).start()
         self.run("fn", "deploy", "--shipped", "webhook", "--cluster", cluster.file)
+        # One voter answers compact checks from memory, and the others from the records.
+        with self.killed("n2"):
+            self.nodes["n2"].command += ["--denial-memory", "2MiB"]
 
     def close(self):
         self.provider.shutdown()
