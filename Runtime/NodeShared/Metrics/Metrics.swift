@@ -36,6 +36,7 @@ package final class LoopMetrics: Sendable {
     package let clicks = Counter()
     package let refusals = InlineArray<10, Counter> { _ in Counter() }
     package let damaged = Counter()
+    let deniedFromMemory: Counter = Counter()
 
     init() {}
 }
@@ -178,6 +179,7 @@ extension MetricsPage {
         page.gauge(.checkpointLag, node.checkpointLag)
         page.gauge(.marks, node.marks)
         page.gauge(.filter, node.filterBytes)
+        page.sum(.deniedFromMemory, "counter", loops.map(\.deniedFromMemory.total))
         page.sum(.damaged, "counter", loops.map(\.damaged.total))
         page.gauge(.failed, node.failed)
         page.gauge(.diskFree, node.diskFree)

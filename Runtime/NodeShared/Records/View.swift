@@ -428,13 +428,16 @@ package struct View: ~Copyable {
             }
             verdicts.append((answer == .absent ? unmarked : Verdict.unknown, true))
         }
+        var hitsCount: UInt64 = 0
         for at in denied {
             if let query = queries[at], let reason = denials?.reason(against: query) {
                 verdicts[first + at].0 = Verdict(decision: .deny, reason: reason)
+                hitsCount += 1
             } else {
                 pending.append(at)
             }
         }
+        if hitsCount > 0 { door?.metrics.deniedFromMemory.add(hitsCount) }
         lookUp(queries, at: pending, now: now) { verdicts[first + $0].0 = $1 }
     }
 

@@ -101,6 +101,8 @@ struct DevStart: ParsableCommand {
             """
     )
     var busyWaitUs: String?
+    @Option(name: .long, help: "Memory that speeds up denials in compact checks. (default: 0MiB)")
+    var denialMemory: String?
     @Option(
         name: .long,
         help: """
@@ -163,6 +165,7 @@ struct DevStart: ParsableCommand {
             ("--mail-domain", mailDomain), ("--authserv-id", authservID),
             ("--milter-listen", milterListen), ("--milter-rules", milterRules),
             ("--mass-bounces", massBounces), ("--busy-wait-us", busyWaitUs),
+            ("--denial-memory", denialMemory),
             ("--functions", functions), ("--functions-dir", functionsDir.map(DevCluster.absolute)),
         ]
     }
