@@ -286,4 +286,5 @@ def test_a_released_node_takes_it_or_names_the_reason(fresh, tmp_path):
         assert answer.status in (200, 201, 202), answer
     else:
         assert answer.status == 400, answer
-        assert "`javascript` of its manifest is not known" in answer.text
+        reasons = {2: "its manifest has 17 members", 3: "`javascript` of its manifest is not known"}
+        assert reasons[released_format()] in answer.text
