@@ -2,6 +2,7 @@
 
 import contextlib
 import http.client
+import math
 import time
 from collections.abc import Callable, Iterator
 
@@ -92,11 +93,12 @@ def compared(session: Session, nodes: list[cluster.Node], count: int, name: str,
     session.say(name)
     rates = alternate(lambda: timed(upstream), lambda: timed(cache), session.rounds, session.say)
     what = f"{count:,} new recipients by {name}"
+    direct = nanos[upstream] or [math.nan] * session.rounds  # --beside runs no reference
     return [
         paired("scan", f"{what}: rate, cache node | its upstream node", rates, "M/s", ">= 0.4",
                lambda ratio: ratio >= 0.4, scale=1e-6),
         paired("scan", f"{what}: upstream CPU per recipient, through the cache node | directly",
-               Paired(nanos[upstream], nanos[cache]), "ns", "<= 0.5", lambda ratio: ratio <= 0.5)]
+               Paired(direct, nanos[cache]), "ns", "<= 0.5", lambda ratio: ratio <= 0.5)]
 
 
 def scan_rows(session: Session) -> list[Row]:
