@@ -182,9 +182,12 @@ def test_another_stream_begins_anew(fresh, tmp_path):
 
 
 @pytest.mark.integration
-def test_into_a_redis_stream(cluster, api, tmp_path):
+def test_into_a_redis_stream(fresh, tmp_path):
     """Each change once, whatever ends the program; the place lies beside the stream."""
-    port = free_block()
+    # On a second worker thread, a restarted forwarder would wait for a checkpoint. After 250 ms of
+    # that, the feed itself sends new opt-outs twice.
+    cluster = fresh("--loops", "1")
+    api, port = Api(cluster.node), free_block()
     (tmp_path / "secret").write_text("secret")
     flags = ("--to", f"redis://127.0.0.1:{port}/quell", "--secret", f"@{tmp_path}/secret",
              "--from-now")

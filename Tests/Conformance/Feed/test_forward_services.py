@@ -80,7 +80,9 @@ def test_permanent_bounces_and_single_topics(fresh, service, tmp_path):
     for reader, topic in ((news, "news"), (offers, "offers"), (last, "*")):
         assert put(api, reader, {topic: True}).status == 200
     with running(words):
-        eventually(lambda: lifted.exists() and last in lifted.read_text(), "the last consent")
+        # Consents that become durable within one tick enter the feed in any order.
+        eventually(lambda: lifted.exists() and all(
+            reader in lifted.read_text() for reader in (lasting, news, last)), "the consents")
     assert set(lifted.read_text().split()) == {lasting, news, last}
 
 
@@ -148,9 +150,10 @@ def test_ses_must_apply_its_list(cluster, api, service, tmp_path, reasons, missi
     assert not service.times
 
 
-def test_a_sendgrid_group_must_exist(cluster, api, service, tmp_path):
+def test_a_sendgrid_group_must_exist(fresh, service, tmp_path):
     """SendGrid would unsubscribe from all mail. Nothing is added while the answer is unknown."""
-    listed_reader(api, tmp_path)
+    cluster = fresh()
+    listed_reader(Api(cluster.node), tmp_path)
     words = command(cluster, service, "sendgrid", tmp_path)
     service.check_status = 404
     done = quell(*words, timeout=20)
@@ -163,9 +166,10 @@ def test_a_sendgrid_group_must_exist(cluster, api, service, tmp_path):
     assert not service.times
 
 
-def test_a_key_that_may_not_check(cluster, api, service, tmp_path):
+def test_a_key_that_may_not_check(fresh, service, tmp_path):
     """A key that may only add addresses keeps working, with a warning."""
-    reader = listed_reader(api, tmp_path)
+    cluster = fresh()
+    reader = listed_reader(Api(cluster.node), tmp_path)
     service.check_status = 403
     with running(command(cluster, service, "sendgrid", tmp_path),
                  stderr=subprocess.PIPE) as process:
@@ -174,8 +178,10 @@ def test_a_key_that_may_not_check(cluster, api, service, tmp_path):
 
 
 @pytest.mark.integration
-def test_aws_session_tokens(cluster, api, service, tmp_path):
+def test_aws_session_tokens(fresh, service, tmp_path):
     """From the file, which is read again when the token has expired, or from the environment."""
+    cluster = fresh()
+    api = Api(cluster.node)
     reader, words = listed_reader(api, tmp_path), command(cluster, service, "ses", tmp_path)
     service.token = "IQoJ+/" * 300 + "=="
     (tmp_path / "secret").write_text("id:key:expired\n")
