@@ -190,6 +190,8 @@ def test_every_node_follows_and_so_does_a_backup(fresh, tmp_path):
     for node, method in [(first, "POST"), (second, "DELETE"), (first, "DELETE"), (second, "POST")]:
         eventually(lambda node=node, method=method: change(node, method), method)
     away.run()
+    for node in four.nodes + four.caches:
+        eventually(lambda node=node: asked(Api(node), reader).status == 200, node.name)
     everywhere(four, reader, {"news": "deny"})
 
     Api(first).suppress(reader, topic="offers")
