@@ -321,7 +321,11 @@ def test_people_of_a_large_list_are_denied_at_once(three, tmp_path):
         eventually(lambda voter=voter: all(
             result["decision"] == "deny" for result in Api(voter).check_many(readers[6::7])), "all")
         voter.status()
-    decisions = [result["decision"] for result in Api(three.caches[0]).check_many(asked)]
+    api, began = Api(three.caches[0]), time.monotonic()
+    decisions = [result["decision"] for result in api.check_many(asked)]
+    if time.monotonic() - began >= 0.5:  # only a scan's timeout may cause an `unknown`
+        late = iter(known(api, [one for one, said in zip(asked, decisions) if said == "unknown"]))
+        decisions = [next(late) if said == "unknown" else said for said in decisions]
     assert decisions == ["deny"] * 10_000 + ["allow"] * 100
 
 

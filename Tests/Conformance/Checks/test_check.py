@@ -7,7 +7,7 @@ import urllib.parse
 import pytest
 
 from api import Api, problem
-from cluster import address, quell
+from cluster import address, eventually, quell
 
 MALFORMED = ["", "nobody", "@example.org", "a@", "a b@example.org", "a@b@c", "a@exa mple.org",
              "x" * 400 + "@example.org", "a@" + "b" * 300 + ".org", "a@-.org"]
@@ -97,11 +97,19 @@ def test_a_plus_that_may_be_a_blank(fresh):
     plussed, blanked, nobody = address(), address(), address()
     Api(cluster.node).suppress("+" + plussed)
     Api(cluster.node).suppress(blanked)
+
+    def decided(node, written):
+        """A cache node returns `unknown` while its upstream node is 0.5 s late."""
+        def ask():
+            path = f"/v1/check?stream=marketing&topic=news&address={written}"
+            said = Api(node).ok("GET", path)["results"][0]["decision"]
+            return (node is cluster.node or said != "unknown") and said
+        return eventually(ask, f"a decision of {node.name}")
+
     for node in (cluster.node, *cluster.caches):
         for reader, decision in ((plussed, "deny"), (blanked, "deny"), (nobody, "allow")):
-            path = f"/v1/check?stream=marketing&topic=news&address=+{reader}"
-            assert Api(node).ok("GET", path)["results"][0]["decision"] == decision
-        assert Api(node).decision(plussed) == "allow"
+            assert decided(node, f"+{reader}") == decision
+        assert decided(node, plussed) == "allow"
 
 
 def test_every_address_has_its_result(api):

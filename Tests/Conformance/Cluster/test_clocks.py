@@ -20,6 +20,14 @@ def days_ahead(node):
             for text in (api.check(person)["since"], until)]
 
 
+def decided(node, person):
+    """A cache node returns `unknown` while its upstream nodes are 0.5 s late."""
+    def ask():
+        said = Api(node).decision(person)
+        return (node in node.cluster.nodes or said != "unknown") and said
+    return eventually(ask, f"a decision of {node.name}")
+
+
 def wait_offset(node, days):
     eventually(lambda: abs(node.metric("quell_clock_offset_seconds") - days * DAY) < 5,
                f"an offset of {days} days on {node.name}")
@@ -42,7 +50,7 @@ def test_a_wrong_clock_follows_the_majority(fresh, tmp_path):
             wait_offset(node, days)
             linked(*cluster.nodes)
             node.wait_ready()
-            assert Api(node).decision(paused) == "deny"
+            assert decided(node, paused) == "deny"
             assert days_ahead(node) == right
         assert cluster.node.metric("quell_clock_offset_seconds") == 0
     assert "suppressed" in events(wrong[0], returned)
