@@ -123,8 +123,9 @@ def test_cap(fresh):
     assert api.decision(reader) == "deny"
     refused = problem(api.send("POST", "/v1/check", "a" * 70_000), 503)
     assert "arriving at once" in refused["detail"]
-    page = call(node.admin, "GET", "/metrics").text
-    assert "\nquell_loop_crowded_total 33\n" in page, "32 of 40, and the last one"
+    # The worker thread publishes its counters after it has sent the response.
+    eventually(lambda: node.metric("quell_loop_crowded_total") >= 33, "the refusals are counted")
+    assert node.metric("quell_loop_crowded_total") == 33, "32 of 40, and the last one"
     assert quell("tenant", "add", "acme", "--cluster", cluster.file).returncode == 0
     added = quell(
         "key", "add", "other", "--tenant", "acme", "--scopes", "check", "--cluster", cluster.file)
