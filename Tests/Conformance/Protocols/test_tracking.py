@@ -50,19 +50,6 @@ def test_an_opt_out_reaches_what_clients_keep(three, asker):
     print(f"known {1000 * (time.monotonic() - began):.1f} ms after the answer")
 
 
-def test_a_large_import_reaches_them(three, asker, tmp_path):
-    """Its people are told of all at once."""
-    people = [f"swept{n}@people.example" for n in range(120_000)]
-    keys = [f"allow:marketing:news:{people[n]}" for n in (0, 60_000, 119_999)]
-    assert asker.ask("mget", keys) == ["1"] * 3
-    (tmp_path / "list").write_text("\n".join(people) + "\n")
-    done = quell("import", tmp_path / "list", "--stream", "marketing", "--cluster", three.file)
-    assert done.returncode == 0, done
-    eventually(lambda: all(Api(three.nodes[1]).decision(key.rpartition(":")[2]) == "deny"
-                           for key in keys), "their node has the list")
-    eventually(lambda: asker.ask("mget", keys) == [None] * 3, "they are told", seconds=5)
-
-
 def test_a_set_is_never_kept(three, asker):
     """0 would mean send."""
     who = address("member")
@@ -88,6 +75,21 @@ def test_pushes_stand_between_replies(three):
         Api(three.nodes[0]).suppress(who)
         assert [replies.readline() for _ in range(4)] == [
             b">2\r\n", b"$10\r\n", b"invalidate\r\n", b"_\r\n"]
+
+
+# Keep this after the tests that expect exact pushes. Until the import is checkpointed, the node
+# invalidates all keys with each lease.
+def test_a_large_import_reaches_them(three, asker, tmp_path):
+    """Its people are told of all at once."""
+    people = [f"swept{n}@people.example" for n in range(120_000)]
+    keys = [f"allow:marketing:news:{people[n]}" for n in (0, 60_000, 119_999)]
+    assert asker.ask("mget", keys) == ["1"] * 3
+    (tmp_path / "list").write_text("\n".join(people) + "\n")
+    done = quell("import", tmp_path / "list", "--stream", "marketing", "--cluster", three.file)
+    assert done.returncode == 0, done
+    eventually(lambda: all(Api(three.nodes[1]).decision(key.rpartition(":")[2]) == "deny"
+                           for key in keys), "their node has the list")
+    eventually(lambda: asker.ask("mget", keys) == [None] * 3, "they are told", seconds=5)
 
 
 @pytest.mark.parametrize("command, word", [
