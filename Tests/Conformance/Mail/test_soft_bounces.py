@@ -29,9 +29,10 @@ def rule(cluster, *flags):
     return quell("tenant", "soft-bounces", "demo", *flags, "--cluster", cluster.file)
 
 
-def report(node, reader, days_ago, stream="*"):
-    """Reports a soft bounce through the API."""
-    at = datetime.datetime.fromtimestamp(time.time() - days_ago * DAY, datetime.timezone.utc)
+def report(node, reader, days_ago, stream="*", now=None):
+    """Reports a soft bounce through the API. With one `now`, a repeat has the same UTC day."""
+    seconds = (now or time.time()) - days_ago * DAY
+    at = datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc)
     return Api(node).send("POST", "/v1/suppressions", {
         "address": reader, "stream": stream, "reason": "soft_bounce",
         "occurred_at": f"{at:%Y-%m-%dT%H:%M:%SZ}"})
@@ -45,9 +46,9 @@ def lasts(node, reader):
 
 
 def test_the_third_day_lasts_and_redeliveries_do_not(three):
-    reader = address()
+    reader, now = address(), time.time()
     for node, days_ago in zip(three.nodes * 2, (9, 9, 5, 5, 9, 5)):
-        assert report(node, reader, days_ago).status == 200
+        assert report(node, reader, days_ago, now=now).status == 200
         three.settle()
         assert not lasts(node, reader)
     assert report(three.node, reader, 1).status == 200
@@ -63,9 +64,9 @@ def test_the_third_day_lasts_and_redeliveries_do_not(three):
 
 @pytest.mark.parametrize("days", [(0, 2, 4), (2, 13, 0), (4, 0, 2)])
 def test_the_order_of_the_reports_does_not_matter(three, days):
-    reader = address()
+    reader, now = address(), time.time()
     for days_ago in days[:2] * 2:
-        assert report(three.node, reader, days_ago).status == 200
+        assert report(three.node, reader, days_ago, now=now).status == 200
         assert not lasts(three.node, reader)
     three.settle()
     assert report(three.node, reader, days[2]).status == 200
@@ -126,12 +127,12 @@ def test_the_api_a_webhook_and_a_mail_count_together(three):
 
 
 def test_bounces_of_different_scopes_count_together(three):
-    reader, api = address(), Api(three.node)
+    reader, api, now = address(), Api(three.node), time.time()
 
     def lasting():
         return [mark for mark in api.marks(reader) if mark["suppressed"] and not mark.get("until")]
     for days_ago, stream in ((9, "*"), (5, "marketing"), (5, "*")):
-        assert report(three.node, reader, days_ago, stream).status == 200
+        assert report(three.node, reader, days_ago, stream, now).status == 200
     assert lasting() == []
     assert report(three.node, reader, 3, "marketing").status == 200
     [mark] = lasting()
