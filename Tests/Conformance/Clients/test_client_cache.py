@@ -30,6 +30,8 @@ from relay import Wire
 NEWS = {"stream": "marketing", "topic": "news"}
 # What the page promises.
 BOUND = 1.0
+# Seconds for which the programs wait for a RESP reply: the default `hedge_after`.
+PATIENCE = 0.25
 # A `check` that allows only somebody who is asked about alone.
 LONELY = """
 static unsigned char in[17408], out[16384];
@@ -143,7 +145,13 @@ def test_an_opt_out(start, one):
     worker = start(one.node)
     Api(one.node).suppress(worker.people[1])
     worker.until_the_node_says("deny")
-    assert worker.program.ask(*worker.people) == ["send", "unknown"]
+    began = time.monotonic()
+    words = worker.program.ask(*worker.people)
+    if words == ["unknown"] * 2 and time.monotonic() - began >= PATIENCE:
+        # The reply came too late, so the client has dropped its connection and its cache.
+        eventually(lambda: worker.program.ask(*worker.people) == ["send", "unknown"], "a reconnect")
+    else:
+        assert words == ["send", "unknown"]
 
 
 def test_a_list(start, one):

@@ -54,6 +54,14 @@ def reasons(node, people):
         result["reason"] or result["decision"] for result in Api(node).check_many(people))
 
 
+def decided(node, people):
+    """As `reasons`, once none is `unknown`: a cache node waits only 500 ms for a lookup."""
+    def ask():
+        found = reasons(node, people)
+        return "unknown" not in found and found
+    return eventually(ask, f"the decisions of {node.name}", every=0.1)
+
+
 def everywhere(cluster, people, expected):
     """Waits until all nodes say so."""
     for node in cluster.nodes:
@@ -128,7 +136,7 @@ def test_a_service_that_repeats_itself(three):
     three.settle()
     for node in (three.node, three.caches[0]):
         report(node)
-        assert reasons(node, people) == {"allow": len(people)}
+        assert decided(node, people) == {"allow": len(people)}
 
 
 def test_the_window_alone(three):

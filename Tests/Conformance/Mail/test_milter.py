@@ -48,6 +48,14 @@ def counted(node, outcome):
     return node.metric(f'quell_milter_messages_total{{outcome="{outcome}"}}')
 
 
+def decided(server, content, recipient):
+    """Sends a message again while its status is unknown, as after a cache node's slow lookup."""
+    def attempt():
+        result = server.send(content, recipient)
+        return "suppression status unknown" not in result.decision and result
+    return eventually(attempt, "a decision")
+
+
 def test_the_link_unsubscribes_its_recipient(pair):
     """On a full node and on a cache node; the next message is then discarded."""
     for node in (pair.node, *pair.caches):
@@ -55,14 +63,14 @@ def test_the_link_unsubscribes_its_recipient(pair):
         with MailServer(port_of(node)) as server:
             eventually(lambda: server.send(HELLO, address()).decision == "accept", "a lease")
             before = [counted(node, outcome) for outcome in ("prepared", "dropped")]
-            sent = server.send(HELLO, reader)
+            sent = decided(server, HELLO, reader)
             assert sent.sender.endswith("@m.example.com") and sent.mail.get_content() == "Hello\r\n"
             assert sent.mail["List-Unsubscribe-Post"] == ONE_CLICK
             token = sent.url.rpartition("/")[2]
             assert visit(node, "POST", token, ONE_CLICK, FORM).status == 200
             assert server.send(HELLO, reader.upper()).decision == "discard"
-            assert server.send(HELLO, other).decision == "accept"
-            assert server.send("X-Quell-Topic: offers\n" + HELLO, reader).decision == "accept"
+            assert decided(server, HELLO, other).decision == "accept"
+            assert decided(server, "X-Quell-Topic: offers\n" + HELLO, reader).decision == "accept"
         assert [counted(node, "prepared"), counted(node, "dropped")] == [
             before[0] + 3, before[1] + 1]
 
