@@ -37,6 +37,10 @@ class Disk:
     def unplug(self):
         """Unmounts, once nobody uses it."""
         eventually(lambda: not run("umount", self.mount), "umount")
+        # A mount namespace that another test created meanwhile has a copy of the mount, and `plug`
+        # would return that same file system. Removing the directory unmounts every copy.
+        self.mount.rmdir()
+        self.mount.mkdir()
 
     def cut(self):
         """From this instant nothing reaches the image."""
