@@ -16,6 +16,8 @@ import random
 import socket
 import threading
 
+from ports import free_block
+
 PIECE = 65_536
 # Pieces held for one direction of one connection; past it the sender waits, as on a full pipe.
 HELD = 1_024
@@ -110,8 +112,8 @@ class Proxies:
         async def accepted(reader, writer):
             await self.join(reader, writer, there, back, self.targets[(source, other)])
 
-        door = socket.create_server(("127.0.0.1", 0))
-        port = door.getsockname()[1]
+        port = free_block()  # the kernel's choice of a TCP port may be in use for UDP
+        door = socket.create_server(("127.0.0.1", port))
         self.doors.append(await asyncio.start_server(accepted, sock=door))
         datagrams, _ = await self.loop.create_datagram_endpoint(
             lambda: Datagrams(self, there, back, self.targets[(source, other)]),
