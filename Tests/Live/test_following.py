@@ -293,6 +293,8 @@ def test_followers_miss_nothing(tmp_path):
         api.suppress("second@people.example")
         eventually(lambda: all((tmp_path / f"{name}.place").exists() for name in (
             "sse", "x", "hook", "nats", "kafka")), "everybody has a place")
+        with redis.Redis(port=stream) as server:
+            eventually(lambda: server.exists("quell:place"), "the Redis forwarder's cursor")
 
         done = tmp_path / "durable.log"
         writer = start.Process(
