@@ -104,7 +104,8 @@ def test_what_is_told_of_a_failure(failing, path, why):
     [fault] = [line for line in lines if f"fault {why}" in line and digest[:12] in line]
     place = f"Greet.handle(_:_:), Sources/Greet.swift:{line_of(source, chr(34) + path + chr(34))};"
     assert place in fault, fault
-    assert f"GET, path of {len(path)} bytes, query who,?" in fault and "ada" not in fault, fault
+    assert f"GET, path of {len(path)} bytes, query who,?" in fault, fault
+    assert "ada" not in fault.replace(digest[:12], ""), fault  # hex digits can spell it
 
 
 def test_a_fixture_that_fails(tmp_path):

@@ -80,6 +80,9 @@ def test_feedback_after_the_opt_out(three, kind):
     node, api, reader = getattr(three, kind)[0], Api(three.node), address()
     token = api.token(reader)
     assert "quell-form" in post(three.node, token, confirm="1").text
+    # The cache node may query the voter that was not part of the majority.
+    eventually(lambda: all(Api(voter).decision(reader) == "deny" for voter in three.nodes),
+               "every voter has the opt-out")
     _, start = feed(three.node, "$")
     assert "shorten" in post(node, token, form="survey", why="é" * 512 + "x").text
     assert "shorten" in visit(node, "POST", token, "quell-form=survey&why=%E9", FORM).text

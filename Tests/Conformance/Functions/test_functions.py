@@ -13,7 +13,7 @@ import pytest
 
 from api import one_click, visit
 from cluster import ROOT, address, call, eventually, is_running
-from fn import deploy, edit, fn, shipped
+from fn import deploy, edit, fn, has_noted, shipped
 from wasm_modules import BUILT, running_modules
 
 MODULE = r"""
@@ -278,6 +278,7 @@ def test_back_to_the_modules_of_the_configuration(deployed, tmp_path):
         digest = deploy(deployed.cluster, folder)["digest"]
         assert deployed.node.status()["functions"][0]["digest"] == digest
         if is_restarted:
+            has_noted(deployed.node, digest)
             deployed.node.stop()
             deployed.node.run()
             assert deployed.node.status()["functions"][0]["digest"] == digest

@@ -1,6 +1,7 @@
 """A check function that says "not before": every listener passes the time on, and nobody sends."""
 
 import datetime
+import functools
 import json
 import zoneinfo
 
@@ -11,9 +12,9 @@ from api import Api
 from cluster import Cluster, address, call, quell, split
 from fn import deploy, edit, runs, shipped
 
-# Berlin is quiet all day here; transactional mail goes on.
+# The zone is quiet all day; transactional mail goes on.
 ENTRY = """
-    private let quiet = QuietHours(from: 0, to: 24 * 60, in: Zone("Europe/Berlin"))
+    private let quiet = QuietHours(from: 0, to: 24 * 60, in: Zone("ZONE"))
 
     /// Decides"""
 RULE = """Door.permit(kind, length) { item, now in
@@ -22,12 +23,19 @@ RULE = """Door.permit(kind, length) { item, now in
         }"""
 
 
+@functools.cache
+def zone():
+    """A time zone in which the day does not end while this file runs."""
+    zones = map(zoneinfo.ZoneInfo, ("Europe/Berlin", "America/New_York"))
+    return next(one for one in zones if datetime.datetime.now(one).hour < 23)
+
+
 @pytest.fixture(scope="module")
 def quiet(tmp_path_factory):
     """A node whose check keeps quiet hours."""
     folder = tmp_path_factory.mktemp("quiet")
     made = shipped("check", folder)
-    edit(made, "Sources/Entry.swift", "\n    /// Decides", ENTRY)
+    edit(made, "Sources/Entry.swift", "\n    /// Decides", ENTRY.replace("ZONE", zone().key))
     edit(made, "Sources/Entry.swift",
          "Door.decide(kind, length) { item, now in Check.decide(item, nowMillis: now) }", RULE)
     edit(made, "function.yaml", "artifact_bytes: 8192", "artifact_bytes: 16384")
@@ -40,8 +48,8 @@ def quiet(tmp_path_factory):
 
 
 def midnight():
-    """The next one in Berlin, as the API writes it; and in seconds."""
-    now = datetime.datetime.now(zoneinfo.ZoneInfo("Europe/Berlin"))
+    """The next one in the zone, as the API writes it; and in seconds."""
+    now = datetime.datetime.now(zone())
     end = now.replace(hour=0, minute=0, second=0, microsecond=0) + datetime.timedelta(days=1)
     seconds = int(end.timestamp())
     return datetime.datetime.fromtimestamp(seconds, datetime.UTC).strftime(
