@@ -78,6 +78,8 @@ def test_a_wrong_signature_and_a_retired_one(fresh):
     retired = stream(three, "marketing", old, final=True)
     for node in three.nodes:
         eventually(lambda node=node: streams(node), "the new key counts")
+        eventually(lambda node=node: "first\tretired" in states(node, "admin-key").values(),
+                   "the old key is retired")
         assert refused(node) == 0, "what the old key signed in its time is no forgery"
         offer(node, wrong, retired)
         eventually(lambda node=node: refused(node) == 2, f"{node.name} refuses both")

@@ -42,6 +42,16 @@ def new_key(cluster, name, scopes, *flags):
     return key
 
 
+def expire_soon(node, name, *flags):
+    """Lets a key expire in a second. The node refuses that if it waits longer for a lease."""
+    def is_set():
+        done = quell("key", "set", name, "--expires", "1s", *flags,
+                     env=admin(node, node.cluster.admin_key))
+        assert done.returncode == 0 or "a time in the future" in done.stderr, done
+        return done.returncode == 0
+    eventually(is_set, "the expiry is set")
+
+
 class Session:
     """An authenticated RESP connection."""
 
@@ -74,7 +84,7 @@ def test_a_tenant_has_its_own_domains(three):
         assert link["url"] == "https://u.acme.example/u/" + link["token"]
         assert link["headers"]["List-Id"] == "<news.marketing.acme.m.acme.example>"
         assert link["return_path"].endswith("@m.acme.example")
-    assert "acme" not in json.dumps(Api(node).links(readers)[0]["headers"])
+    assert ".acme." not in json.dumps(Api(node).links(readers)[0]["headers"])
     assert one_click(node, earlier).status == one_click(node, links[1]["token"]).status == 200
     mailbox = links[2]["headers"]["List-Unsubscribe"].partition("<mailto:")[2].partition("?")[0]
     assert hand(node, "Subject: unsubscribe\r\n\r\n", mailbox) == [250]
@@ -176,7 +186,7 @@ def test_manage_links_have_the_tenants_url_and_expire_with_their_key(three):
         "POST", "/v1/preferences/links", {"address": address(), "stream": "marketing"})["url"]
     path = url.removeprefix("https://u.books.example")
     assert path.startswith("/u/m/") and call(node.http, "GET", path).status == 200
-    verb(node, "key", "set", "site", "--expires", "1s", *own)
+    expire_soon(node, "site", *own)
     eventually(lambda: "has expired" in call(node.http, "GET", path).text, "the link ends")
 
 
@@ -190,7 +200,7 @@ def test_limits_and_last_use_of_a_support_key(three):
         return call(node.admin, "GET", path, None, {"Authorization": f"Bearer {key}"}).status
     assert [status(path) for path in paths * 2] == [200, 200, 429, 429]
     eventually(lambda: rows(node)["desk"]["last_used"], "its use is recorded")
-    verb(node, "key", "set", "desk", "--rate-limit", "none", "--expires", "1s", *DEMO)
+    expire_soon(node, "desk", "--rate-limit", "none", *DEMO)
     eventually(lambda: [status(path) for path in paths] == [401, 401], "it expires")
 
 

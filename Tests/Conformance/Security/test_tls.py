@@ -296,7 +296,13 @@ def test_client_certificates_version_and_proxy_header(secure, root, tmp_path):
         assert done.returncode == 78 and "certificate required" in done.stderr, done
         flags = ("--client-cert", good.cert, "--client-key", good.key)
         assert "acme" in quell("tenant", "list", *flags, env=secure.env).stdout
-        assert any("expired" in event["cause"] for event in secure.logged("handshake failed"))
+
+        def is_logged():
+            with pytest.raises(ssl.SSLError, match="EXPIRED"):
+                answer(expired)
+            return any("expired" in event["cause"] for event in secure.logged("handshake failed"))
+        # The node logs 10 failed handshakes in 5 s, and those of earlier tests count too.
+        eventually(is_logged, "the cause is logged", every=0.2)
         secure.reload(proxy_protocol="127.0.0.1")
         header = b"PROXY TCP4 203.0.113.9 127.0.0.1 1 2\r\n"
         secure.until(lambda: shown(secure, before=header), "TLS behind a PROXY header")
