@@ -138,6 +138,7 @@ extension FeedService: RESPFeed {
         _ exchange: Exchange,
         _ now: Instant,
         count: Int,
+        share: Int,
         isRange: Bool
     ) -> Bool {
         guard let resp = worker.resp, resp.awaits(exchange) else { return true }
@@ -149,29 +150,16 @@ extension FeedService: RESPFeed {
             _ = resp.complete(exchange) { $0.error(RESPDenied.stale.text) }
             return true
         }
-        var told: [ToldMark] = []
-        var progress = FeedReader.Progress.more
-        do {
-            // The first calls find the place.
-            var steps = Limits.feedStepsCount
-            while case .more = progress, told.isEmpty, steps > 0 {
-                steps -= 1
-                progress = try one.reader.read(
-                    followers.feed,
-                    &worker.view,
-                    now: now,
-                    limit: count,
-                    into: &told
-                )
-            }
-        } catch {
+        let gathered: FeedReader.Progress?
+        do { gathered = try gather(&one, now, count: count, share: share) } catch {
             _ = resp.complete(exchange) { $0.error(RESPDenied.state.text) }
             return true
         }
-        if case .more = progress, told.isEmpty {
+        guard let progress = gathered else {
             one.isCurrent = false
             return false
         }
+        let told: [ToldMark] = one.reply
         one.isCurrent = true
         if told.isEmpty {
             let isTold = if case .end = progress { true } else { false }
@@ -199,6 +187,31 @@ extension FeedService: RESPFeed {
             for mark in told { replies.entry(ChangeRow(mark, tenant, atSeconds: seconds)) }
         }
         return true
+    }
+
+    /// Adds this turn's `share` of entries to a reply; nil if the next turn must add more.
+    ///
+    /// Redis clients take a reply with fewer than `count` entries for the end of the stream.
+    private func gather(_ one: inout Follower, _ now: Instant, count: Int, share: Int) throws
+        -> FeedReader.Progress?
+    {
+        let goal: Int = min(count, one.reply.count + share)
+        for _ in 0..<Limits.feedStepsCount where one.reply.count < goal {
+            let wasListing: Bool = one.reader.isListing
+            var entries: [ToldMark] = []
+            let progress: FeedReader.Progress = try one.reader.read(
+                followers.feed,
+                &worker.view,
+                now: now,
+                limit: goal - one.reply.count,
+                into: &entries
+            )
+            one.reply += entries
+            guard case .more = progress, one.reply.count < count else { return progress }
+            // End the reply with the listing, because the changes after it may repeat its records.
+            if wasListing, !one.reader.isListing, !one.reply.isEmpty { return progress }
+        }
+        return nil
     }
 }
 

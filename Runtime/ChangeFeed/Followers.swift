@@ -52,6 +52,8 @@ package struct Follower {
     var freshNanos: UInt64 = 0
     /// A record without an external ID gets one of the recipient's other records.
     var sharesRefs: Bool = false
+    /// The entries that a RESP reply has so far.
+    var reply: [ToldMark] = []
 
     var isEvents: Bool { form == .events }
 
@@ -245,7 +247,8 @@ package final class FeedService {
                         &one,
                         caller.exchange,
                         now,
-                        count: min(count, share),
+                        count: count,
+                        share: share,
                         isRange: isRange
                     )
                 } else {

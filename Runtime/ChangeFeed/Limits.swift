@@ -6,7 +6,7 @@ enum Limits {
     static let followersCount = 256
     /// Lines of one answer, and then the reader asks again: 3 MB.
     static let feedLinesCount = 10_000
-    /// Entries of one reply over RESP: 300 KB.
+    /// Entries of one reply over RESP: 300 KB without feedback.
     static let feedEntriesCount = 1_000
     /// Marks told in one turn, all readers together: about 1 ms.
     static let feedTurnCount = 512

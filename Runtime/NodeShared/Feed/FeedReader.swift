@@ -114,6 +114,11 @@ package struct FeedReader {
         if case .arriving = stage { false } else { true }
     }
 
+    /// Whether the reader is receiving the current records, which precede the changes.
+    package var isListing: Bool {
+        if case .state = stage { true } else { false }
+    }
+
     /// The reader's position; nil until `hasArrived`.
     package var cursor: FeedCursor? {
         guard let own, let cut else { return nil }
@@ -436,7 +441,8 @@ package struct FeedReader {
         var entries: [(sequence: UInt64, entry: FeedEntry)] = []
         let isEnd = try view.forEachFeedEntry(of: tenant, from: line.sequence) {
             entries.append(($0, $1))
-            return entries.count < limit
+            // Read one more, because the reader may already have received the first.
+            return entries.count <= limit
         }
         for (sequence, entry) in entries {
             let keys = try view.keys(of: entry)

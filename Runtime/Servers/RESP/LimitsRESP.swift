@@ -10,8 +10,8 @@ extension Limits {
     static let wordsPerTurn = 1_024
 
     /// The most that one turn of a connection adds to an output already at `writeQueueBytes`: one
-    /// run of 11,026 words at 8 bytes, or 64 errors, or one ECHO of 4 KiB; rounded up.
-    static let repliesBytes = 262_144
+    /// reply of the feed, with 1,000 entries that each have 1 KiB of feedback; rounded up.
+    static let repliesBytes = 2 << 20
 
     /// From the connection to its AUTH. Clients send it first; 10 s forgive a slow network.
     static let authMilliseconds: UInt64 = 10_000

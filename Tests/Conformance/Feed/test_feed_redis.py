@@ -7,13 +7,27 @@ import time
 import pytest
 import redis
 
+from api import Api
 from cluster import BINARY, address, eventually, split
+from subscriber import put, run
 
 
 @pytest.fixture
-def reader(node, cluster):
-    """A client of the shared node."""
-    host, port = split(node.resp)
+def cluster(fresh):
+    """Not the shared node: these tests read all of a node's records, and one adds 500,000."""
+    return fresh()
+
+
+@pytest.fixture
+def api(cluster):
+    """An HTTP client of that node."""
+    return Api(cluster.node)
+
+
+@pytest.fixture
+def reader(cluster):
+    """A Redis client of that node."""
+    host, port = split(cluster.node.resp)
     with redis.Redis(host=host, port=port, password=cluster.api_key, decode_responses=True,
                      socket_timeout=30) as client:
         yield client
@@ -54,6 +68,43 @@ def test_ranges(reader, api):
     assert reader.xrange("changes", first[1][0], "+", count=1) == [first[1]]
 
 
+def test_only_the_last_page_is_short(reader, cluster, api, tmp_path):
+    """Exceptions, which RESP omits, do not shorten a page; nor does the work limit of one turn."""
+    for who in [address() for _ in range(30)]:
+        api.suppress(who, topic="*")
+        assert put(api, who, {"news": True}).status == 200
+    people = tmp_path / "people.csv"
+    # The longest external IDs, for a large reply.
+    people.write_text("email,id\n" + "".join(f"p{n}@people.example,{n:064}\n" for n in range(1200)))
+    run(cluster, "import", people, "--stream", "marketing", "--ref-column", "id")
+    for count in (400, 1_000):
+        found = page = reader.xrange("changes", "-", "+", count=count)
+        while len(page) == count:
+            page = reader.xrange("changes", f"({page[-1][0]}", "+", count=count)
+            found = found + page
+        assert len(found) == len({change["person"] for _, change in found}) == 1_230
+    assert len(entries(reader.xread({"changes": "0"}))) == 1_000
+
+
+@pytest.mark.parametrize("count", [1, 10])
+def test_pages_of_changes_from_the_disk(reader, cluster, api, count):
+    """After a restart, no change is in memory. Every page still moves the reader on."""
+    api.suppress(address())
+    place = reader.xrange("changes")[-1][0]
+    api.suppress(address())
+    place = entries(reader.xread({"changes": place}, block=20_000))[-1][0]
+    for _ in range(25):
+        api.suppress(address(), topic="offers")
+    cluster.node.stop()
+    cluster.node.run()
+    reader.connection_pool.disconnect()
+    found = []
+    while page := entries(reader.xread({"changes": place}, count=count)):
+        place = page[-1][0]
+        found += [change["person"] for _, change in page if change["topic"] == "offers"]
+    assert len(set(found)) == 25  # a restart repeats some
+
+
 def test_what_is_no_question(reader):
     """Other streams, ranges and groups are refused, and the connection stays."""
     for command in ("XREAD STREAMS other 0", "XREAD COUNT 0 STREAMS changes 0",
@@ -63,11 +114,12 @@ def test_what_is_no_question(reader):
     assert reader.ping()
 
 
-def test_the_newer_protocol(node, cluster, api):
+def test_the_newer_protocol(cluster, api):
     """RESP3 has the stream as a map."""
     api.suppress(address())
+    port = str(split(cluster.node.resp)[1])
     done = subprocess.run(
-        ["redis-cli", "-3", "-p", str(split(node.resp)[1]), "XREAD", "COUNT", "1", "STREAMS",
+        ["redis-cli", "-3", "-p", port, "XREAD", "COUNT", "1", "STREAMS",
          "changes", "0"], env={"REDISCLI_AUTH": cluster.api_key, "PATH": "/usr/bin:/bin"},
         capture_output=True, text=True, timeout=30, check=True)
     words = done.stdout.split()
