@@ -6,7 +6,7 @@ public import Suppression
 /// A small cache for one thread; it compares whole domains, so it never returns a wrong hash.
 public struct DomainHashCache: ~Copyable {
     /// A domain of up to 32 bytes, padded with zeros.
-    private typealias Name = (UInt64, UInt64, UInt64, UInt64)
+    fileprivate typealias Name = (UInt64, UInt64, UInt64, UInt64)
 
     private struct Entry {
         var name: Name = (0, 0, 0, 0)
@@ -27,19 +27,12 @@ public struct DomainHashCache: ~Copyable {
     public mutating func hash(of address: borrowing CanonicalAddress, _ digester: Digester)
         -> Recipient
     {
-        let start: Int = address.domainStart
-        let count: Int = CanonicalAddress.tagBytes + address.count - start
-        guard count <= MemoryLayout<Name>.size else { return digester.domain(of: address) }
+        guard let name = address.shortDomain() else { return digester.domain(of: address) }
         if digester !== self.digester {
             if entries.isEmpty { entries = Array(repeating: Entry(), count: 256) }
             self.digester = digester
             generation += 1
         }
-        let name: Name = (
-            address.word(at: start, bytes: count), address.word(at: start + 8, bytes: count - 8),
-            address.word(at: start + 16, bytes: count - 16),
-            address.word(at: start + 24, bytes: count - 24)
-        )
         let slot: Int = Int(((name.0 &+ name.1 &+ name.2) &* 0x9E37_79B9_7F4A_7C15) >> 56)
         let found: Entry = entries[slot]
         if found.generation == generation, found.name == name { return found.hash }
@@ -50,13 +43,21 @@ public struct DomainHashCache: ~Copyable {
 }
 
 extension CanonicalAddress {
-    /// Up to eight bytes of the block as a number.
-    @inline(__always)
-    fileprivate func word(at offset: Int, bytes: Int) -> UInt64 {
-        let all = unsafe block.span.bytes.unsafeLoadUnaligned(
-            fromByteOffset: offset,
-            as: UInt64.self
+    /// The domain as a key of the cache; nil if it is too long.
+    ///
+    /// When the compiler inlines this method, it copies the whole address for each word.
+    @inline(never)
+    fileprivate func shortDomain() -> DomainHashCache.Name? {
+        let start: Int = domainStart
+        let length: Int = CanonicalAddress.tagBytes + count - start
+        guard length <= MemoryLayout<DomainHashCache.Name>.size else { return nil }
+        let all: SIMD4<UInt64> = unsafe block.span.bytes.unsafeLoadUnaligned(
+            fromByteOffset: start,
+            as: SIMD4<UInt64>.self
         )
-        return all.littleEndian & ~(UInt64.max << (8 * max(bytes, 0)))
+        func word(_ at: Int) -> UInt64 {
+            all[at].littleEndian & ~(UInt64.max << (8 * max(length - 8 * at, 0)))
+        }
+        return (word(0), word(1), word(2), word(3))
     }
 }

@@ -357,10 +357,25 @@ extension UInt8 {
 extension Span<UInt8> {
     /// Whether a JSON string holds all of these bytes as they are.
     public var isPlainInJSON: Bool {
-        // Without an early end, so that the compiler looks at many at once.
-        var others: UInt8 = 0
-        for at in indices { others |= self[at].isPlainInJSON ? 0 : 1 }
-        return others == 0
+        guard count >= 8 else {
+            for at in indices where !self[at].isPlainInJSON { return false }
+            return true
+        }
+        // Eight bytes at a time; the last word may overlap the one before it. Subtracting sets the
+        // high bit of the first byte that is too small, and XOR turns a sought byte into zero.
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        var found: UInt64 = 0
+        for at in stride(from: 0, to: count, by: 8) {
+            let word: UInt64 = unsafe bytes.unsafeLoadUnaligned(
+                fromByteOffset: Swift.min(at, count - 8),
+                as: UInt64.self
+            )
+            let quotes: UInt64 = word ^ (0x22 * ones)
+            let backslashes: UInt64 = word ^ (0x5C * ones)
+            found |= word | (word &- 0x20 * ones)
+            found |= (quotes &- ones) | (backslashes &- ones)
+        }
+        return found & (0x80 * ones) == 0
     }
 }
 

@@ -36,6 +36,21 @@ struct JSONWriterTests {
         )
     }
 
+    @Test("finds every byte that needs care, at every position")
+    func plainBytes() {
+        for byte in UInt8.min...UInt8.max {
+            let isPlain = (0x20..<0x80).contains(byte) && byte != 0x22 && byte != 0x5C
+            for count in 1...17 {
+                for at in 0..<count {
+                    var text = Array(" !#[]~az09 !#[]~a".utf8.prefix(count))
+                    text[at] = byte
+                    let found = text.span.isPlainInJSON
+                    #expect(found == isPlain)
+                }
+            }
+        }
+    }
+
     private func written(_ body: (inout JSONWriter) -> Void) -> String {
         var bytes: [UInt8] = []
         bytes.appendJSON(body)

@@ -106,7 +106,7 @@ public struct Membership: Sendable {
     var voters: Set<NodeID> = []
     /// A member said that this node is ruled out, nobody has linked it since, and its own register
     /// calls it a voter.
-    var isTurnedAway = false
+    @usableFromInline var isTurnedAway = false
     var owesLinks = false
     var linksDueNanos: UInt64 = 0
     var booked: [MemberRecord]
@@ -154,7 +154,7 @@ public struct Membership: Sendable {
     public var localHealth: Int { health.score }
 
     /// Whether this node is no member any more, as far as it can know.
-    public var isRuledOut: Bool { own.state == .evicted || isTurnedAway }
+    @inlinable public var isRuledOut: Bool { own.state == .evicted || isTurnedAway }
 
     /// Over the whole table; equal tables have equal hashes.
     public var hash: UInt64 { sharesOfOthers ^ own.share }

@@ -156,7 +156,7 @@ public struct VoterSet: Equatable, Sendable {
     public func isQuorum(_ mask: SlotMask) -> Bool {
         guard isMajority(mask) else { return false }
         return parties.allSatisfy { party in
-            zones(party) < 2 || zones(party.intersection(mask)) > 1
+            !spansZones(party) || spansZones(party.intersection(mask))
         }
     }
 
@@ -168,8 +168,9 @@ public struct VoterSet: Equatable, Sendable {
             }
     }
 
-    private func zones(_ mask: SlotMask) -> Int {
-        Set(slots.indices.filter(mask.contains).map { slots[$0].zone }).count
+    private func spansZones(_ mask: SlotMask) -> Bool {
+        guard let first = slots.indices.first(where: mask.contains) else { return false }
+        return slots.indices.contains { mask.contains($0) && slots[$0].zone != slots[first].zone }
     }
 }
 

@@ -31,6 +31,7 @@ extension Core {
 
     /// Whom own writes are pushed to; nil is everybody.
     mutating func targets(of dots: DotRange) -> Set<NodeID>? {
+        guard relays != nil else { return nil }
         var set = HeldSet()
         set.insert(dots.interval, of: dots.origin)
         guard let eager = relays?.came(set, from: nil) else { return nil }
