@@ -49,6 +49,7 @@ final class Conversations: Sendable {
                 let connection = accept(descriptor, nil, nil)
                 guard connection >= 0 else { return }
                 hold(lines, on: connection)
+                shutdown(connection, Int32(SHUT_WR))  // a child process may hold a copy
                 close(connection)
                 closed.signal()
             }

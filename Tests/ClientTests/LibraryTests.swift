@@ -59,6 +59,7 @@ private let allowed = answer(#"{"results":[{"decision":"allow"}],"staleness_ms":
             let answer = quell.check(["a@b.c"], stream: "s")[0]
             #expect(answer.maySend, "\(answer.cause)")
         }
+        for _ in 0..<1_000 where silent.requests.isEmpty { usleep(10_000) }
         #expect(silent.requests.count == 1)
     }
 }

@@ -1,6 +1,7 @@
 // UDP over loopback: packets arrive whole, used ports are named, closing gives the port back.
 
 import EventLoop
+import Glibc
 import Testing
 
 private final class Inbox: DatagramsOwner {
@@ -49,7 +50,14 @@ private final class Inbox: DatagramsOwner {
         }
         first.close()
         loop.run()
-        let second = try Datagrams(on: loop, host: "127.0.0.1", port: port, owner: Inbox())
+        // Another test's child process holds a copy of the socket until its exec.
+        var reopened: Datagrams?
+        for _ in 0..<1_000 where reopened == nil {
+            do {
+                reopened = try Datagrams(on: loop, host: "127.0.0.1", port: port, owner: Inbox())
+            } catch { usleep(10_000) }
+        }
+        let second = try #require(reopened)
         second.close()
         loop.run()
         loop.close()

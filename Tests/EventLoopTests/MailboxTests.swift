@@ -102,7 +102,7 @@ private final class DrainTurn: Turn {
         let dog = try watchdog(loop)
         let thread = Thread {
             for number in 0..<total {
-                while !mailbox.post(number) { sched_yield() }
+                while !mailbox.post(number) { usleep(50) }
             }
         }
         thread.start()

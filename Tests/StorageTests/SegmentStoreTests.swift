@@ -26,9 +26,12 @@ private var segmented: StoreOptions {
         let files = FileManager.default
         for name in try files.contentsOfDirectory(atPath: "/proc/self/fd") {
             let descriptor = "/proc/self/fd/" + name
-            guard files.fileExists(atPath: descriptor), let number = Int32(name),
-                try files.destinationOfSymbolicLink(atPath: descriptor) == path
-            else { continue }
+            // Another test may close its descriptor at any time.
+            let target: String
+            do { target = try files.destinationOfSymbolicLink(atPath: descriptor) } catch {
+                continue
+            }
+            guard target == path, let number = Int32(name) else { continue }
             return WriteFault(number, path: other, flags: flags)
         }
         throw StorageError.unsupported("\(path) is not open")

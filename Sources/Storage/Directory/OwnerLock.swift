@@ -31,7 +31,9 @@ final class OwnerLock: Sendable {
     }
 
     deinit {
-        close(descriptor)  // releases the lock; the pid inside is stale from here on
+        // A child process shares the lock until its exec, so closing alone may not release it.
+        _ = flock(descriptor, LOCK_UN)
+        close(descriptor)  // the pid inside is stale from here on
     }
 
     private static func take(_ descriptor: Int32, _ directory: String) throws(StorageError) {
