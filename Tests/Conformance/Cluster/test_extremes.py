@@ -30,7 +30,8 @@ def settings(cluster):
         headers = {"Authorization": f"Bearer {cluster.admin_key}"}
         voters, functions, upgrade, keys = (
             call(node.admin, "GET", path, headers=headers).json()
-            for path in ("/v1/voters", "/v1/functions", "/v1/upgrade", "/v1/keys"))
+            for path in ("/v1/voters", "/v1/functions", "/v1/upgrade", "/v1/keys?tenant=demo"))
+        keys = [key | {"last_used": None} for key in keys["keys"]]
         slots = [(slot["name"], slot["node_id"]) for slot in voters["voters"]]
         seen.append([voters["generation"], slots, functions, upgrade["finalized"], keys])
     return seen
