@@ -45,7 +45,7 @@ public struct DomainHashCache: ~Copyable {
 extension CanonicalAddress {
     /// The domain as a key of the cache; nil if it is too long.
     ///
-    /// When the compiler inlines this method, it copies the whole address for each word.
+    /// It loads all words at once, because the compiler copies the whole address for each load.
     @inline(never)
     fileprivate func shortDomain() -> DomainHashCache.Name? {
         let start: Int = domainStart
