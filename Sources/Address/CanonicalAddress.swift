@@ -15,24 +15,20 @@
 // HMAC of an address of up to 53 bytes is then two calls of the compression function and no copy.
 // `bits` counts the key block of 64 bytes that HMAC hashes first.
 
-/// Scratch that holds the canonical form of the last address read; 330 bytes, nothing on the heap.
+/// Scratch that holds the canonical form of the last address read; the first `read` allocates it.
 ///
 /// One per serving loop, reused for every address.
 public struct CanonicalAddress: ~Copyable {
-    typealias Block = InlineArray<320, UInt8>
     /// Bytes of "c1" in front of the address.
     static let tagBytes = 2
 
-    private(set) var block = Block(repeating: 0)
+    /// Not an `InlineArray`, which the compiler copies whole each time that it is borrowed.
+    private(set) var block: [UInt8] = []
     /// Octets of the canonical address; 0 before the first `read` and after one that threw.
     public private(set) var count = 0
 
     /// Holds nothing yet.
-    public init() {
-        precondition(Block(repeating: 0).count == Limits.blockBytes)
-        block[0] = 0x63
-        block[1] = 0x31
-    }
+    public init() {}
 
     /// Whole 64-byte blocks that the padded message fills.
     var blockCount: Int { (CanonicalAddress.tagBytes + count + 9 + 63) / 64 }
@@ -49,10 +45,15 @@ public struct CanonicalAddress: ~Copyable {
 
     /// Reads an address as a caller spelled it; strips blanks around it and one pair of `<>`.
     ///
-    /// A plain ASCII address allocates nothing.
+    /// A plain ASCII address allocates nothing after the first call.
     /// - Throws: why there is no canonical form; every case means `invalid`, and so deny.
     public mutating func read(_ raw: Span<UInt8>) throws(AddressError) {
         count = 0
+        if block.isEmpty {
+            block = Array(repeating: 0, count: Limits.blockBytes)
+            block[0] = 0x63
+            block[1] = 0x31
+        }
         let bounds = try CanonicalAddress.trim(raw)
         if let plain = PlainAddress.write(raw, bounds, into: &block) {
             count = plain
@@ -86,21 +87,13 @@ public struct CanonicalAddress: ~Copyable {
         }
     }
 
-    /// Where the domain begins in `block`.
-    var domainStart: Int {
-        var start: Int = CanonicalAddress.tagBytes + count
+    /// The position of the domain in `block`.
+    @inline(__always)
+    var domainRange: Range<Int> {
+        let end: Int = CanonicalAddress.tagBytes + count
+        var start: Int = end
         while start > CanonicalAddress.tagBytes, block[start - 1] != 0x40 { start -= 1 }
-        return start
-    }
-
-    /// Holds the message of a domain's hash instead of an address: "d1" and the domain.
-    mutating func holdDomain(of address: borrowing CanonicalAddress) {
-        let end: Int = CanonicalAddress.tagBytes + address.count
-        let start: Int = address.domainStart
-        block[0] = 0x64
-        count = end - start
-        for i in 0..<count { block[CanonicalAddress.tagBytes + i] = address.block[start + i] }
-        pad()
+        return start..<end
     }
 
     private mutating func pad() {

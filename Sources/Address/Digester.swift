@@ -62,9 +62,12 @@ public final class Digester: Sendable {
     /// - Precondition: the last `read` of `address` did not throw.
     public func domain(of address: borrowing CanonicalAddress) -> Recipient {
         precondition(address.count > 0)
-        var message = CanonicalAddress()
-        message.holdDomain(of: address)
-        return recipient(of: message)
+        let tag: InlineArray<2, UInt8> = [0x64, 0x31]
+        let block: [UInt8] = address.block
+        var state: SHA256_CTX = inner
+        Sha256.update(&state, tag.span)
+        Sha256.update(&state, block.span.extracting(address.domainRange))
+        return recipient(outerBlock: outerBlock(digest: Sha256.finishAsWords(&state)))
     }
 
     /// Replaces the one block of each address by the block of its outer hash.
@@ -149,8 +152,13 @@ public final class Digester: Sendable {
     private func outerBlock(_ state: borrowing SHA256_CTX) -> SIMD16<UInt32> {
         let words = unsafe unsafeBitCast(state.h, to: SIMD8<UInt32>.self)
         let swapped = words &<< 24 | (words & 0xFF00) &<< 8 | words &>> 8 & 0xFF00 | words &>> 24
+        return outerBlock(digest: swapped)
+    }
+
+    @inline(__always)
+    private func outerBlock(digest: SIMD8<UInt32>) -> SIMD16<UInt32> {
         // 0x80, zeros, and the 768 bits of key block and digest; words of a little-endian machine.
-        return SIMD16(lowHalf: swapped, highHalf: SIMD8(0x80, 0, 0, 0, 0, 0, 0, 0x3_0000))
+        SIMD16(lowHalf: digest, highHalf: SIMD8(0x80, 0, 0, 0, 0, 0, 0, 0x3_0000))
     }
 
     @inline(__always)

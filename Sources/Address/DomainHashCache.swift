@@ -44,19 +44,19 @@ public struct DomainHashCache: ~Copyable {
 
 extension CanonicalAddress {
     /// The domain as a key of the cache; nil if it is too long.
-    ///
-    /// It loads all words at once, because the compiler copies the whole address for each load.
-    @inline(never)
+    @inline(__always)
     fileprivate func shortDomain() -> DomainHashCache.Name? {
-        let start: Int = domainStart
-        let length: Int = CanonicalAddress.tagBytes + count - start
-        guard length <= MemoryLayout<DomainHashCache.Name>.size else { return nil }
+        let range: Range<Int> = domainRange
+        guard range.count <= MemoryLayout<DomainHashCache.Name>.size else { return nil }
+        // The 32-byte load stays inside the block, even after the longest local part.
         let all: SIMD4<UInt64> = unsafe block.span.bytes.unsafeLoadUnaligned(
-            fromByteOffset: start,
+            fromByteOffset: range.lowerBound,
             as: SIMD4<UInt64>.self
         )
+        @inline(__always)
         func word(_ at: Int) -> UInt64 {
-            all[at].littleEndian & ~(UInt64.max << (8 * max(length - 8 * at, 0)))
+            let bits: Int = 8 * max(range.count - 8 * at, 0)
+            return all[at].littleEndian & (bits >= 64 ? .max : ~(UInt64.max &<< bits))
         }
         return (word(0), word(1), word(2), word(3))
     }

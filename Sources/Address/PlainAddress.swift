@@ -25,7 +25,7 @@ enum PlainAddress {
     static func write(
         _ raw: Span<UInt8>,
         _ bounds: Range<Int>,
-        into block: inout CanonicalAddress.Block
+        into block: inout [UInt8]
     ) -> Int? {
         var text = raw.extracting(bounds)
         guard text.count <= Limits.addressBytes, !text.isEmpty else { return nil }

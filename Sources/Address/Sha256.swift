@@ -35,6 +35,15 @@ public enum Sha256 {
         return digest
     }
 
+    /// The same bytes as `finish` returns, without an allocation.
+    static func finishAsWords(_ state: inout SHA256_CTX) -> SIMD8<UInt32> {
+        var digest: SIMD8<UInt32> = .zero
+        unsafe withUnsafeMutableBytes(of: &digest) {
+            require(unsafe SHA256_Final($0.baseAddress, &state))
+        }
+        return digest
+    }
+
     /// The next eight bytes of a digest as a number.
     static func leading64(_ digest: [UInt8], _ cursor: inout ByteCursor) -> UInt64 {
         var value: UInt64 = 0

@@ -86,7 +86,7 @@ import Testing
                 bytes.insert(alphabet.randomElement(using: &random) ?? 0x61, at: at)
             }
             guard !bytes.isEmpty else { continue }
-            var block = CanonicalAddress.Block(repeating: 0)
+            var block = [UInt8](repeating: 0, count: 320)
             let bounds = 0..<bytes.count
             guard let count = PlainAddress.write(bytes.span, bounds, into: &block) else { continue }
             plain += 1

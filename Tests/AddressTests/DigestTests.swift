@@ -34,6 +34,8 @@ import Testing
             #expect(address.count == count)
             let expected = reference(Array("c1".utf8) + text, under: pepper)
             #expect(digester.recipient(of: address) == expected, "\(count)")
+            let domain = reference(Array("d1".utf8) + text.dropFirst(2), under: pepper)
+            #expect(digester.domain(of: address) == domain, "\(count)")
         }
     }
 
