@@ -70,6 +70,25 @@ struct CommandTree {
         return "unknown command `\(unknown)`; \(hint)"
     }
 
+    /// The message for a mistyped option that the parser's error does not name.
+    ///
+    /// The parser reports a missing option first, even if a typing mistake is the cause.
+    func mistypedOption(notNamedIn error: String) -> String? {
+        guard visible.isEmpty, let command = commands.last else { return nil }
+        let help: String = Quell.helpMessage(for: command, includeHidden: true)
+        let options: Substring = help.split(separator: "\nUSAGE: ").last ?? ""
+        let known: [String] = options.matches(of: /--[a-z0-9-]+/).map { String($0.output) }
+        for word in arguments.prefix(while: { $0 != "--" }) where word.hasPrefix("--") {
+            let typed: String = String(word.prefix { $0 != "=" })
+            guard !known.contains(typed), !error.contains("'\(typed)'"),
+                let meant = known.min(by: { editDistance($0, typed) < editDistance($1, typed) }),
+                editDistance(meant, typed) <= 2
+            else { continue }
+            return "unknown option `\(typed)`; did you mean `\(meant)`?"
+        }
+        return nil
+    }
+
     /// A help page with examples: if it has none, those of its group or of its subcommands.
     static func addingExamples(to help: String) -> String {
         guard help.hasPrefix("OVERVIEW: "), !help.contains("EXAMPLE"),

@@ -93,7 +93,9 @@ import NodeConfig
                 Glibc.exit(0)
             }
             if let complaint = tree.complaint { end(code.rawValue, "quell: \(complaint)") }
-            end(code.rawValue, fullMessage(for: error))
+            let message: String = fullMessage(for: error)
+            if let typo = tree.mistypedOption(notNamedIn: message) { note("quell: \(typo)") }
+            end(code.rawValue, message)
         }
     }
 

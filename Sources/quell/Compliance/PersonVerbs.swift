@@ -243,7 +243,7 @@ extension PersonReport {
         } else {
             let (done, left) = (erased.joined(separator: ", "), unerased.joined(separator: ", "))
             print(
-                "Erased on \(done). Only the suppression records above remain.",
+                "Erased on \(done). Only what is shown above remains.",
                 piped: "erased on \(done): nothing is kept but these marks"
             )
             print(

@@ -349,6 +349,8 @@ extension Consent {
     private func write(_ stream: String, _ topic: String, _ reason: String, domain: String?) {
         let rule: String = domain.map { " --domain \($0)" } ?? ""
         print("  --stream '\(stream)' --topic '\(topic)' --reason \(reason)\(rule)")
+        guard let domain, Terminal.isInteractive else { return }
+        print("    --domain replaces the address, and removes the rule for everyone at \(domain).")
     }
 }
 

@@ -119,6 +119,8 @@ def test_aliases(run):
     ("chekc", "unknown command `chekc`; did you mean `quell check`?"),
     ("tenant lsit", "did you mean `quell tenant list`?"), ("deploy", "`quell fn deploy`?"),
     ("unsubscribe", "`quell suppress`?"), ("fn xyzzy", "`quell fn --help` lists the commands"),
+    ("check a@example.com --steam marketing", "option `--steam`; did you mean `--stream`?"),
+    ("consent a@example.com --stream marketing --metho=phone", "did you mean `--method`?"),
     ("stream list --tenant nope", "quell: Unknown tenant `nope`;"),
     ("topic list --stream nope", "Unknown stream `nope`;"),
     ("link a@example.com --stream marketing --topic nope", "Unknown topic `nope` of"),
@@ -146,3 +148,12 @@ def test_a_dry_run_changes_nothing(run):
     assert run("trail").stdout == before
     assert run(f"check ada@example.com {NEWS}").returncode == 0
     assert run("fn versions").stdout == "" and "revoked" not in run("key list").stdout
+
+
+def test_the_hint_for_a_domain_rule_says_that_it_affects_everyone(fresh):
+    """Following the hint resubscribes more than the one recipient."""
+    cluster = ("--cluster", fresh().file)
+    for command in ("tenant domain-rules demo on", "suppress --domain example.org"):
+        quell(*command.split(), *cluster).check_returncode()
+    _, shown = at_terminal(*f"consent ada@example.org {NEWS} --method phone".split(), *cluster)
+    assert "removes the rule for everyone at example.org" in shown
