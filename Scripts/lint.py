@@ -48,8 +48,9 @@ TOOLS = {
 }
 # Debian's eslint finds its modules there even under a Node that is not Debian's.
 ENVIRONMENT = {**os.environ, "NODE_PATH": "/usr/share/nodejs"}
-# Above what the slowest tool takes for all files, and far below what anybody would wait.
-SECONDS = 120
+# Ends a tool that hangs. In `make test`, the linters share the cores with a release build, and
+# take several times as long as on an idle machine.
+SECONDS = 900
 
 
 def run(command):
