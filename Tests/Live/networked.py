@@ -57,6 +57,12 @@ class Networked(Cluster):
         command = replaced(node.command, "--join", ",".join(joined))
         if not host.startswith("127."):
             command = replaced(command, "--listen", host) + ["--insecure-listen"]
+        else:
+            # Nodes also dial the addresses that gossip tells them, which would bypass the proxies.
+            # Nothing listens on this one.
+            command += ["--advertise", "127.0.0.2"]
+            if "--public-url" not in command:
+                command += ["--public-url", f"http://{node.http}"]
         node.command = command
 
     def wait_linked(self):

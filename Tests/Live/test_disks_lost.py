@@ -140,11 +140,11 @@ def test_wiped_with_its_receipt_in_flight(networked, figure):
         first.kill()
         wipe(first)
         wiped = time.monotonic() - begun
+        assert not answering.done(), "the receipt was not in flight any more"
         first.run(wait=False)
         answer = answering.result()
         answered = time.monotonic() - begun
     assert answer.status == 200 and answer.header("quell-durability") == "quorum", answer
-    assert wiped < answered, "the receipt was not in flight any more"
     second.kill()
     cluster.network.mend(0, 2)  # alone: what n2's kernel still holds for n3 must not arrive
     said = never_allowed([first, third], reader, begun + answered)

@@ -50,6 +50,17 @@ def test_through_the_third(networked, full, figure, kind):
     cluster.settle()
 
 
+def test_nodes_cannot_bypass_the_proxies(networked):
+    cluster = networked("--staleness-bound", f"{BOUND}s", kind="proxies")
+    reader = address()
+    token = Api(cluster.node).token(reader)
+    for other in (0, 1):
+        cluster.network.cut(other, 2)
+    assert one_click(cluster.node, token).status == 200
+    outlast(BOUND + 3)
+    assert Api(cluster.nodes[2]).decision(reader) == "unknown"
+
+
 def every_pair(network, fault):
     """Applies a fault to each direction of each pair."""
     for source in range(3):

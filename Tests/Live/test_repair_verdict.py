@@ -50,7 +50,6 @@ def test_with_80_ms_between_zones(networked, tmp_path, full, figure):
         for target in {0, 1, 2} - {source}:
             cluster.network.delay(source, target, 40)
     with written_to(cluster.nodes, tmp_path, "load", 500):
-        # Nodes may also connect directly, without the delay, and then few records are in flight.
         eventually(lambda: assert_clean(cluster, 10 if full else 3, figure), "records in flight")
 
 
