@@ -506,7 +506,7 @@ let package = Package(
         ),
         .testTarget(
             name: "ClientTests",
-            dependencies: ["Client", "QuellClient", "Suppression"],
+            dependencies: ["Client", "QuellClient", "Suppression", "Wire"],
             swiftSettings: strict
         ),
         .testTarget(
@@ -550,3 +550,27 @@ let package = Package(
         .testTarget(name: "TidyTests", swiftSettings: strict),
     ]
 )
+
+// SwiftPM recompiles a module only when a direct dependency has changed. Optimised code also
+// contains the layout of types from indirect dependencies, and would keep an outdated layout.
+// So each module also depends directly on all that it reaches.
+do {
+    func names(usedBy target: Target) -> [String] {
+        target.dependencies.compactMap { dependency in
+            guard case .byNameItem(let name, _) = dependency else { return nil }
+            return name
+        }
+    }
+    let targets: [Target] = package.targets
+    for target in targets where !target.isTest {
+        var unvisited: [String] = names(usedBy: target)
+        var reached: Set<String> = Set(unvisited)
+        while let next = unvisited.popLast() {
+            let indirect: [String] = targets.filter { $0.name == next }.flatMap(names)
+            for name in indirect where reached.insert(name).inserted {
+                target.dependencies.append(.byName(name: name))
+                unvisited.append(name)
+            }
+        }
+    }
+}
