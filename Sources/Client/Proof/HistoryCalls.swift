@@ -99,6 +99,11 @@ public struct HistoryLine: Sendable {
     /// not at all.
     fileprivate func isFuller(than other: HistoryLine) -> Bool { fullness > other.fullness }
 
+    /// Sorts as a node does: by time, then by the write ID, whose last part is a decimal number.
+    fileprivate var order: (UInt64, Substring, Int, String) {
+        (millis, id[..<(id.lastIndex(of: "-") ?? id.endIndex)], id.utf8.count, name)
+    }
+
     private var fullness: (Int, Int, Int) {
         let known: Int = (lifted == nil ? 0 : 4) + (stands ? 0 : 2) + (evidence == nil ? 0 : 1)
         let dated: Int = exceptions.count { $0.millis != nil }
@@ -177,7 +182,7 @@ public struct PersonHistory: Sendable {
             if line.isFuller(than: lines[at]) { lines[at] = line }
             lines[at].nodes = nodes
         }
-        lines.sort { ($0.millis, $0.name) < ($1.millis, $1.name) }
+        lines.sort { $0.order < $1.order }
         incomplete += other.incomplete
         // Both are RFC 3339 in UTC with the same digits.
         wholeSince = [wholeSince, other.wholeSince].compactMap { $0 }.min()
