@@ -54,7 +54,8 @@ enum ExposureCheck {
         let urls: [(url: String, names: String)] = Dictionary(grouping: nodes, by: \.publicURL)
             .map { ($0.key, list($0.value.map(\.name))) }.sorted { $0.url < $1.url }
         var found: [Finding] = []
-        if urls.count > 1 {
+        // The nodes of `quell dev` each link to their own port.
+        if urls.count > 1, !urls.allSatisfy({ $0.url.hasPrefix("http://127.0.0.1:") }) {
             let each: String = urls.map { "\($0.url) on \($0.names)" }.joined(separator: "; ")
             found.append(.bad("public_url differs (\(each)): set the same URL on every node"))
         }

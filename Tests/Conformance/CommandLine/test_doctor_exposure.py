@@ -38,6 +38,13 @@ def test_one_admin_address_is_enough_to_compare_nodes(fresh):
     assert "API key soon of demo expires" in text and "late" not in text
 
 
+def test_link_urls_of_a_development_cluster_may_differ(fresh):
+    cluster = fresh(nodes=3)
+    text = problems("--cluster", cluster.file)
+    assert "public_url differs" not in text and "is not https" in text
+    eventually(lambda: "bad\t" not in quell("doctor", "--cluster", cluster.file).stdout, "healthy")
+
+
 def test_a_configuration_file(tmp_path):
     """The file is only read, so no listener is opened."""
     def found(*lines):
