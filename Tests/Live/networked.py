@@ -11,6 +11,7 @@ import dial
 from cluster import BINARY, Cluster, eventually, quell, replaced, split
 from namespaces import Namespaces, Unavailable
 from planted import is_linked
+from ports import free_block
 
 
 def namespaces(count):
@@ -21,6 +22,20 @@ def namespaces(count):
         return Namespaces(count), ""
     except Unavailable as error:
         return None, str(error)
+
+
+def hide_from_peers(node):
+    """Leaves the proxies as the only way to a node.
+
+    Peers also dial its stored address and the one it advertises, so it must listen on neither.
+    """
+    port = free_block()
+    node.entry["peer"] = f"127.0.0.1:{port}"
+    config = node.cluster.dir / f"peer-{port}.yaml"
+    config.write_text(f"peer_port: {port}\n")
+    node.command = [*node.command, "--config", str(config), "--advertise", "127.0.0.2"]
+    if "--public-url" not in node.command:
+        node.command += ["--public-url", f"http://{node.http}"]
 
 
 class Networked(Cluster):
@@ -35,6 +50,9 @@ class Networked(Cluster):
         super().start()
         done = quell("dev", "stop", "--dir", self.dir)
         assert done.returncode == 0, done
+        if self.network.host(0).startswith("127."):
+            for node in self.nodes:
+                hide_from_peers(node)
         for index, node in enumerate(self.nodes):
             self.move(index, node)
         for node in self.nodes:
@@ -57,12 +75,6 @@ class Networked(Cluster):
         command = replaced(node.command, "--join", ",".join(joined))
         if not host.startswith("127."):
             command = replaced(command, "--listen", host) + ["--insecure-listen"]
-        else:
-            # Nodes also dial the addresses that gossip tells them, which would bypass the proxies.
-            # Nothing listens on this one.
-            command += ["--advertise", "127.0.0.2"]
-            if "--public-url" not in command:
-                command += ["--public-url", f"http://{node.http}"]
         node.command = command
 
     def wait_linked(self):
