@@ -213,6 +213,19 @@ struct RolloutTests {
         for site in 1...3 { #expect(story.state(7, at: site) == .ready) }
     }
 
+    @Test("a preparation that fails is repeated once if a key became trusted while it ran")
+    func trustedDuringPreparation() {
+        var story = RolloutStory.linked(1, voters: 1)
+        story.preparesAtOnce = false
+        story.publish(7, at: 1)
+        story.step(1, .trusted)
+        story.step(1, .prepared(RolloutStory.digest(7), failure: "unknown key"))
+        #expect(story.state(7, at: 1) == .preparing)
+        story.step(1, .prepared(RolloutStory.digest(7), failure: "does not compile"))
+        #expect(story.state(7, at: 1) == .failed("does not compile"))
+        #expect(story.sites[0].prepares == 2)
+    }
+
     @Test("what failed on one node is tried again there when somebody publishes it at another")
     func again() {
         var story = RolloutStory.linked(3)

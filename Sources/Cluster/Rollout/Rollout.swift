@@ -52,6 +52,8 @@ public struct Rollout: Sendable {
     private var forgivenNanos: UInt64 = 0
     /// When this node last tried again what it should serve and cannot.
     var retriedNanos: UInt64 = 0
+    /// Artifacts whose preparation began before the trusted keys or the activations last changed.
+    var outdatedPreparations: Set<ArtifactDigest> = []
     var fetch: Fetch?
     /// Came whole, and is on its way to the disk.
     var landing: Set<ArtifactDigest> = []
@@ -157,8 +159,7 @@ public struct Rollout: Sendable {
         case .spoiled(let digest, let node):
             landing.remove(digest)
             spoilers[digest, default: []].insert(node)
-        case .prepared(let digest, let failure):
-            artifacts[digest]?.state = failure.map { .failed($0) } ?? .ready
+        case .prepared(let digest, let failure): prepared(digest, failure, into: &effects)
         case .trusted: retry(into: &effects)
         case .registered(let activation, let generation):
             wanted[activation.name] = Wanted(

@@ -58,7 +58,20 @@ extension Rollout {
 
     /// What failed is tried again: the reason may have been that nobody was trusted yet.
     mutating func retry(into effects: inout [RolloutEffect]) {
+        outdatedPreparations = Set(artifacts.filter { $0.value.state == .preparing }.keys)
         retry(Set(artifacts.keys), into: &effects)
+    }
+
+    /// Records the result of a preparation, or repeats one that failed with an outdated key list.
+    ///
+    /// A joining node can receive an artifact just before the key that signed it.
+    mutating func prepared(
+        _ digest: ArtifactDigest,
+        _ failure: String?,
+        into effects: inout [RolloutEffect]
+    ) {
+        artifacts[digest]?.state = failure.map { .failed($0) } ?? .ready
+        if outdatedPreparations.remove(digest) != nil { retry([digest], into: &effects) }
     }
 
     /// What registers name and this node could not prepare is missing here, and a busy machine or a
