@@ -3,10 +3,10 @@
 // A chain with no missing file is complete up to its last increment. If the first increment is
 // missing, the chain is complete only up to the full backup.
 //
-// An increment's header gives the time up to which its node had all writes. The files are complete
-// up to that time only if no earlier file of the chain is missing. Otherwise Wednesday's increment
-// would hide the loss of Tuesday's. A restore still merges the increments after a gap, because each
-// lists only the writes that it contains.
+// An increment's header gives the time up to which its node had all writes. A chain is complete up
+// to that time only if none of its earlier files is missing. Trusting the header alone would let
+// Wednesday's increment hide the loss of Tuesday's. A restore still merges the increments after a
+// gap, because each lists only the writes that it contains.
 //
 // The newest backup is not always the most complete. A node that has been cut off since Monday
 // makes a backup on Wednesday that is complete only up to Monday. The chain that is complete up to
@@ -64,7 +64,8 @@ public struct BackupChains {
     /// The newest backup for which all the files that it builds on exist.
     public var newestWhole: Link? { links.indices.last { roots[$0] != nil }.map { links[$0] } }
 
-    /// The last backup in the chain of the given full backup, or else of the newest one.
+    /// Returns the last backup in the chain that starts at the full backup `identity`, or at the
+    /// newest full backup if `identity` is nil or unknown.
     ///
     /// The result need not be the newest file, because the previous chain still gets increments
     /// while a new full backup is being made.
@@ -137,8 +138,9 @@ public struct BackupChains {
         func isPassed(_ at: Int) -> Bool {
             guard let best, let root: Int = roots[at], root < best else { return false }
             let head: BackupHead = links[at].head
-            // Skip an increment only if its node was in contact with the voters. A node that was
-            // cut off may have backed up writes that no other node has.
+            // Leave an increment out of the restore only if the node that made it was in contact
+            // with the voters. A node that was cut off may have backed up writes that no other node
+            // has.
             return head.madeMillis < head.wholeMillis + Limits.backupLeaseAgeMillis
                 && head.madeMillis + Limits.backupAheadMillis < reachMillis
         }

@@ -76,8 +76,8 @@ public struct BackupFile {
         return file.head
     }
 
-    /// Writes the bytes from `make` to a temporary file, verifies the file, and gives it its final
-    /// name.
+    /// Writes the backup that `make` produces to the temporary path `draft`, verifies its checksum,
+    /// and renames it to the path that `name` returns.
     package static func store(
         draft: String,
         name: (BackupHead) -> String,

@@ -17,7 +17,7 @@ public enum BackupFolder {
             && isFolder.boolValue
     }
 
-    /// Returns a name such as `quell-2026-12-22T03-30-00Z.qbk` or
+    /// Returns a backup's file name, such as `quell-2026-12-22T03-30-00Z.qbk` or
     /// `quell-2026-12-22T04-30-00.123Z-increment.qbk`.
     ///
     /// If a full backup's name is already taken, the time gets milliseconds, so that the existing

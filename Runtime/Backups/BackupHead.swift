@@ -42,7 +42,8 @@ public struct BackupHead: Equatable, Sendable {
     /// An authenticated list of durable writes (`Testimony`), with which nodes detect that their
     /// disks were rolled back.
     package private(set) var witness: [UInt8]
-    /// The key of the chunks, encrypted so that only the recovery key can decrypt it.
+    /// The key that decrypts this backup's content, itself encrypted so that only the operator's
+    /// recovery key can decrypt it.
     public let sealedKey: [UInt8]
     /// The SHA-256 of the header, which identifies this backup.
     package private(set) var identity: [UInt8] = []
@@ -98,7 +99,8 @@ public struct BackupHead: Equatable, Sendable {
         return digest.bytes
     }
 
-    /// The header in hexadecimal, which a client sends to name the parent of an increment.
+    /// The header in hexadecimal, which a client sends to a node to request an incremental backup
+    /// that builds on this backup.
     public var hex: String { hexText(encoded) }
 
     /// Returns the length of the rest of the header, from its first `openingBytes`.

@@ -14,7 +14,8 @@
 import Storage
 import Suppression
 
-/// The kinds of row that do not belong to a table; `CopiedTable` has the others.
+/// The type codes of backup rows that do not come from a database table; `CopiedTable` defines the
+/// codes of those that do.
 enum BackupKind {
     static let file: UInt8 = 6
     static let secret: UInt8 = 7

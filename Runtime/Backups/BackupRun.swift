@@ -7,7 +7,8 @@
 // The last piece is written only after the test restore has succeeded, and a restore refuses a file
 // without it. Every complete backup has therefore been restored once. All rows come from one
 // snapshot. LMDB keeps that snapshot's pages, so state.mdb grows by whatever is written meanwhile,
-// and reuses that space later. The consumer of the pieces sets the pace.
+// and reuses that space later. The thread waits for the consumer to take each piece, so a slow
+// consumer keeps the snapshot open longer.
 //
 // An increment contains the rows of the writes that its parent does not cover (Addition.swift), and
 // is verified in the same way. If no increment is possible, the thread makes a full backup.
@@ -29,7 +30,8 @@ package struct BackupOrder: Sendable {
     /// The writes that are known to be durable.
     package let testimony: Testimony
     package let seal: WitnessSeal
-    /// The backup to build on; nil for a full backup, or if `place` chooses the parent.
+    /// The backup that this increment builds on; nil for a full backup, and for a scheduled backup,
+    /// whose parent is chosen from the files in the backup directory.
     let parent: BackupHead?
     package let secret: ClusterSecret
     package let clusterID: UInt64
@@ -101,11 +103,14 @@ package final class BackupRun: Sendable {
     private let isAbandoned = Atomic(false)
     private let isMakingFull: Atomic<Bool> = Atomic(false)
 
-    /// Whether the thread has found that it must make a full backup.
+    /// Whether the backup in progress has turned out to be a full backup rather than an increment.
     package var isFull: Bool { isMakingFull.load(ordering: .relaxed) }
     private var isInterim: Bool { order.place?.isInterim == true }
 
-    /// Starts the thread; `post` sends news to the node loop, and returns false if it cannot.
+    /// Starts the backup thread, which calls `post` to send data and results to the node's event
+    /// loop.
+    ///
+    /// `post` returns false if it cannot deliver the message.
     package init(_ order: BackupOrder, post: @escaping @Sendable (BackupRun, BackupNews) -> Bool) {
         self.order = order
         self.post = post
@@ -118,10 +123,11 @@ package final class BackupRun: Sendable {
         thread.start()
     }
 
-    /// Tells the thread that the previous piece was delivered, so that it can send the next.
+    /// Tells the backup thread that the client has received the previous piece of the file, so that
+    /// the thread can send the next.
     package func taken() { room.signal() }
 
-    /// Tells the thread to stop, because the client no longer fetches pieces.
+    /// Cancels the backup, because the client has stopped downloading it.
     package func abandon() {
         isAbandoned.store(true, ordering: .releasing)
         room.signal()
@@ -164,7 +170,8 @@ package final class BackupRun: Sendable {
         } catch let error as CocoaError {
             news = .failed("\(error.filePath ?? order.directory): \(error.localizedDescription)")
         } catch { news = .failed("The backup failed verification: \(error).") }
-        // If the directory cannot be deleted now, the next backup reports that.
+        // Delete the directory of the test restore. If that fails, the next backup tries again and
+        // reports the error.
         do { try BackupRun.remove(proof) } catch { return tell(news) }
         tell(news)
     }
@@ -236,8 +243,8 @@ package final class BackupRun: Sendable {
             let most = Limits.incrementKeysCount
             addition = try reader.addition(beyond: known, mostCount: most, order.sketchKey)
             if addition != nil { held.formUnion(known) }
-            // Include the daily statistics from one day before the parent backup, because they may
-            // still have been replicating when the parent was made.
+            // Include the daily statistics starting one day before the parent backup was made,
+            // because that day's counts may not have reached the parent.
             addition?.firstCountDay = max(CountKey.day(ofMillis: parent?.madeMillis ?? 0), 1) - 1
         }
         if addition == nil { try beginFull() }
@@ -299,7 +306,8 @@ package final class BackupRun: Sendable {
         order.place?.memory.repeated.withLock { [repeated] in $0 = repeated }
     }
 
-    /// Sends a piece to the node loop, after waiting until the previous one was taken.
+    /// Sends the next piece of the backup file to the node's event loop, after waiting until the
+    /// client has taken the previous piece.
     private func handOver(_ bytes: [UInt8]) throws {
         room.wait()
         guard !isAbandoned.load(ordering: .acquiring) else { throw Abandoned() }
@@ -307,7 +315,8 @@ package final class BackupRun: Sendable {
     }
 }
 
-/// Encrypts each chunk, and feeds it to the test restore.
+/// Encrypts the chunks of a backup, and also restores each one into a temporary directory to verify
+/// the backup.
 private struct BackupWriter {
     let headBytes: [UInt8]
     let identity: [UInt8]
@@ -359,7 +368,8 @@ private struct BackupWriter {
         return framed
     }
 
-    /// Verifies the test restore against the snapshot, and returns the last chunk and the checksum.
+    /// Checks that the test restore has the record count and digest in `end`, and returns the
+    /// backup file's last chunk and checksum.
     mutating func finish(_ end: BackupEnd, _ key: SketchKey) throws -> [UInt8] {
         let count = try proof.refill.finish(key, expecting: end.digest)
         guard UInt64(count) == end.marksCount else { throw BackupFault.damaged }

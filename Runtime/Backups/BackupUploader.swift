@@ -4,11 +4,12 @@
 // command, and records the success.
 //
 // An empty file `DIR/.uploaded-HASH/NAME` marks each success, so a restart goes on where the node
-// stopped. HASH is the hash of the upload command, so a new destination gets every file again,
-// since increments are of no use there without their full backup. For the same reason a file counts
-// toward the age of the last backup only when all files that it builds on are uploaded too.
+// stopped. HASH is the hash of the upload command, so changing the command uploads every file
+// again: a new destination cannot use increments without their full backup. For the same reason,
+// the metrics count a backup as uploaded only when all files that it builds on are uploaded too.
 //
-// While a full backup is uploaded, a second thread uploads the increments of uploaded chains.
+// While a new full backup is being uploaded, a second thread uploads new increments whose parents
+// are already uploaded.
 
 import EventLoop
 import Foundation
@@ -22,7 +23,7 @@ import Token
 package final class BackupUploader: Sendable {
     /// The state of the uploads, as the node's metrics report it.
     package struct Progress: Sendable {
-        /// When the newest backup that can be restored from the uploaded files was made.
+        /// The creation time of the newest backup that can be restored from uploaded files alone.
         package var madeMillis: UInt64?
         package var pendingCount: Int = 0
         package var failuresCount: UInt64 = 0
@@ -35,7 +36,7 @@ package final class BackupUploader: Sendable {
         var progress = Progress()
         var isWoken: Bool = false
         var isClosed: Bool = false
-        /// The process groups of the running commands, by file.
+        /// The process group ID of each running upload command, keyed by the path being uploaded.
         var groups: [String: Int32] = [:]
     }
 
@@ -70,7 +71,7 @@ package final class BackupUploader: Sendable {
 
     package var progress: Progress { state.withLock { $0.progress } }
 
-    /// Tells the thread that there may be a new file.
+    /// Wakes the upload thread, because the backup directory may contain a new file.
     package func wake() {
         let wasWoken: Bool = state.withLock { state in
             defer { state.isWoken = true }
@@ -86,7 +87,8 @@ package final class BackupUploader: Sendable {
         }.start()
     }
 
-    /// Stops the thread and the running command; the next start uploads that file again.
+    /// Stops the upload thread and kills any running upload command; an interrupted upload is
+    /// repeated when the node restarts.
     package func close() {
         state.withLock { state in
             state.isClosed = true
@@ -151,15 +153,16 @@ package final class BackupUploader: Sendable {
         state.withLock { $0.progress.isUploadingFull = link.head.parent == nil }
         defer {
             state.withLock { $0.progress.isUploadingFull = false }
-            // Waits for the second thread, so that no file is uploaded twice.
+            // Wait for the thread that uploads increments alongside a full backup, so that no file
+            // is uploaded twice.
             interim.lock()
             interim.unlock()
         }
         try upload(link.path, with: command)
     }
 
-    /// Uploads the waiting files, and stops early if the command fails or a new backup may have
-    /// appeared.
+    /// Uploads the backups that are not uploaded yet, and stops early if the upload command fails
+    /// or a new backup may have appeared.
     private func uploadPending() throws {
         // If the directory is missing, the next scheduled backup creates it or reports the error.
         guard BackupFolder.isFolder(place.folder) else { return }

@@ -11,7 +11,8 @@ import Glibc
 import Storage
 import Synchronization
 
-/// Inspects the directory before each scheduled backup, and on its own thread between them.
+/// Checks the backup directory for missing and damaged files, before each scheduled backup and
+/// periodically on a background thread.
 package final class BackupWatch: Sendable {
     /// The last file of the newest chain.
     private struct Tip {
@@ -29,7 +30,8 @@ package final class BackupWatch: Sendable {
     private enum Condition {
         case unread, awaitsReading, unreadable, intact, damaged
 
-        /// Reads the whole file; an error such as a full table of descriptors proves no damage.
+        /// Verifies the file's checksum; a failure to read it, as when the process runs out of file
+        /// descriptors, counts as `unreadable` rather than `damaged`.
         init(reading path: String) {
             do throws(BackupFault) {
                 _ = try BackupFile.check(path)
@@ -43,12 +45,15 @@ package final class BackupWatch: Sendable {
         var tip: Tip?
     }
 
-    /// Locked during file operations, so the node loop must not use it.
+    /// The state of the backup files at the last inspection.
+    ///
+    /// The lock is held during disk I/O, so the node's event loop must not take it.
     private let seen: Mutex<Seen> = Mutex(Seen())
     private let lost: Mutex<[String]> = Mutex([])
     private let needsBackup: Atomic<Bool> = Atomic(false)
 
-    /// The names of the files that are damaged or unreadable, or that record a missing backup.
+    /// The names of damaged or unreadable backup files, and of the `*.missing` marker files that
+    /// record a lost backup.
     package var lostNames: [String] { lost.withLock { $0 } }
 
     /// Whether the newest chain has lost a file, and no backup was made since.
@@ -64,7 +69,8 @@ package final class BackupWatch: Sendable {
             while true {
                 sleep(UInt32(min(max(seconds, pauses.lowerBound), pauses.upperBound)))
                 let start: UInt64 = Clock.bootNanoseconds()
-                // The backup then meets the same error, and reports it.
+                // If the inspection fails and a backup existed earlier, request a new backup. That
+                // attempt runs into the same error and reports it.
                 do { try inspect(place, clusterID: clusterID) } catch {
                     let hadBackup: Bool = seen.withLock { $0.tip != nil }
                     if hadBackup { needsBackup.store(true, ordering: .relaxed) }
@@ -76,7 +82,9 @@ package final class BackupWatch: Sendable {
         }.start()
     }
 
-    /// Holds no lock while it reads, so that increments do not wait.
+    /// Verifies the backup files that an inspection has postponed or could not read.
+    ///
+    /// No lock is held during the reads, so that incremental backups need not wait for them.
     private func readLargeFiles() {
         for (path, file) in seen.withLock({ $0.files })
         where file.condition == .awaitsReading || file.condition == .unreadable {
@@ -99,7 +107,8 @@ package final class BackupWatch: Sendable {
     func inspect(_ place: BackupPlace, clusterID: UInt64) throws -> BackupFolder.Listing {
         try seen.withLock { (seen: inout Seen) throws -> BackupFolder.Listing in
             var all: BackupFolder.Listing = try place.backups(of: clusterID)
-            // A listing can miss both chains while a new one replaces the old, so it is repeated.
+            // If a backup seems to be missing, list the directory again. A scan that overlaps the
+            // replacement of old backups can miss both the old files and the new ones.
             if lostTip(seen, in: all) != nil { all = try place.backups(of: clusterID) }
             var hasRenamed: Bool = false
             while try renameDamaged(in: all, &seen) {
@@ -128,10 +137,12 @@ package final class BackupWatch: Sendable {
         all.strange.filter { $0.fault == .damaged || $0.fault == .noBackup }.map { $0.path }
     }
 
-    /// The last file of the previous inspection, if a restore can no longer get that far.
+    /// Returns the path that ended the newest backup chain at the previous inspection, if lost or
+    /// damaged files now make a restore stop at an earlier backup.
     private func lostTip(_ seen: Seen, in all: BackupFolder.Listing) -> String? {
         guard let before: Tip = seen.tip else { return nil }
-        // Setting the clock back hides files, but loses none.
+        // A backup that is dated in the future is not lost: it is only ignored, because the clock
+        // was set back.
         if all.strange.contains(where: { $0.path == before.path && $0.fault == .future }) {
             return nil
         }
@@ -139,7 +150,8 @@ package final class BackupWatch: Sendable {
         return now.millis < before.millis ? before.path : nil
     }
 
-    /// Returns whether the listing is now outdated.
+    /// Renames damaged backup files to `*.damaged`, and returns true if it renamed any, in which
+    /// case the caller must list the directory again.
     private func renameDamaged(in all: BackupFolder.Listing, _ seen: inout Seen) throws -> Bool {
         let newest: Set<String> = Set(BackupChains(all.found).newestChain.map { $0.path })
         let before = seen.files

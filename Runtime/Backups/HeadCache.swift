@@ -15,7 +15,7 @@ final class HeadCache: Sendable {
 
     private let entries: Mutex<[String: Entry]> = Mutex([:])
 
-    /// The inode, size and time of a file.
+    /// Returns a file's inode, size and modification time, which reveal changes to the file.
     static func stamp(of path: String) -> [Int]? {
         var about = stat()
         guard unsafe stat(path, &about) == 0 else { return nil }

@@ -1,7 +1,8 @@
-// Selects the replicated settings that a restore keeps: only those that were in effect.
+// Selects the replicated settings that a restore keeps: only those that are in effect according to
+// the data being restored.
 //
-// The restore signs them with a new admin key. The same table also holds settings from retired and
-// unknown signers, and signing those would make them valid.
+// The restore signs them with a new admin key. The restored data also holds settings from retired
+// and unknown signers, and signing those would make them valid.
 
 import Cluster
 import NodeCatalog
@@ -9,14 +10,18 @@ import Suppression
 
 /// The settings and keys that a restored cluster takes over.
 struct Inheritance {
-    /// The settings to sign again, sorted by name.
+    /// The settings that the restore signs with its new admin key, sorted by name.
     let settings: [Register]
-    /// The admin keys that were valid.
+    /// The public admin keys that are authorized according to the data being restored.
     let admins: [[UInt8]]
-    /// The two public keys of the current recovery key; nil if there is none.
+    /// The public encryption and signing keys that make up the current recovery key; nil if the
+    /// cluster has no recovery key.
     let recoveryKey: [UInt8]?
 
-    /// - Parameter stored: the settings under the names that they have on disk.
+    /// Selects the settings and keys to keep.
+    ///
+    /// - Parameter stored: all restored settings, named as on disk, where a name may include its
+    ///   signer.
     init(_ stored: [Register]) {
         var signatories = Signatories()
         _ = signatories.keep(stored.map(\.unfiled)) { $0.isWhollySigned }

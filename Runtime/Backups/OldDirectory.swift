@@ -27,8 +27,10 @@ struct OldDirectory {
         var losses: [String] = []
     }
 
-    /// Merges all of the directory's data into a restore; a damaged directory's intact rows are
-    /// first copied to `scratch`.
+    /// Merges all of this data directory's contents into the restore that `filling` is writing.
+    ///
+    /// If the directory is damaged, its intact rows are first copied to the temporary directory
+    /// `scratch`, and merged from there.
     func copy(into filling: inout Refilling, scratch: String) throws -> Copied {
         var isSafe: Bool = try !SuspectDirectory(path).needsSalvage()
         if isSafe, SuspectDirectory(path).isMarked {

@@ -27,8 +27,8 @@ package struct BackupSchedule {
     package private(set) var madeMillis: UInt64?
     /// Attempts that have failed since the last complete backup.
     package private(set) var failuresCount: Int = 0
-    /// Counts key revocations: all that the node has seen, those that the running backup includes,
-    /// and those that a finished backup includes.
+    /// Three counts of key revocations: all that the node has seen (`shown`), those in the most
+    /// recently started backup (`begun`), and those in the last finished backup (`kept`).
     private var revoked = (shown: 0, begun: 0, kept: 0)
 
     /// Creates a schedule that first checks the backup directory within a minute.
@@ -37,12 +37,16 @@ package struct BackupSchedule {
         dueMillis = nowMillis + min(everyMillis / 60, Limits.backupRetryMillis / 10)
     }
 
-    /// Whether a backup is due, or the clock was set back so far that waiting would take too long.
+    /// Whether it is time for a backup; also true if the clock was set back so far that the
+    /// scheduled time is well over one backup interval away.
     package func isDue(nowMillis: UInt64) -> Bool {
         nowMillis >= dueMillis || dueMillis > nowMillis + everyMillis + Limits.backupAheadMillis
     }
 
-    /// Makes a backup due after a revocation, because restoring an older one would revive the key.
+    /// Schedules an immediate backup after a key is revoked, because restoring an older backup
+    /// would make that key valid again.
+    ///
+    /// The node also calls this method to replace a missing or damaged backup.
     package mutating func hurry() {
         if revoked.shown == revoked.kept { dueMillis = 0 }
         revoked.shown += 1
@@ -61,7 +65,9 @@ package struct BackupSchedule {
         return revoked.begun > revoked.kept
     }
 
-    /// Records a finished backup and schedules the next; an incomplete backup counts as a failure.
+    /// Records a finished backup and schedules the next one.
+    ///
+    /// A backup that may lack records (`isComplete` is false) counts as a failure.
     package mutating func made(atMillis made: UInt64, isComplete: Bool = true) {
         if isComplete { madeMillis = max(madeMillis ?? 0, made) }
         failuresCount = isComplete ? 0 : failuresCount + 1
@@ -87,7 +93,8 @@ final class BackupMemory: Sendable {
     let chainInUse: NSLock = NSLock()
 }
 
-/// The directory for scheduled backups, and how many it keeps.
+/// The directory for scheduled backups, with their intervals and the number of full backups to
+/// keep.
 package struct BackupPlace: Sendable {
     /// The kind of backup that is needed next.
     enum Due: Equatable {
@@ -132,7 +139,8 @@ package struct BackupPlace: Sendable {
         }
         let chains = BackupChains(found)
         let next: Due = due(after: chains, nowMillis: nowMillis)
-        // If the last backup is incomplete, make a full backup now: no increment can build on it.
+        // If the last backup may lack records, as when a damaged node made it, make a full backup
+        // now: no increment can build on the last one.
         let last: BackupChains.Link? = tip(of: chains)
         if last?.head.wholeMillis == 0 { return .full }
         guard case .increment = next, let path = last?.path else { return next }

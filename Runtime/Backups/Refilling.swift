@@ -11,14 +11,15 @@ import Token
 /// Fills a new data directory from backups and from other data directories.
 struct Refilling {
     var refill: Refill
-    /// Whether settings and function files are collected for the caller, as a real restore needs.
+    /// Whether to keep settings in `registers` and function files in `files`, for the caller to
+    /// write; true for a real restore, false for the test restore of a backup.
     let collectsRegisters: Bool
     private(set) var registers: [[UInt8]: Register] = [:]
     private(set) var files: [(name: String, bytes: [UInt8])] = []
     private(set) var secret: ClusterSecret?
     /// The IDs of the nodes that made the writes restored so far.
     private(set) var nodes: Set<NodeID> = []
-    /// The last row of the current source; nil until it has been read.
+    /// The totals from the final row of the backup being read; nil until that row has been read.
     private(set) var end: BackupEnd?
 
     /// Starts to fill an empty directory.
@@ -76,7 +77,8 @@ struct Refilling {
         }
     }
 
-    /// Records a source's cluster secret, and throws if an earlier source had another.
+    /// Records the cluster secret of a backup or data directory, and throws if one that was merged
+    /// earlier had a different secret.
     mutating func take(_ secret: ClusterSecret) throws(BackupFault) {
         guard self.secret == nil || self.secret == secret else { throw .otherCluster }
         self.secret = secret

@@ -10,17 +10,19 @@
 import Storage
 import Token
 
-/// The rows that a backup and the files before it contain.
+/// The hashes of rows that are already backed up, so that the next incremental backup can omit
+/// those that have not changed.
 struct RepeatedRows: Sendable {
     /// The identity of the backup that these rows belong to; empty while the backup is being
     /// written.
     var identity: [UInt8] = []
-    /// The start time of the last backup that omitted no unchanged rows.
+    /// The start time of the last backup that included all rows tracked here, even unchanged ones.
     private let completeMillis: UInt64
     private let before: Set<[UInt8]>
     private var digests: Set<[UInt8]> = []
 
-    /// Begins a backup on top of `parent`; `last` describes the node's previous file.
+    /// Starts tracking rows for a new backup that builds on `parent`; `last` holds the row hashes
+    /// of this node's previous backup.
     init(after last: RepeatedRows?, parent: BackupHead?, nowMillis: UInt64) {
         guard let last, last.identity == parent?.identity, nowMillis >= last.completeMillis,
             nowMillis - last.completeMillis < Limits.backupRepeatMillis
@@ -31,7 +33,8 @@ struct RepeatedRows: Sendable {
         (completeMillis, before) = (last.completeMillis, last.digests)
     }
 
-    /// Notes a row of a table, and returns whether the new file needs it.
+    /// Returns whether the new backup must include this database row, and remembers the row's hash
+    /// if later backups may omit it.
     mutating func needs(_ table: CopiedTable, _ key: [UInt8], _ value: [UInt8]) -> Bool {
         let isRepeated: Bool =
             table == .registers || table == .counts
@@ -39,7 +42,8 @@ struct RepeatedRows: Sendable {
         return !isRepeated || isNew(table.rawValue, key, value)
     }
 
-    /// Notes a function's file, and returns whether the new backup needs it.
+    /// Returns whether the new backup must include this file of a deployed function, and remembers
+    /// the file's hash if later backups may omit it.
     mutating func needs(file name: String, _ bytes: [UInt8]) -> Bool {
         // Always include the list of function versions, because a restore uses the list in the last
         // backup that it reads, whichever node made that backup.

@@ -36,7 +36,7 @@ public struct RestoreOrder: Sendable {
     public let clusterKey: ClusterKey
     /// The new admin key, which signs every setting.
     public let adminKey: AdminKey
-    /// The node's name among the voters.
+    /// The name of the restored node, which becomes the cluster's only voter.
     public let name: String
     /// The node's zone.
     public let zone: String
@@ -45,7 +45,7 @@ public struct RestoreOrder: Sendable {
     /// Backups made after this time are left out.
     let untilMillis: UInt64?
 
-    /// Creates the description of a restore.
+    /// Collects the parameters of a restore; `run` performs it.
     public init(
         sources: [String],
         directory: String,
@@ -122,8 +122,8 @@ extension RestoreOrder {
                 losses += copied.losses.map { "\(path): \($0)" }
                 wholeMillis = max(wholeMillis, copied.wholeMillis ?? 0)
             }
-            // A backup's digest describes only its own records, so skip that verification when
-            // several sources were merged.
+            // A backup's digest covers only its own records, so it cannot verify the result of
+            // merging several sources. In that case, `goOn` discards the digest.
             if found.backups.links.count + found.directories.count > 1 { filling.goOn() }
             var restored = try self.found(&filling, wholeMillis: wholeMillis)
             restored.remarks = found.remarks
@@ -178,7 +178,8 @@ extension RestoreOrder {
         for (at, register) in registers.enumerated() {
             let dot = Dot(origin: own, sequence: UInt64(at) + 1)
             try filling.refill.put(register, as: dot)
-            // Write one audit log entry for the whole restore, using the first setting.
+            // The whole restore gets a single audit log entry, which is attached to the first
+            // setting that it writes.
             guard at == 0 else { continue }
             try filling.refill.putAct(register, as: dot, atMillis: Clock.wallMilliseconds())
         }
@@ -206,8 +207,8 @@ extension RestoreOrder {
             throw StorageError.unsupported("the clock is wrong: set it, and restore again")
         }
         let slot = VoterSlot(name: name, node: own.node, lowestEpoch: own.epoch, zone: zone)
-        // Name the new admin key after the restore, to tell it apart from the cluster's original
-        // key, `first`.
+        // Label the new admin key with the restore's number, to tell it apart from the cluster's
+        // original admin key, which is labelled `first`.
         let label = "restore-\(era.number)"
         var first: [(Setting, UInt64)] = [
             (.era(era, wholeMillis: wholeMillis), era.base + 1),
@@ -229,8 +230,8 @@ extension RestoreOrder {
         }
         let names = Set(registers.map(\.name))
         for register in old where !names.contains(register.name) {
-            // A function's setting keeps its version number (generation), because automatic
-            // rollbacks work only below 2^32.
+            // A function's setting keeps its version number (generation). A new number would exceed
+            // 2^32, and voters may write an automatic rollback only below that limit.
             let isOfVoters = register.name.starts(with: Array("function/".utf8))
             // The setting that records the undo of an import also keeps its generation, which holds
             // a timestamp.
@@ -244,8 +245,8 @@ extension RestoreOrder {
                 )
             )
         }
-        // Keep an empty placeholder for each dropped setting, because the index of write IDs still
-        // refers to its name and a joining node will request it.
+        // Store an empty placeholder for each setting that the restore drops. The restored index of
+        // write IDs still refers to that setting, so a joining node will request it.
         let written = Set(registers.map(\.name))
         return registers + stored.filter { !written.contains($0.name) }.map(\.emptied)
     }

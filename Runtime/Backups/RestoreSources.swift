@@ -5,7 +5,8 @@
 //     any other directory         a directory of backups, of which the most complete chain and
 //                                 all later files are used
 //
-// With `--until`, backups made after that time are left out before any of this is chosen.
+// With `--until`, backups made after that time are excluded before the most complete chain is
+// chosen.
 
 import Foundation
 import Wire
@@ -28,7 +29,8 @@ struct RestoreSources {
         var skipped: [BackupFolder.Strange] = []
         for path in paths {
             if !BackupFolder.isFolder(path) {
-                // A file that cannot be read is reported below.
+                // Keep a file whose header cannot be read, so that the checksum pass below reports
+                // the error.
                 let head: BackupHead? = try? BackupFile(path).head
                 if head.map({ cutoff.admits($0) }) ?? true { files.append(path) }
             } else if FileManager.default.fileExists(atPath: path + "/state.mdb") {
@@ -101,7 +103,8 @@ struct RestoreSources {
     }
 }
 
-/// The time of `--until`, and the backups that it leaves out.
+/// The time given to `quell restore --until`, and the backups that are excluded because they were
+/// made after it.
 private struct Cutoff {
     let millis: UInt64
     var later: [BackupHead] = []
@@ -111,8 +114,9 @@ private struct Cutoff {
         return head.madeMillis <= millis
     }
 
-    /// Returns a message for each missing backup from before the cutoff that a later file names as
-    /// its parent.
+    /// Returns a message for each backup that was made by the `--until` time but is missing.
+    ///
+    /// Such a backup is detected when a later, excluded backup names it as its parent.
     func missing(after chains: BackupChains) -> [String] {
         let newest: UInt64 = chains.links.last?.head.madeMillis ?? 0
         let times: [UInt64] = later.compactMap(\.parent?.madeMillis)

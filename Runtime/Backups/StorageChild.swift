@@ -1,8 +1,8 @@
 // Opens a possibly damaged data directory in a child process, so that a crash of LMDB does not
 // crash the caller.
 //
-// The child is `quell storage-child`. It prints its result as lines, or an error with an exit code
-// that names the kind.
+// The child is `quell storage-child`. It prints its result as lines of text. On failure it prints a
+// message, and its exit code identifies the kind of error.
 
 import ChildProcess
 import Foundation
@@ -14,19 +14,23 @@ package enum StorageChild {
     private static let corruptCode: Int32 = 65
     private static let fullCode: Int32 = 75
 
-    /// Prepares a node's directory for its start, and returns the tables that were rebuilt.
+    /// Verifies a possibly damaged data directory and replays its log, in a child process.
+    ///
+    /// - Returns: the database tables that had to be rebuilt.
     package static func examine(_ directory: String, format: UInt64) throws(StorageError)
         -> [String]
     {
         try run(["examine", directory, String(format)])
     }
 
-    /// Copies the intact rows of a directory to `target`, and returns what was lost.
+    /// Copies the intact rows of a damaged data directory to `target`, and returns a message for
+    /// each table from which rows may be missing.
     static func salvage(_ directory: String, into target: String) throws(StorageError) -> [String] {
         try run(["salvage", directory, target])
     }
 
-    /// Does the work in the child, and returns its output and exit code.
+    /// Runs the `examine` or `salvage` command in `words` inside the child process, and returns the
+    /// lines to print and the exit code.
     package static func work(_ words: [String]) -> (lines: [String], code: Int32) {
         do throws(StorageError) {
             if words.count == 3, words[0] == "examine", let format = UInt64(words[2]) {
@@ -42,7 +46,8 @@ package enum StorageChild {
         }
     }
 
-    /// Moves a stopped node's data into a folder, and returns its path; this opens no database.
+    /// Moves a stopped node's data into a new subdirectory of `directory`, without opening a
+    /// database, and returns the subdirectory's path.
     package static func setAside(_ directory: String) throws -> String {
         try SuspectDirectory(directory).setAside()
     }

@@ -18,7 +18,7 @@ struct UploadFailure: Error, CustomStringConvertible {
 /// A shell command with `%p` for a file's path and `%f` for its name.
 struct UploadCommand: Sendable {
     let template: String
-    /// The base timeout of an upload, to which time is added for each byte of the file.
+    /// The fixed part of an upload's timeout; the rest is proportional to the file's size.
     let timeoutNanos: UInt64
     /// The path of the file that receives the command's output.
     var outputPath: String

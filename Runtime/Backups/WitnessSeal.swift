@@ -8,9 +8,9 @@
 //
 // False testimony would stop all mail, so only nodes must be able to create it. The tag is a
 // SipHash-2-4 of the cluster's ID and the preceding bytes. Its key is derived from the cluster
-// secret and the setting that created the cluster. Key rotation changes neither, so a disk from
-// before a rotation can verify later testimony. A restore replaces that setting, so the backups of
-// a practice restore cannot stop the real cluster.
+// secret and the setting `cluster/secret`, which stores that secret encrypted. Key rotation changes
+// neither, so a disk from before a rotation can verify later testimony. A restore replaces that
+// setting, so the backups of a practice restore cannot stop the real cluster.
 
 package import Cluster
 package import NodeCatalog
@@ -63,8 +63,8 @@ package struct WitnessSeal: Sendable {
         testimony.encode(into: &out)
         held?.named.encode(into: &out)
         if held != nil { out.append(contentsOf: lock) }
-        // An earlier release mistakes these extra bytes for part of the recovery key. It concludes
-        // that the key has changed, and safely makes a full backup.
+        // Older Quell releases read the hash appended here as part of the recovery key. They
+        // conclude that the key has changed and make a full backup, which is safe.
         if let earlierRuns = held?.earlierRuns { out.append(bigEndian: earlierRuns) }
         let sum = tag(out)
         out.append(bigEndian: sum)

@@ -2,8 +2,8 @@
 // work has its own thread, because the files are on other disks, which may hang.
 //
 // At startup, the thread reads the witness file and the newest backups' headers. It then rewrites
-// the witness file whenever more writes have become durable. A file that failed verification is
-// renamed first.
+// the witness file whenever more writes have become durable. If the existing witness file failed
+// authentication, the thread renames it instead of overwriting it.
 
 package import Cluster
 import Disk
@@ -29,7 +29,8 @@ package final class WitnessThread: Sendable {
     private let file: String
     private let log: NodeLog
 
-    /// Starts the thread; either path may be empty.
+    /// Starts the thread that reads the witness file `file` and the backup directory `backups`; an
+    /// empty path means that it is not configured.
     package init(file: String, backups: String, clusterID: UInt64, log: NodeLog) {
         self.file = file
         self.log = log
@@ -42,11 +43,14 @@ package final class WitnessThread: Sendable {
         thread.start()
     }
 
-    /// Hands over what the thread has read from the witness file and the backups; nil while it is
-    /// still reading, and on later calls.
+    /// Returns the lists of durable writes that were read at startup from the witness file and the
+    /// backups.
+    ///
+    /// The result is nil while the thread is still reading, and after the lists were returned once.
     package func takeFound() -> Found? { desk.withLock { $0.found.take() } }
 
-    /// Schedules these bytes to be written to the file, replacing any that are still waiting.
+    /// Queues new contents for the witness file, replacing any queued contents that are not written
+    /// yet.
     package func keep(_ bytes: [UInt8]) {
         guard !file.isEmpty else { return }
         let isIdle = desk.withLock { desk in
@@ -56,7 +60,8 @@ package final class WitnessThread: Sendable {
         if isIdle { work.signal() }
     }
 
-    /// Marks the file as unverifiable, so that it is renamed instead of overwritten.
+    /// Records that the witness file failed authentication, so that the next write renames it
+    /// instead of overwriting it.
     package func setAside() {
         desk.withLock { $0.isStrange = true }
         log.warning(

@@ -6,7 +6,7 @@
 // - The settings `recovery/` and `signers/` name the admin keys (Roster.swift).
 // - An ordinary setting needs an admin's signature, and is valid until that key is retired.
 // - An API key that may deploy a function can sign `function/NAME` (DeployRight.swift).
-// - Voter lists after the first are unsigned, because a majority chooses them. After a restore,
+// - Voter lists after the first are unsigned, because a majority chooses them. After a recovery,
 //   they include the list that an admin signed (Charter.swift).
 // - An automatic rollback of a function is unsigned, and can only select code that a trusted
 //   deployer has signed.
@@ -18,7 +18,7 @@
 // retired key has no effect.
 //
 // A setting that can never become valid is replaced by an empty setting named `refused`. The node
-// then holds that write ID, and does not request the write again.
+// thereby records the invalid setting's write ID as received, and does not request it again.
 //
 // A node that knows no founder yet trusts the cluster that it joins. For the guarantees and their
 // limits, see Docs/decisions/0015-signed-settings.md and 0026-retiring-an-admin.md.
@@ -52,13 +52,14 @@ public enum RegisterFault: Equatable, Sendable {
 
 /// A cluster's replicated settings from all signers, and the ones that are in effect.
 public struct Signatories: Sendable {
-    /// The setting in effect under each name.
+    /// The currently effective version of each setting, keyed by the setting's name.
     public private(set) var believed: [[UInt8]: Register] = [:]
     /// The current and retired admin keys; nil until the node knows which key created the cluster.
     public private(set) var roster: Roster?
     /// The setting that lists the admin keys; nil while the cluster has its original admin keys.
     public private(set) var rosterRegister: Register?
-    /// The two public keys of each recovery key, oldest recovery key first.
+    /// The cluster's recovery keys, oldest first; each entry is a public encryption key followed by
+    /// a public signing key.
     public private(set) var recoveryKeys: [[UInt8]] = []
     /// Each admin's latest version of each setting, indexed by the setting's name and then by the
     /// admin key.
@@ -80,13 +81,13 @@ public struct Signatories: Sendable {
     /// Returns each signer's latest version of the named setting, whether or not it is in effect.
     package func all(named name: [UInt8]) -> [Register] { kept[name]?.values.map { $0 } ?? [] }
 
-    /// Returns the names whose setting in effect has changed since the last call.
+    /// Returns the names of the settings whose effective version has changed since the last call.
     package mutating func takeChanged() -> Set<[UInt8]> {
         defer { changed = [] }
         return changed
     }
 
-    /// Checks whether a setting must be refused for good.
+    /// Checks whether a setting is permanently invalid, and so must not be stored.
     ///
     /// As a side effect, the key that signed the first cluster secret is recorded as the cluster's
     /// founder.
@@ -188,7 +189,7 @@ public struct Signatories: Sendable {
         }
     }
 
-    /// Whether a setting would change anything if it were valid.
+    /// Whether accepting this setting's signer would change the settings in effect.
     ///
     /// Nodes keep replicating the settings that a key signed before it was retired. Those old
     /// settings change nothing, and must not be reported as forged.
@@ -198,7 +199,8 @@ public struct Signatories: Sendable {
         return register.wins(over: now) && !register.says(as: now)
     }
 
-    /// Returns the setting under the name that it has on disk, which may include its signer.
+    /// Returns a copy of the setting renamed for storage on disk, where the name may include the
+    /// signing admin's key, so that different admins' versions do not overwrite each other.
     ///
     /// Until the node knows which key created the cluster, `hasOthers` tells it whether there may
     /// be several admin keys.
@@ -212,8 +214,8 @@ public struct Signatories: Sendable {
 
     /// Returns the settings that another admin must sign again before `admin` is retired.
     ///
-    /// The result includes unsigned settings. They are stored under the same names as those of the
-    /// cluster's first admin key, which could therefore overwrite them.
+    /// The result includes unsigned settings. On disk, those share their names with the settings
+    /// signed by the cluster's first admin key, so that key could overwrite them.
     public func resting(on admin: [UInt8]) -> [(register: Register, generation: UInt64)] {
         believed.values.compactMap { register -> (register: Register, generation: UInt64)? in
             guard register.standing == .setting, register.name != Setting.votersName,
@@ -233,8 +235,10 @@ public struct Signatories: Sendable {
         .sorted { $0.register.name.lexicographicallyPrecedes($1.register.name) }
     }
 
-    /// The starting point for a change of admin keys: the current list of keys, with the signature
-    /// that authorizes the current voters.
+    /// The current list of admin keys, for the caller to edit when it adds or retires a key.
+    ///
+    /// The list includes the signature that authorizes the current voters, so that they stay valid
+    /// if the key that made that signature is retired.
     public var nextRoster: Roster? {
         var next = roster
         next?.charter = believed[Setting.votersName]?.seal ?? []
@@ -307,7 +311,8 @@ extension Register {
     /// of which a restore writes anew.
     public var isOfFounding: Bool { standing != .setting && standing != .unknown }
 
-    /// The author and signature of the setting that authorizes these voters; empty if unsigned.
+    /// The admin key and signature that authorize this voter list; empty if no admin signed it or a
+    /// list that it includes.
     fileprivate var seal: [UInt8] {
         let signed = grant ?? self
         return signed.author + signed.signature

@@ -1,10 +1,10 @@
 // Which writes a backup covers, in a size that does not grow with the number of restarts.
 //
 // The next incremental backup needs that set to know what to add. The set has one entry for each
-// run of each node, but an entry no longer changes once the run has ended and its writes have
-// replicated. A long set is therefore stored as each node's latest run, plus a fingerprint of the
-// earlier runs. The node that makes the next backup takes the earlier runs from its own list of
-// committed writes. If their fingerprint differs, it makes a full backup.
+// run of each node, from a start to an exit. An entry no longer changes once the run has ended and
+// its writes have replicated. A long set is therefore stored as each node's latest run, plus a
+// fingerprint of the earlier runs. The node that makes the next backup takes the earlier runs from
+// its own list of committed writes. If their fingerprint differs, it makes a full backup.
 
 package import Suppression
 
@@ -38,8 +38,8 @@ package struct BackupCoverage: Equatable, Sendable {
         self.init(named: latest, earlierRuns: held.runs(before: latest).fingerprint())
     }
 
-    /// Returns the IDs of all writes in the backup, filling in the omitted ones from this node's
-    /// own writes (`held`).
+    /// Returns the IDs of all writes in the backup, taking the IDs that its header omits from
+    /// `held`, the set of writes stored on this node.
     ///
     /// The result is nil if the filled-in IDs do not match the hash in the backup's header.
     package func writes(knowing held: HeldSet) -> HeldSet? {
@@ -52,8 +52,9 @@ package struct BackupCoverage: Equatable, Sendable {
 }
 
 extension HeldSet {
-    /// Returns the writes that each node made in earlier runs than the one in `latest`; a run lasts
-    /// from a start to an exit.
+    /// Returns the writes in this set that each node made before its run that appears in `latest`.
+    ///
+    /// A run (epoch) lasts from a node's start to its exit.
     fileprivate func runs(before latest: HeldSet) -> HeldSet {
         var epochs: [NodeID: Epoch] = [:]
         for entry in latest.entries { epochs[entry.origin.node] = entry.origin.epoch }

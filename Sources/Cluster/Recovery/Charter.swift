@@ -5,9 +5,10 @@
 // with generation E * 2^32 + 1. The voters choose later lists as usual, and each of those includes
 // a copy of the charter.
 //
-// These numbers are higher than any that the lost voters can reach by themselves, so a node that
-// hears from both groups follows the new era. If the new voters simply continued with generation g
-// + 1, the lost voters could choose a g + 1 too, and theirs might win the tie.
+// An era's generations are higher than any that the lost voters can reach by themselves, so a node
+// that hears from both groups follows the new era. Suppose instead that the new voters continued
+// from the last generation g with g + 1. The lost voters could choose a list with g + 1 too, and
+// theirs might win the tie.
 
 import Suppression
 
@@ -52,7 +53,8 @@ extension VoterSet {
         )
     }
 
-    /// Returns the replicated setting for this set of voters; `force` is the current set.
+    /// Encodes this voter list as a replicated setting; `force` is the voter list currently in
+    /// effect.
     func register(under force: VoterSet) -> Register {
         // If an admin signed this voter list, return the original setting, to keep the signature.
         if generation == force.generation, let signed = charterRegister,
@@ -73,8 +75,8 @@ extension VoterSet {
         )
     }
 
-    /// The voter list that an admin signed to start the latest recovery; nil if the cluster was
-    /// never restored.
+    /// The voter list that an admin signed to start the latest recovery from a lost majority; nil
+    /// if this list does not descend from such a recovery.
     var charterRegister: Register? {
         guard !charter.isEmpty else { return nil }
         var cursor = ByteCursor()
@@ -83,8 +85,10 @@ extension VoterSet {
 }
 
 extension Register {
-    /// Decodes the voters in this setting, with the admin-signed list from the last recovery, which
-    /// later lists must include.
+    /// Decodes the voter list in this setting, including its `charter`.
+    ///
+    /// The charter is the list that an admin signed to start the last recovery. Every later list
+    /// must carry a copy of it.
     func voters(at cursor: inout ByteCursor) throws(DecodeError) -> VoterSet {
         var set = try VoterSet(value.span, at: &cursor)
         if !author.isEmpty {

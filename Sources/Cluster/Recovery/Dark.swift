@@ -9,7 +9,7 @@
 // - An operator accepts the possible loss, and signs a new voter list (Charter.swift).
 //
 // Suppose that `quell recover --from n1` has excluded n2 and n3. Without this rule, those two could
-// return while cut off from n1, form a majority, and allow a recipient whose opt-out n1 has
+// return while cut off from n1, form a majority, and allow mail to a recipient whose opt-out n1 has
 // acknowledged. A voter announces that it is dark by sending `doubted` with its own epoch.
 
 import Suppression
@@ -67,11 +67,14 @@ struct Dark: Sendable {
 }
 
 extension Core {
-    /// Whether this voter was offline for long, and waits for all other voters or an operator.
+    /// Whether this voter has returned from a long downtime and may not vote yet.
+    ///
+    /// It waits until it has heard from all other voters, a majority readmits it, or an operator
+    /// starts a recovery.
     public var isDark: Bool { dark != nil }
 
-    /// Handles a voter's announcement that it returned from a long downtime, and discards its
-    /// earlier confirmations.
+    /// Handles another voter's announcement that it has returned from a long downtime, and stops
+    /// counting that voter's earlier confirmations toward this node's lease.
     mutating func heardDark(_ life: Origin) {
         guard voters.slot(of: life) != nil else { return }
         dark?.met(life)
@@ -106,8 +109,8 @@ extension Core {
         }
         guard isEverybody || bugs.has(.darkBelieved) else { return }
         wake(into: &effects)
-        // Tell the peers again which writes this node has. Its earlier reports named no voter
-        // generation, and so did not count as acknowledgments.
+        // Tell the peers again which writes this node has. While the node could not vote, those
+        // messages carried no voter list version, so peers did not count them as acknowledgments.
         for node in spread.holders { sayHeld(to: node, into: &effects) }
     }
 
@@ -117,7 +120,8 @@ extension Core {
         gate.becomeSure(into: &effects)
     }
 
-    /// Trusts this node's possibly outdated disk again, if the next voter list makes that safe.
+    /// Stops treating this node's disk as possibly outdated, if the new voter list `next` makes
+    /// that safe.
     ///
     /// There are two safe cases: an admin's recovery names this running node as a voter, or the
     /// node returned from a long downtime and is no longer a voter.

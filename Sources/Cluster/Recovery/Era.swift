@@ -4,19 +4,21 @@
 // opt-outs are still stored. An operator's acceptance writes `accept/E`, after which checks can
 // return `allow` again.
 //
-// A restored backup would allow every recipient who opted out after the backup was made. The
-// restoring node therefore signs a new era. Its number is the current time in seconds, and is
-// higher than that of any era in the backup. No node lets checks use a lease until an operator has
-// accepted that specific era. An older acceptance in the backup thus has no effect.
+// A restored backup would allow mail to every recipient who opted out after the backup was made.
+// The restoring node therefore signs a new era. Its number is the current time in seconds, and is
+// higher than that of any era in the backup. No node answers `allow` on the strength of a lease
+// until an operator has accepted that specific era. An older acceptance in the backup thus has no
+// effect.
 //
 // Settings that are signed within an era have generations above its `base`. They therefore win over
-// all earlier settings, including those written after the backup. Voters and functions are the
-// exception: voters can write those without an admin, so their generations stay below 2^32
-// (Signatories.swift).
+// all earlier settings, including those written after the backup. Voter lists and functions are the
+// exception: voters can write those without an admin, so a restore keeps their generations below
+// 2^32 (Signatories.swift). A recovery from a lost majority does number its voter lists above
+// `base` (Charter.swift).
 
 public import Suppression
 
-/// Identifies one restore of a cluster; 0 is the era in which the cluster was created.
+/// Identifies one restore of a cluster; number 0 stands for the time before any restore.
 public struct Era: Equatable, Comparable, Sendable {
     /// The time of the restore, in seconds since 1970.
     public let number: UInt32
@@ -74,7 +76,7 @@ public struct Eras: Equatable, Sendable {
     /// The latest restore that an operator has accepted; nil if there is none.
     public var lastAccepted: Era? { accepted.filter(known.contains).max() }
 
-    /// Whether a setting came from the backup of a restore that is not yet accepted.
+    /// Whether a setting was restored from a backup, and no operator has accepted that restore yet.
     ///
     /// A key in such a setting may have been revoked after the backup, so its permissions are
     /// suspended until an operator accepts the restore.

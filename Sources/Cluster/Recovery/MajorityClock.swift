@@ -2,9 +2,9 @@
 //
 // Each voter's clock is stored as an offset, called its *origin*: the voter's time of day minus
 // this machine's boot clock. The offsets stay valid as time passes, even if this machine's time of
-// day is changed, so a node that is cut off still knows the majority's time. Nodes send their
-// uncorrected time, because they could otherwise keep passing a wrong time around after the clocks
-// were fixed.
+// day is changed, so a node that is cut off still knows the majority's time. Each node sends its
+// own clock's time, not the majority's. Otherwise nodes could keep passing a wrong time around
+// after their clocks were fixed.
 
 public import Suppression
 
@@ -51,7 +51,8 @@ public struct MajorityClock: Sendable {
         origins[node] = Int64(wallMillis) - Int64(nowNanos / 1_000_000)
     }
 
-    /// Compares this machine's uncorrected clocks, `now`, with those of the voters.
+    /// Compares this machine's time of day with the voters' clocks; `now` must come from the system
+    /// clocks, without any correction toward the majority's time.
     public mutating func judge(voters: [NodeID], own: NodeID, now: Instant) -> Verdict {
         if bug != .replicasCount { origins = origins.filter { voters.contains($0.key) } }
         var verdict: Verdict = Verdict()

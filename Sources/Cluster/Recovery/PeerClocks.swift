@@ -6,9 +6,9 @@
 // A machine that is restored from a memory snapshot continues in the same epoch, and reuses write
 // IDs. Peers would take its new writes for duplicates, so an opt-out could be acknowledged while it
 // is on only one disk. The machine's own clocks do not reveal the restore, but the node remembers
-// their offset from each peer's clock. Its connections have closed, and each new one starts with
-// the peer's time. If the offset is now below the remembered lower bound, this machine's clock has
-// stopped or gone back.
+// their offset from each peer's clock. After such a restore the node must reconnect, and each new
+// connection starts with the peer's time. If the offset is now below the remembered lower bound,
+// this machine's clock has stopped or gone back.
 //
 // Only the lower bound is stored. A delayed message can lower that bound but never raise it, so
 // neither a slow network nor a stopped process looks like lost time.
@@ -21,8 +21,8 @@ public struct PeerClocks: Sendable {
         let life: Origin
         /// The time in the peer's latest message.
         var theirNanos: UInt64 = 0
-        /// The least amount by which this node's clock was ahead of the peer's, at the time
-        /// `ownNanos`.
+        /// A lower bound on this node's boot clock minus the peer's, in nanoseconds, as of the
+        /// local time `ownNanos`.
         var low: Int64?
         var ownNanos: UInt64
         /// Whether the peer has not yet sent its time on the current connection.
@@ -56,10 +56,14 @@ public struct PeerClocks: Sendable {
         .clock(nanos: nowNanos, heardNanos: known[node]?.theirNanos ?? 0, wallMillis: wallMillis)
     }
 
-    /// Handles a peer's time, `nanos`, and the latest time that it has received from this node.
+    /// Updates the offset from a peer's clock, and detects whether this machine's clock has stopped
+    /// or gone back.
     ///
-    /// - Returns: the least time that this machine has lost, if it is so much that the node must
-    ///   exit; otherwise nil.
+    /// `nanos` is the peer's boot clock. `heardNanos` echoes the latest reading of this node's boot
+    /// clock that the peer has received.
+    ///
+    /// - Returns: a lower bound on the nanoseconds that this machine's clock has lost, if the loss
+    ///   is so large that the node must exit; otherwise nil.
     public mutating func heard(
         _ nanos: UInt64,
         heardNanos: UInt64,

@@ -1,9 +1,10 @@
 // Testimony: a witness's record of durable writes, kept outside the voters' disks.
 //
 // A node with a lease gives such a record to witnesses: cache nodes, backup headers, feed cursors
-// and the witness file. When a witness later reports the record, the node dismisses the report if
-// it has all those writes. If a write is still missing after the node's next lease, the node
-// upholds the report.
+// and the witness file. When a witness later presents its record to a node, that is called a
+// report. The node discards the report if it has all the writes listed. If one is still missing
+// after the node's next lease, the node upholds the report: it concludes that the cluster has lost
+// writes.
 //
 // A lease proves that the node has every write that was durable before it (Lease.swift). If a write
 // was durable and is missing under a later lease, a majority has lost it: their disks were rolled
@@ -15,9 +16,10 @@
 
 public import Suppression
 
-/// The latest writes that a witness knows to have been on a majority of the voters.
+/// A list of recent writes that have reached a majority of the voters, kept outside the voters'
+/// disks to detect a rollback of those disks.
 public struct Testimony: Equatable, Sendable {
-    /// The cluster's latest known restore when this list of writes was made.
+    /// Identifies the cluster's most recent restore at the time this list of writes was made.
     public let era: Era
     /// When this list of writes was made, in milliseconds since 1970; never used to decide that
     /// writes are lost.
@@ -77,8 +79,11 @@ public struct Testimony: Equatable, Sendable {
     }
 }
 
-/// Collects reports of durable writes that this node lacks, until its next lease shows whether the
-/// writes were delayed or lost.
+/// Detects lost writes, by comparing this node's data with lists of durable writes that were kept
+/// elsewhere, such as in backups.
+///
+/// A list (a report) that names writes which this node lacks is kept until the node's next lease
+/// shows whether those writes were delayed or lost.
 public struct Hearing: Sendable {
     /// Where a report of durable writes came from.
     public enum Source: String, Sendable {
@@ -94,20 +99,22 @@ public struct Hearing: Sendable {
 
     /// A report of durable writes that the cluster may have lost, or is proven to have lost.
     public struct Accusation: Equatable, Sendable {
-        /// The writes that the witness reports as durable.
+        /// The writes that `source` claims were stored on a majority of the voters.
         public let testimony: Testimony
-        /// Where the report came from.
+        /// Where the list of durable writes came from, such as a backup or a cache node.
         public let source: Source
         let heardNanos: UInt64
     }
 
     private var waiting: [Accusation] = []
     private var upheldIn = Era(number: 0)
-    /// The report that proved that a majority has lost writes; it stays until an operator starts a
-    /// recovery.
+    /// The list of durable writes that proved that a majority of the voters has lost data; nil if
+    /// no loss is proven.
+    ///
+    /// It stays set until an operator starts a recovery.
     public private(set) var upheld: Accusation?
 
-    /// Creates a value without reports.
+    /// Creates the initial state, in which no loss of writes is suspected.
     public init() {}
 
     /// Whether no loss of writes is suspected or proven.
@@ -116,13 +123,15 @@ public struct Hearing: Sendable {
     /// Whether checks must not return `allow`, because a loss of durable writes is proven or
     /// suspected.
     ///
-    /// A suspicion counts only if the report was made before this node started. A newer report may
-    /// simply name writes that are still on their way here.
+    /// A list of durable writes that this node lacks counts as a suspicion only if the list was
+    /// made before this node started, at `beganMillis`. A newer list may simply name writes that
+    /// are still on their way here.
     public func withholds(beganMillis: UInt64) -> Bool {
         upheld != nil || waiting.contains { $0.testimony.millis < beganMillis }
     }
 
-    /// Adds a witness's report; `nowNanos` is the boot clock's time.
+    /// Queues a list of durable writes from `source`, for `judge` to compare with this node's data;
+    /// `nowNanos` is the boot clock's time.
     public mutating func hear(_ testimony: Testimony, from source: Source, nowNanos: UInt64) {
         guard upheld == nil, waiting.count < Limits.accusationsCount,
             !waiting.contains(where: { $0.testimony == testimony })
@@ -130,8 +139,8 @@ public struct Hearing: Sendable {
         waiting.append(Accusation(testimony: testimony, source: source, heardNanos: nowNanos))
     }
 
-    /// Drops the reports whose writes have arrived, and declares a loss if writes are still missing
-    /// under a newer lease.
+    /// Drops each queued list of durable writes once this node has all of them, and declares a loss
+    /// if a write is still missing under a lease that is newer than its list's arrival.
     ///
     /// `era` identifies the latest known restore.
     public mutating func judge(by core: Core, in era: Era) {
@@ -174,8 +183,8 @@ extension Core {
     /// Stops trusting all voters after a proven loss of writes, because any of their disks may have
     /// been rolled back.
     ///
-    /// No trusted majority remains to readmit the voters, so an operator must do so
-    /// (Charter.swift).
+    /// Only a majority of trusted voters can restore trust in a voter, and no such majority
+    /// remains, so an operator must start a recovery (Charter.swift).
     public mutating func accuseVoters(into effects: inout [Effect]) {
         for peer in spread.peers where isOnFormerDisk(peer.origin) {
             doubt(peer.origin, into: &effects)
@@ -183,7 +192,8 @@ extension Core {
         if ownSlot != nil { becomeDoubted(into: &effects) }
     }
 
-    /// Stops trusting a restarted voter if its first list of writes lacks some that it had before.
+    /// Stops trusting a restarted voter if the first list of writes that it sends lacks writes that
+    /// it had reported before the restart.
     ///
     /// The voter sends that list before it fetches anything on the connection. Its first lease
     /// confirmation would be too late to reveal the loss, because it may have fetched the lost

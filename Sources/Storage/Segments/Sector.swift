@@ -23,7 +23,8 @@ enum Sector {
     static let payloadOffset = 14
     static let payloadCount = 490
     static let sumOffset = 504
-    /// The value of the field "first record" if no record begins in the sector.
+    /// The value that a sector's header stores as the offset of its first record if no record
+    /// begins in that sector.
     static let noRecord = 0xFFFF
 
     /// The result of validating a sector.
@@ -87,7 +88,7 @@ enum Sector {
         Int(segment.number(at: place * byteCount, width: 2))
     }
 
-    /// Returns the position of this sector within its group.
+    /// Returns this sector's index among the sectors that were written together (its group).
     static func index(_ segment: Span<UInt8>, _ place: Int) -> Int {
         Int(segment.number(at: place * byteCount + 2, width: 2))
     }

@@ -1,4 +1,5 @@
-// A segment's file. It is filled with zeros once and then reused, and bypasses the page cache.
+// One file of the write-ahead log (a segment). It is filled with zeros once and then reused, and
+// its I/O bypasses the page cache.
 //
 // A write with O_DIRECT and O_DSYNC returns when the device has flushed it, and takes a third of
 // the time of an LMDB commit. Filling the file first matters for two reasons. The first write to a
@@ -12,7 +13,7 @@
 internal import CLMDB
 internal import Glibc
 
-/// An open segment.
+/// An open file of the write-ahead log.
 final class SegmentFile: Sendable {
     /// The N in the file name `N.log`.
     let number: Int
@@ -29,7 +30,7 @@ final class SegmentFile: Sendable {
         (descriptor, isDirect) = try SegmentFile.open(path, O_DSYNC)
         self.directory = directory
         var about = stat()
-        _ = unsafe stat(path, &about)  // after a failure, the file counts as lost
+        _ = unsafe stat(path, &about)  // if this fails, `isLost` is true from the start
         opened = (about.st_ino, about.st_size)
     }
 
@@ -183,7 +184,7 @@ final class SegmentFile: Sendable {
             )
             if step < 0, errno == EINTR { continue }
             guard step > 0 else {
-                if step == 0 { throw .full }  // as LMDB reads it, see WriteTransaction.commit
+                if step == 0 { throw .full }  // a write of 0 bytes counts as a full disk
                 throw systemError("pwrite", path: path)
             }
             written += step

@@ -1,4 +1,5 @@
-// The two things that one write to the log can contain: a group of records, or a segment's head.
+// Encodes the two things that one write to the log can contain: a group of records, or a segment's
+// header (its head).
 //
 // A record is its length (u32), its log number (u64) and a change. A record for refused writes (a
 // gap) has a zero byte and the last refused number (u64) in place of the change. A group is
@@ -37,8 +38,8 @@ struct SegmentGroup {
         }
     }
 
-    /// Adds a gap: a record that says that the writes with these log numbers were refused, not
-    /// lost.
+    /// Adds a gap record, which tells a replay that the writes with these log numbers were
+    /// rejected, as on a full disk, and are not lost.
     mutating func add(gap numbers: ClosedRange<UInt64>) {
         add(numbers.lowerBound) { out in
             out.append(0)
@@ -120,7 +121,8 @@ struct SegmentHead: Equatable {
     let generation: UInt64
     /// Identifies the run of the node (its epoch) that wrote this segment header.
     let life: UInt64
-    /// The last log number before this segment; higher numbers in older segments are invalid.
+    /// The last log number before this segment; a replay ignores any record in an older segment
+    /// that has a higher number.
     let after: UInt64
 
     /// Creates a head from its fields.

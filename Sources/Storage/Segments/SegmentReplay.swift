@@ -1,8 +1,9 @@
 // Replays the log at a start: the node reads and merges all segments before it reuses any.
 //
-// If log.mdb records a segment generation, the node merges all records into state.mdb, reports any
-// sign of loss, and begins a new generation. Otherwise segments are not in use yet, and the node
-// deletes any that an interrupted upgrade has left.
+// The database log.mdb stores the generation of the newest segment. If that entry exists, the node
+// merges all records into state.mdb, reports any sign of loss, and begins a new generation.
+// Otherwise the data directory does not use segments yet, and the node deletes any that an
+// interrupted upgrade has left.
 //
 // If a file suggests that writes were lost, the node records the suspicion on disk before it
 // deletes or renames the file.
@@ -15,7 +16,8 @@ struct SegmentsFound {
     /// A file that the node will not use again.
     struct Leftover {
         let path: String
-        /// The suffix with which to keep the file for inspection; nil to delete it.
+        /// The suffix to append to the file's name, to keep it for inspection; nil to delete the
+        /// file.
         let aside: String?
     }
 
@@ -28,7 +30,7 @@ struct SegmentsFound {
 }
 
 extension SegmentShelf {
-    /// Merges the records that the previous run left in the segments.
+    /// Merges into state.mdb the log records that the node wrote before this start.
     ///
     /// Both `logEpoch` and `generation` come from log.mdb. They identify the node's previous run
     /// and the newest segment.

@@ -1,8 +1,9 @@
 // Tracks the segments of a data directory: how far each is written, and which can be reused.
 //
-// The log writer begins a segment, and reports its new end after each write. The checkpointer reads
-// the changes that it did not get in memory, frees merged segments, and keeps a spare segment
-// ready.
+// The log writer begins a segment, and reports the segment's new end after each write. The
+// checkpointer, which merges the log into state.mdb, normally receives changes through memory, and
+// reads from the segments only those that were not passed to it that way. It also frees merged
+// segments, and keeps a spare segment ready.
 //
 // A segment can be reused once all its records are committed to state.mdb. The newest segment is
 // the exception: until the next segment's header is flushed, it is the only record of the last log
@@ -27,10 +28,10 @@ final class SegmentShelf: Sendable {
 
     private struct Work {
         var entries: [Kept] = []
-        /// The numbers of the files that exist or are being created.
+        /// The N of each segment file `N.log` that exists or is being created.
         var numbers: Set<Int> = []
-        /// The highest counter in any segment's generation; it increases each time that a segment
-        /// is begun.
+        /// Counts how often a segment was begun; it forms the upper 32 bits of each new generation,
+        /// the ID of one use of a segment file.
         var counter: UInt32 = 0
         /// The last log number that is merged into state.mdb.
         var watermark: UInt64 = 0
@@ -77,7 +78,7 @@ final class SegmentShelf: Sendable {
         bound = max(2, options.logMapBytes / options.segmentBytes)
     }
 
-    /// Adds the segments that the previous run left.
+    /// Registers the segment files that the node found on disk at startup.
     func add(_ entries: [Kept], numbers: [Int], counter: UInt32) {
         work.withLock { work in
             work.entries += entries
@@ -157,8 +158,8 @@ final class SegmentShelf: Sendable {
         work.withLock { $0.watermark = max($0.watermark, watermark) }
     }
 
-    /// Whether a database that is merged up to `watermark` has every change that the log has
-    /// committed.
+    /// Whether every change committed to the log has a log number of at most `watermark`, so that a
+    /// database merged up to that number is up to date.
     func isShown(through watermark: UInt64) -> Bool {
         work.withLock { $0.committed <= watermark }
     }

@@ -23,7 +23,8 @@ struct SegmentSurvey: Equatable {
     /// The run of the node (its epoch) that wrote the segment's header; nil if the header is
     /// damaged.
     private(set) var life: UInt64?
-    /// The last log number before this segment, from its head or else from its first record.
+    /// The last log number before this segment, taken from the segment's header or, if that is
+    /// damaged, derived from its first record.
     private(set) var after: UInt64?
     /// Whether the file contains only zeros, so that it was never used.
     private(set) var isBlank: Bool
@@ -138,7 +139,8 @@ struct SegmentWalk {
         }
     }
 
-    /// Moves on to a segment, and returns whether it has records that must be read.
+    /// Counts any records missing before the given segment as lost, and returns whether the segment
+    /// must be read.
     mutating func enters(_ step: SegmentStep) -> Bool {
         if let after = step.survey.after, after < Limits.sequencesEnd {
             highest = max(highest, after)
@@ -165,7 +167,8 @@ struct SegmentWalk {
         if lostCount > lostBefore || step.until == .max { doubt = doubt ?? found }
     }
 
-    /// Finishes the walk, and reports a log that ends before the last merged record.
+    /// Finishes reading, and sets `doubt` if the log ends before the last record that is already in
+    /// state.mdb.
     mutating func end() {
         guard highest < watermark else { return }
         doubt = doubt ?? "the log ends at \(highest), state.mdb at \(watermark)"
@@ -272,7 +275,8 @@ struct SegmentWalk {
             guard length > 0, length <= payload.count - at - 12 else { break }
             let value = (at + 12)..<(at + 12 + length)
             at = value.upperBound
-            // A later segment's head shows that this record was refused or never acknowledged.
+            // Stop at a record above `until`. A later segment continues the log from that number,
+            // so this record was refused or never acknowledged.
             guard number <= until else { break }
             let isGap = payload[value.lowerBound] == 0 && length == 9
             let through =

@@ -16,7 +16,7 @@
 internal import Glibc
 internal import Suppression
 
-/// Writes the segments, one thread at a time.
+/// Appends records to the log's segment files; only one thread may use it at a time.
 struct SegmentWriter: Sendable {
     private let log: LogFile
     private var shelf: SegmentShelf { log.segments }
@@ -37,8 +37,10 @@ struct SegmentWriter: Sendable {
         try begin()
     }
 
-    /// The size in bytes at which a group of records is full; a segment still has room if the last
-    /// change exceeds this limit.
+    /// The size in bytes at which the caller must stop adding records to one write.
+    ///
+    /// The limit is at most a quarter of a segment, so the write still fits if its last record
+    /// overshoots the limit.
     var groupBytes: Int { min(Limits.commitBytes, shelf.segmentBytes / 4) }
 
     /// Writes a group, and returns when it is on disk.
@@ -84,8 +86,8 @@ struct SegmentWriter: Sendable {
         do {
             try log.write(generation: generation)
         } catch {
-            // Ignore a full disk: log.mdb is updated when the next segment begins. Until then, a
-            // starting node could not detect the loss of this segment.
+            // Ignore a full disk: the writer tries to update log.mdb again when it begins the next
+            // segment. Until then, a starting node could not detect the loss of this segment.
             guard case .full = error else { throw error }
         }
     }
@@ -98,8 +100,8 @@ struct SegmentWriter: Sendable {
             life: shelf.life,
             after: last
         )
-        // Stop using the old segment first. Even if the write fails, the new head may be on disk,
-        // and it says that the old segment ends here.
+        // Stop using the old segment before writing the new segment's header. Even if that write
+        // fails, the header may be on disk, and it says that the old segment ends at `last`.
         current = nil
         try file.write(head.sealed(shelf.store), at: 0)
         shelf.began(file, head)
