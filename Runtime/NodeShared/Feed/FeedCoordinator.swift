@@ -4,9 +4,10 @@
 // A change waits here until the log has committed it, and then goes to the worker threads in a
 // `FeedNews` update.
 //
-// Readers must not see a consent that could still be lost. A consent is therefore "late" until it
-// is durable and the node has logged its record a second time. While it is late, worker threads
-// report the record without that consent.
+// Readers must not see a consent (a resubscription) that could still be lost. A consent is
+// therefore hidden from them ("late") until it is durable and the node has logged its record a
+// second time, which publishes it in the feed. Until then, worker threads report the record without
+// that consent.
 
 package import Cluster
 import EventLoop
@@ -36,20 +37,22 @@ package struct FeedNews: Sendable {
     package let after: UInt64
     /// The newly committed changes, in log order.
     package let changes: [FeedChange]
-    /// The log sequence number of the last write that stored external IDs, capped at `after`; 0 if
-    /// there is none.
+    /// The log sequence number of the last write that stored external IDs (senders' own IDs for
+    /// recipients), but at most `after`; 0 if there is no such write.
     let refsBefore: UInt64
-    /// The last committed log number.
+    /// The sequence number of the last committed entry in this node's log.
     package let through: UInt64
     package let late: [MarkKey: LateMark]
     let cuts: FeedCuts
-    /// The resume point for an up-to-date reader's cursor, which lets the reader continue on
-    /// another node.
+    /// The position to put into the cursor of a reader that has received every change, so that the
+    /// reader can resume from there on another node.
     let newestCut: FeedCut?
     /// The feed has every write that was durable before this time; nil if that is unknown.
     package let asOfNanos: UInt64?
-    /// An authenticated ID of a durable write, appended to a response's last cursor so that nodes
-    /// can detect rolled-back disks (Witnesses.swift).
+    /// The ID of a durable write, authenticated and appended to the last cursor of a response.
+    ///
+    /// A node that later receives the cursor can detect that the cluster has lost this write, for
+    /// example through rolled-back disks (Witnesses.swift).
     package var seal = ""
 }
 
@@ -57,7 +60,7 @@ package struct FeedNews: Sendable {
 package struct FeedCoordinator {
     private struct Late {
         let key: MarkKey
-        /// The consent's log number.
+        /// The sequence number of the log entry that contains the consent.
         let sequence: UInt64
         var isRepeated = false
     }
@@ -67,7 +70,8 @@ package struct FeedCoordinator {
     private var late: [Dot: Late] = [:]
     /// Uncommitted log entries that will publish a consent in the feed, in log order.
     ///
-    /// The node logs a record a second time once its consent is durable.
+    /// Once a consent is durable, the node logs its record a second time; when that entry commits,
+    /// feed readers can see the consent.
     private var repetitions: [(place: UInt64, consent: Dot)] = []
     private var newestCut: FeedCut?
     private var marks: [MarkKey: LateMark] = [:]
@@ -87,9 +91,10 @@ package struct FeedCoordinator {
     private var asOfNanos: UInt64?
     private var keptNanos: UInt64 = 0
     private var isKept = true
-    /// The feed contains the changes after this log number.
+    /// The log sequence number after which the feed begins; earlier changes are not in the feed.
     private var start: UInt64
-    /// The suffix for cursors that lets nodes detect rolled-back disks; see `FeedNews.seal`.
+    /// The text appended to readers' cursors so that nodes can detect rolled-back disks; see
+    /// `FeedNews.seal`.
     package var seal = "" { didSet { isNews = true } }
 
     /// Creates the feed's state at startup; the feed on disk covers the log after `start`, up to
@@ -123,7 +128,8 @@ package struct FeedCoordinator {
         )
     }
 
-    /// Records a change that is on its way to the log.
+    /// Queues a change that is being written to the log, so that feed readers get it after its
+    /// commit.
     ///
     /// A joining node has no readers, so it ignores records fetched from peers. `before` returns
     /// the current state of the record that a consent is about to change.
@@ -171,8 +177,8 @@ package struct FeedCoordinator {
         isNews = true
     }
 
-    /// Hides the consents in a record fetched from a peer, because only that peer may have stored
-    /// them.
+    /// Hides from feed readers the consents in a record fetched from a peer, because that peer may
+    /// be the only node that has stored them.
     ///
     /// A record does not store the IDs of its consents. Any write ID that arrives with the record
     /// but does not appear in it is therefore treated as a consent.
@@ -192,8 +198,8 @@ package struct FeedCoordinator {
         }
     }
 
-    /// Stops hiding a consent from feed readers, because it is now published or the log has refused
-    /// it.
+    /// Stops hiding a consent from feed readers, because the feed now includes it or because
+    /// writing it to the log has failed.
     private mutating func forget(_ consent: Dot) {
         guard let key = late.removeValue(forKey: consent)?.key else { return }
         marks[key]?.count -= 1
@@ -211,7 +217,7 @@ package struct FeedCoordinator {
         isNews = true
     }
 
-    /// Drops the changes that the log has refused.
+    /// Drops the queued changes with these sequence numbers, which could not be written to the log.
     package mutating func refuse(_ sequences: ClosedRange<UInt64>) {
         waiting.removeAll { sequences.contains($0.sequence) }
         for one in repetitions where sequences.contains(one.place) {
@@ -288,7 +294,8 @@ package struct FeedCoordinator {
         return bytes
     }
 
-    /// Returns the log number up to which the feed can be deleted; nil if it is short enough.
+    /// Returns the log sequence number up to which old feed entries can be deleted; nil if none
+    /// should be deleted yet.
     ///
     /// Once the feed has more entries than there are records, a reader that is far behind gets the
     /// current records instead. That reader then continues from the newest resume point, so the

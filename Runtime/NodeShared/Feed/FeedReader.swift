@@ -4,10 +4,13 @@
 // this node can resume from the reader's cursor, the reader gets only the changes.
 //
 // An entry has a record's current state, read from the same view as a check. The reader waits in
-// three cases. After a switch from another node, it waits until this node has every write that was
-// durable at the switch. Before it lists the current records, it waits until the database has all
-// writes up to its resume point, called a cut (FeedCuts.swift). Before it reports a removed
-// suppression, it waits for any unmerged import that may suppress the recipient again.
+// three cases:
+// - After it switches from another node, until this node has every write that was durable at the
+//   time of the switch.
+// - Before it gets the current records, until the database has all writes up to the position from
+//   which it will then follow changes. Such a resume point is called a cut (FeedCuts.swift).
+// - Before it is told that a suppression was removed, until the database has merged any import that
+//   may suppress the recipient again.
 
 package import Cluster
 import Storage
@@ -54,13 +57,15 @@ package struct FeedReader {
     private struct Walk {
         /// Where the reader continues after it has listed the current records.
         let cut: FeedCut
-        /// The log number that the database must reach before the listing starts.
+        /// The log sequence number that the database must have applied before the reader is sent
+        /// the current records.
         let needs: UInt64
         var after: MarkKey?
         var person: UInt64
         /// The number of records seen so far whose recipient hash begins with `person`.
         var seen = 0
-        /// The records to skip, because the reader received them before it resumed.
+        /// How many records of which recipient to skip, because the reader already received them
+        /// before it resumed from its cursor.
         var skips: (person: UInt64, count: Int)?
     }
 
@@ -71,23 +76,27 @@ package struct FeedReader {
     }
 
     private let tenant: TenantID
-    /// Nil for all streams.
+    /// The only stream of mail to report on; nil to report on all streams.
     private let stream: StreamID?
-    /// Whether to report exceptions, which allow one topic or stream despite a wider opt-out.
+    /// Whether to report exceptions: consents that allow one topic or stream despite a wider
+    /// opt-out.
     ///
-    /// A reader that gets no exceptions keeps suppressing that mail.
+    /// A reader that is not told of an exception keeps suppressing the mail that the exception
+    /// allows.
     package var includesExceptions: Bool = false
     private var stage: Stage
     private var cut: FeedCut?
     /// The log position at which `renewCut` last searched for a newer resume point.
     private var soughtThrough: UInt64?
     private var own: Origin?
-    /// Whether the reader's cursor has advanced far enough to make progress on another node too.
+    /// Whether the reader has advanced far enough that another node, given its new cursor, would
+    /// resume later than from its original cursor.
     ///
-    /// A response must not end earlier. Otherwise a reader that alternates between nodes would
-    /// receive the same part of a large import for ever.
+    /// A response must not end before this is true. Otherwise a reader that alternates between
+    /// nodes would receive the same part of a large import for ever.
     package private(set) var isAhead = false
-    /// The log position up to which a lagging reader has received new opt-outs ahead of their turn.
+    /// The log sequence number of the last opt-out that was sent early, out of log order, because
+    /// the reader is far behind.
     ///
     /// Nil if the reader polls instead of streaming, because every poll would repeat those
     /// opt-outs.
@@ -131,7 +140,7 @@ package struct FeedReader {
         }
     }
 
-    /// Appends up to about `limit` entries.
+    /// Appends the reader's next feed entries to `told`, until it has about `limit` entries.
     package mutating func read(
         _ feed: LoopFeed,
         _ view: inout View,
@@ -170,14 +179,15 @@ package struct FeedReader {
             )
             if case .end = progress { currentNanos = now.bootNanos }
             renewCut(feed, own, through: through, now, of: &told, from: first)
-            // Send new opt-outs out of order only after the regular entries, so that a reader that
-            // has just caught up gets no duplicates.
+            // Send new opt-outs early (out of log order) only after the in-order entries. If those
+            // entries brought the reader up to date, it then gets no opt-out twice.
             try hasten(feed, &view, now, limit: room, into: &told)
             return progress
         }
     }
 
-    /// Puts the newest resume point (cut) that the reader has passed into the new entries' cursors.
+    /// Updates the cursors of the entries from index `first` on, so that they name the newest
+    /// resume point (cut) that the reader has passed.
     ///
     /// Other nodes continue from that point, so without the update a reader that switches nodes
     /// after each response would never advance. The search is skipped if the reader has not moved.
@@ -234,9 +244,9 @@ package struct FeedReader {
                 stage = .lines(FeedLine(through: row.low))
                 return .more
             }
-            // The reader began listing records on another node, which may have had writes that this
-            // node lacks. Use this node's own resume point, so that the reader gets those writes
-            // later.
+            // The reader began to receive the current records from another node, which may have had
+            // writes that this node lacks. Use this node's own resume point, so that the reader
+            // gets those writes later, as changes.
             cut = row
             var walk = Walk(cut: row, needs: max(row.high, through), person: place.person)
             walk.after = MarkKey(
@@ -307,8 +317,8 @@ package struct FeedReader {
         return .more
     }
 
-    /// Returns the new opt-outs to send ahead of their turn to a reader that is far behind; empty
-    /// for other readers.
+    /// Returns the new opt-outs to send early, out of log order, if the reader is far behind;
+    /// otherwise returns none.
     private func overdue(_ feed: LoopFeed, _ now: Instant) -> ArraySlice<FeedChange> {
         guard case .lines(let line) = stage, let last = hastenedThrough,
             now.bootNanos > currentNanos + Limits.feedBehindNanos
@@ -373,7 +383,8 @@ package struct FeedReader {
         limit: Int,
         into told: inout [ToldMark]
     ) throws -> Progress {
-        // If this thread has missed a change, its records may be outdated.
+        // Wait if this worker thread has missed a change from the node loop, because its view of
+        // the records may then be outdated.
         guard let cut, view.isComplete else { return .waits }
         var line = first
         defer { stage = .lines(line) }
@@ -395,7 +406,8 @@ package struct FeedReader {
                     var mark = try view.mark(key)
                     if let change { mark?.merge(change.mark(nth)) }
                     mark = feed.sure(key, mark)
-                    // Skip feedback that arrived before its opt-out. The opt-out's own entry will
+                    // Skip a record that is still empty, as when a recipient's feedback on an
+                    // opt-out arrives before the opt-out itself. The opt-out's own entry will
                     // include the feedback.
                     if change == nil, mark == Mark() {
                         nth += 1
@@ -441,7 +453,8 @@ package struct FeedReader {
         var entries: [(sequence: UInt64, entry: FeedEntry)] = []
         let isEnd = try view.forEachFeedEntry(of: tenant, from: line.sequence) {
             entries.append(($0, $1))
-            // Read one more, because the reader may already have received the first.
+            // Read one entry more than `limit`, because the reader may already have received the
+            // first entry.
             return entries.count <= limit
         }
         for (sequence, entry) in entries {
@@ -467,7 +480,8 @@ package struct FeedReader {
 }
 
 extension Change {
-    /// Whether this change appears in the tenant's feed at once, which a consent does not.
+    /// Whether this change appears in the tenant's feed as soon as it is committed; a consent does
+    /// not, because it must first become durable.
     ///
     /// All records of a change belong to one tenant, so checking the first is enough.
     fileprivate func isTold(to tenant: TenantID) -> Bool {
@@ -504,8 +518,8 @@ extension ToldMark {
     /// Returns this entry with the recipient's external ID and feedback added.
     fileprivate func named(_ feed: LoopFeed, _ view: inout View) throws -> ToldMark {
         var ref = try view.ref(of: key)
-        // Use the external ID in memory only until its write reaches the database, where an erasure
-        // may later delete the ID.
+        // Prefer the external ID in memory only while the database lacks its write. After that the
+        // database decides, because an erasure of the recipient may have deleted the ID there.
         if let newer = feed.refs[key], try newer.sequence > view.watermark(),
             ref.map(newer.ref.wins) ?? true,
             try view.mark(key.person.erasure)?.suppressions.isEmpty ?? true
@@ -530,8 +544,10 @@ extension ToldMark {
 }
 
 extension LoopFeed {
-    /// Returns the record as feed readers may see it, with only its durable consents; nil means
-    /// that the recipient must count as suppressed.
+    /// Returns the record as feed readers may see it, without the consents that are not yet
+    /// durable.
+    ///
+    /// Nil means that the record's state is unknown, so the recipient must count as suppressed.
     fileprivate func sure(_ key: MarkKey, _ mark: Mark?) -> Mark? {
         guard let late = late[key], let mark else { return mark }
         guard var before = late.before else { return nil }

@@ -16,26 +16,29 @@ package import Suppression
 package struct LoopFeed {
     package private(set) var late: [MarkKey: LateMark] = [:]
     private(set) var cuts = FeedCuts()
-    /// The resume point for an up-to-date reader's cursor, which lets the reader continue on
-    /// another node.
+    /// The position to put into the cursor of a reader that has received every change, so that the
+    /// reader can resume from there on another node.
     private(set) var newestCut: FeedCut?
     /// The feed has every write that was durable before this time.
     package private(set) var asOfNanos: UInt64?
-    /// The last committed log number; nil before the first update.
+    /// The sequence number of the last committed log entry; nil until the node loop has sent this
+    /// thread its first update.
     package private(set) var through: UInt64?
     /// This node's ID and current epoch.
     package private(set) var own: Origin?
-    /// The suffix for cursors that lets nodes detect rolled-back disks; see `FeedNews.seal`.
+    /// The text appended to readers' cursors so that nodes can detect rolled-back disks; see
+    /// `FeedNews.seal`.
     package private(set) var seal = ""
     private var after: UInt64 = 0
     private var tail: [FeedChange] = []
     private var marksCount = 0
-    /// The newest single opt-outs, for readers that are far behind.
+    /// The newest opt-outs that are not part of an import, kept so that readers that are far behind
+    /// can get them early.
     private var newest: [FeedChange] = []
     /// The external IDs from the changes in memory, each with the log sequence number of its write.
     package private(set) var refs: [MarkKey: (ref: KeptRef, sequence: UInt64)] = [:]
-    /// The log position that the database must reach to have all external IDs that are no longer in
-    /// memory.
+    /// Once the database has applied the log up to this sequence number, it has every external ID
+    /// that is missing from `refs`.
     private(set) var refsBefore: UInt64 = 0
 
     package init() {}
@@ -103,13 +106,14 @@ package struct LoopFeed {
 
     /// Returns the changes from a feed position on; nil if some of them are no longer in memory.
     ///
-    /// The result is also nil if the reader is partway through the last write that was dropped.
+    /// The result is also nil if the position lies among the records of the last write that was
+    /// dropped from memory.
     package func changes(from line: FeedLine) -> ArraySlice<FeedChange>? {
         guard through != nil, line >= FeedLine(through: after) else { return nil }
         return LoopFeed.part(of: tail, from: line.sequence)
     }
 
-    /// Returns the newest single opt-outs after a log number.
+    /// Returns the recent opt-outs, excluding imports, that follow the given log sequence number.
     func optOuts(after sequence: UInt64) -> ArraySlice<FeedChange> {
         LoopFeed.part(of: newest, from: sequence + 1)
     }

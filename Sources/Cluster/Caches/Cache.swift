@@ -13,10 +13,10 @@
 // The cache node also compares clocks with the upstream node (`HolderClock`), because a machine
 // that was paused together with its clock would underestimate the age of its data.
 //
-// Notifications (`news`) make opt-outs take effect sooner. The upstream node reports changes to
-// recently requested recipients, and its heartbeats carry the number of reports so far. If one is
-// missing, or the connection is silent for 600 ms, the cache node looks up that connection's
-// entries again.
+// Notifications (`news`) make opt-outs take effect sooner. The upstream node sends one for each
+// change to a recently requested recipient, and its heartbeats carry the number of notifications so
+// far. If one is missing, or the connection is silent for 600 ms, the entries from that connection
+// become invalid, and checks that need them cause new lookups.
 
 public import Suppression
 
@@ -42,9 +42,10 @@ public enum CacheEvent: Sendable {
     case requested(Ticket, HandedWrite)
     /// The write with this ID is now on this node's disk.
     case stored(Recipient)
-    /// The write was on this node's disk when the node started.
+    /// At startup, the node has found this unfinished write on its disk.
     case found(HandedWrite)
-    /// The thread that handles this node's writes is acknowledging a write, or has finished one.
+    /// The thread that handles this node's writes reports an acknowledged write, or that such a
+    /// write needs no more retries.
     case promised(CachePromise)
     /// A check has no usable entry in the cache.
     case missed(Ticket, Query)
@@ -73,7 +74,8 @@ public enum CacheEffect: Equatable, Sendable {
     /// The upstream nodes' verdicts for a request are complete: call `judge` again with this
     /// result.
     case scanned(Ticket, ScanResult)
-    /// Tell this node's other threads about the write, before any later effect.
+    /// Tell this node's other threads about an acknowledged write, before carrying out any later
+    /// effect in the list.
     case promise(CachePromise)
     /// Acknowledge a write; the write IDs are nil if no upstream node has assigned any yet.
     case acknowledge(Ticket, Durability, DotRange?, undoable: [Int] = [])
@@ -90,11 +92,14 @@ public struct Cache: Sendable {
     struct Link: Sendable {
         let link: CacheLink
         let node: NodeID
-        /// Whether all settings have arrived, so that this connection can take lookups.
+        /// Whether the upstream node has sent all replicated settings; only then may this node send
+        /// lookups on this connection.
         var isFed = false
-        /// The settings received so far, while further parts are expected.
+        /// The replicated settings received so far in a transfer whose last message has not yet
+        /// arrived.
         var arriving: [Register] = []
-        /// The number of notifications that have arrived or are known to be lost.
+        /// The number of change notifications on this connection that have arrived or are known to
+        /// be lost.
         var count: UInt64 = 0
         var gaps: UInt32 = 0
         var heardNanos: UInt64
@@ -113,7 +118,8 @@ public struct Cache: Sendable {
         /// Leases from before that reading are ignored, because the upstream node may have been
         /// paused unnoticed.
         var watchedNanos: UInt64?
-        /// When the upstream node last showed a valid lease, or else when it connected.
+        /// When the upstream node last reported a valid lease; if it never has, when it connected
+        /// or last sent part of its initial settings.
         var provedNanos: UInt64
         var load: UInt32 = 0
         var distance = HolderDistance.zone
@@ -123,10 +129,12 @@ public struct Cache: Sendable {
 
     struct Question: Sendable {
         let number: UInt64
-        /// The recipients to look up; empty if only the age of the lease is wanted.
+        /// The recipients to look up; empty if the lookup only asks how old the upstream node's
+        /// lease is.
         let people: [Person]
         var sentNanos: UInt64
-        /// The connection that carried the lookup, and how often it had lost notifications by then.
+        /// The connection that carried the lookup, with its count of gaps in change notifications
+        /// at the time of sending.
         let voucher: Voucher
         var isHedged: Bool
     }
@@ -141,17 +149,19 @@ public struct Cache: Sendable {
     private var known: [NodeID: (link: Link, endedNanos: UInt64)] = [:]
     private var questions: [Question] = []
     var questionsCount: UInt64 = 0
-    /// The counter that numbers the lookups that ask only for the age of a lease.
+    /// The number of the latest lookup that had no recipients and asked only for the age of an
+    /// upstream node's lease.
     ///
-    /// It starts far above the numbers of ordinary lookups, and leaves 10 bits free for the
-    /// runtime.
+    /// It starts far above the numbers of ordinary lookups, but leaves 10 of a lookup number's 48
+    /// bits free, so that the runtime can add the index of the thread that sent the lookup.
     private var proofsCount: UInt64 = 1 << 37
     private var missed: [Person] = []
     /// Writes accepted here that are not known to be durable, oldest first.
     var owed: [OwedWrite] = []
     /// The writes that this node has recently acknowledged.
     var promises = Promises()
-    /// The entries in the order of their lookups, so that expired ones are found without a search.
+    /// The cached recipients in the order of their lookups, so that expired entries are found
+    /// without a search.
     private var aging: [(person: Person, sentNanos: UInt64)] = []
     private var agedCount = 0
     let bounds: CacheBounds
@@ -275,12 +285,14 @@ public struct Cache: Sendable {
         links.filter(\.isFed).compactMap(\.asOfNanos).max()
     }
 
-    /// Whether an upstream node has recently shown a valid lease, or has only just connected.
+    /// Whether the upstream node on this connection has recently reported a valid lease, or has
+    /// only just connected.
     public func isProving(_ link: CacheLink, now: UInt64) -> Bool {
         links.contains { $0.link == link && now <= $0.provedNanos + Limits.unprovedNanos }
     }
 
-    /// Returns the distance of an upstream node that is fresh and responsive; otherwise nil.
+    /// Returns how far away the upstream node on this connection is; nil unless that node is
+    /// responsive and has a fresh lease.
     public func distance(ofServing link: CacheLink, now: UInt64) -> HolderDistance? {
         links.first { $0.link == link && $0.isFed && $0.asOfNanos != nil && !rests($0, now) }?
             .distance
@@ -314,7 +326,7 @@ public struct Cache: Sendable {
     }
 
     /// Whether the connection that supplied a cache entry is still open and responsive, and has
-    /// delivered every notification since.
+    /// lost no change notification since the entry's lookup.
     private func isHeard(_ voucher: Voucher, _ now: UInt64) -> Bool {
         // Iterate by index, because every check runs this code and copying a `Link` would be its
         // largest cost.
@@ -343,8 +355,9 @@ public struct Cache: Sendable {
             return effects.append(.answer(ticket, .unknown, stalenessNanos: nil))
         }
         var entry = entries[query.person] ?? CacheEntry(bornNanos: now)
-        // Start afresh with an entry that is older than the staleness bound. The old entry may
-        // include a write that the upstream node announced but then failed to store.
+        // If the entry was created longer ago than the staleness bound, replace it with an empty
+        // one. The old entry may include a write that the upstream node announced but then failed
+        // to store.
         if !entry.isAsked, now > entry.bornNanos + bounds.stalenessNanos {
             entry = CacheEntry(bornNanos: now)
         }
@@ -356,7 +369,10 @@ public struct Cache: Sendable {
         entries[query.person] = entry
     }
 
-    /// Evicts old entries until the recipient fits; an entry with a pending lookup stays.
+    /// Evicts the oldest entries until there is room for this recipient's entry, and returns false
+    /// if that is impossible.
+    ///
+    /// An entry with a pending lookup is never evicted.
     private mutating func makeRoom(for person: Person) -> Bool {
         while entries.count >= bounds.entriesCount, entries[person] == nil {
             guard agedCount < aging.count else { return false }
@@ -387,7 +403,8 @@ public struct Cache: Sendable {
         }
     }
 
-    /// Whether to prefer the other upstream node, because this one is silent or has no fresh lease.
+    /// Whether to avoid this upstream node if another is available, because it is unresponsive or
+    /// has no fresh lease.
     func rests(_ link: Link, _ now: UInt64) -> Bool {
         isSilent(link, now) || link.stalenessNanos.map { $0 > Limits.restNanos } ?? true
     }
@@ -413,7 +430,8 @@ public struct Cache: Sendable {
         var people: [Person] = []
         for person in missed {
             entries[person]?.isMissed = false
-            // Checks that have waited too long get `unknown`; without a connection, all do.
+            // Answer `unknown` to the checks that have waited too long, or to all waiting checks if
+            // no upstream connection is usable.
             let sinceNanos = link == nil ? now : now - min(now, bounds.lookupNanos)
             giveUp(person, since: sinceNanos, &effects)
             if entries[person]?.waiters.isEmpty == false {
@@ -455,7 +473,8 @@ public struct Cache: Sendable {
 
     /// Asks an upstream node for the age of its lease, unless it has answered recently.
     ///
-    /// With `isDoubted` it always asks, to find out whether that node still receives messages.
+    /// With `isDoubted`, it asks even after a recent answer, to find out whether that node still
+    /// receives messages. It never asks while an earlier such request is pending.
     mutating func askForProof(
         _ at: Int,
         isDoubted: Bool = false,
@@ -501,7 +520,8 @@ public struct Cache: Sendable {
         missed.append(person)
     }
 
-    /// Drops an entry that is unanswered or expired, unless a lookup for it is pending.
+    /// Drops a recipient's entry if it has expired or was never filled, unless a lookup for it is
+    /// pending.
     private mutating func forget(_ person: Person, _ now: UInt64) {
         guard let entry = entries[person], !entry.isAsked else { return }
         if entry.asOfNanos == nil || now > entry.sentNanos + bounds.entryNanos {
@@ -542,12 +562,12 @@ public struct Cache: Sendable {
         switch message {
         case .registers(let count, let registers, let isLast):
             counted(count, at)
-            // Give the upstream node more time to show a lease while it is still sending its
-            // settings.
+            // While the upstream node is still sending its initial settings, keep restarting the
+            // timeout within which it must report a valid lease.
             if !links[at].isFed { links[at].provedNanos = now }
             links[at].arriving += registers
-            // Apply the settings only when all have arrived, because a setting can arrive before
-            // its signer's key.
+            // Apply the settings only when all have arrived, because a signed setting can arrive
+            // before the setting that holds the key to verify it.
             guard isLast else { return }
             for register in links[at].arriving { effects.append(.set(register)) }
             links[at].arriving = []
@@ -583,7 +603,7 @@ public struct Cache: Sendable {
     /// The upstream node's lease was `stalenessNanos` old when its clock showed `holderNanos` and
     /// this node's clock showed at least `ownNanos`.
     ///
-    /// - Returns: the age, or nil if there is no lease or it cannot be trusted.
+    /// - Returns: the lease's age, or nil if there is no lease or it cannot be trusted.
     @discardableResult
     mutating func prove(
         _ stalenessNanos: UInt64?,
@@ -641,7 +661,8 @@ public struct Cache: Sendable {
         return true
     }
 
-    /// Counts a gap if the upstream node has sent more notifications than have arrived.
+    /// Records that change notifications were lost if the upstream node's total (`count`) differs
+    /// from the number that this node has accounted for.
     private mutating func counted(_ count: UInt64, _ at: Int, items: UInt64 = 0) {
         if count != links[at].count &+ items { links[at].gaps &+= 1 }
         links[at].count = count
@@ -691,8 +712,8 @@ public struct Cache: Sendable {
         }
     }
 
-    /// Asks the second upstream node about recipients for whom the first one's answer was stale or
-    /// incomplete.
+    /// Repeats a lookup on the other upstream node, for the recipients whose records in the first
+    /// answer were stale or incomplete.
     private mutating func askOther(
         _ people: [Person],
         _ question: Question,
@@ -730,7 +751,8 @@ public struct Cache: Sendable {
         }
         let sent = bugs.has(.countedFromArrival) ? now : question.sentNanos
         let asOf = sent - min(sent, bugs.has(.stalenessLeftOut) ? 0 : staleness)
-        // A record counts as damaged until a fresher answer has it intact.
+        // Only an answer that is at least as fresh as the entry may replace its list of unreadable
+        // records.
         if asOf >= entry.asOfNanos ?? 0 { entry.marks.damaged = damaged }
         entry.asOfNanos = max(asOf, entry.asOfNanos ?? 0)
         entry.sentNanos = sent

@@ -4,9 +4,9 @@
 //     version u8 = 1 | kind u8, 64 to 73, 100 or 101 | body
 //
 // No other protocol uses these kinds, so a frame on the wrong connection is rejected instead of
-// misread. Messages about function versions and counts have the same encoding as between members.
-// The decoder checks lengths before it allocates. It also bounds numbers, because later arithmetic
-// on them must not overflow.
+// misread. Messages about function versions and statistics have kinds of their own, and the same
+// encoding as between cluster members. The decoder checks lengths before it allocates. It also
+// bounds numbers, because later arithmetic on them must not overflow.
 
 public import Suppression
 

@@ -1,7 +1,8 @@
 // A cache node's entry for one recipient, with the checks that wait for it.
 //
-// An entry is created by a lookup, filled by the answer, and looked up again if a check needs it
-// after it has expired.
+// The cache node creates an entry when it asks an upstream node for a recipient's records (a
+// lookup), and fills it from the answer. If a check needs an expired entry, the node repeats the
+// lookup.
 //
 // An entry expires after 2 s, at the staleness bound, or when notifications may have been lost. It
 // stores records instead of verdicts, so it serves every stream, topic and class. Answers and
@@ -13,7 +14,7 @@ import Suppression
 struct PersonMarks: Equatable, Sendable {
     /// The recipient's records, in an array because most recipients have at most one.
     private(set) var marks: [(key: MarkKey, mark: Mark)] = []
-    /// The records that the latest answer reported as unreadable.
+    /// The keys of the records that the upstream node's latest answer reported as unreadable.
     var damaged: [MarkKey] = []
 
     static func == (a: PersonMarks, b: PersonMarks) -> Bool {
@@ -32,7 +33,8 @@ struct PersonMarks: Equatable, Sendable {
     /// The record with this key; empty if none was received.
     subscript(key: MarkKey) -> Mark { marks.first { $0.key == key }?.mark ?? Mark() }
 
-    /// The denial that these records give; nil if none of them stops the mail.
+    /// Returns a `deny` verdict if one of these records blocks the mail in the query; otherwise
+    /// nil.
     func denial(_ query: Query, atSeconds now: UInt64) -> Verdict? {
         var judgement = Judgement(query, nowSeconds: now)
         for (key, mark) in marks { judgement.consider(key, mark) }
@@ -46,13 +48,14 @@ struct PersonMarks: Equatable, Sendable {
     }
 }
 
-/// The connection that supplied an entry, and that sends notifications about it.
+/// The upstream connection that supplied a cache entry, and that notifies this node when the
+/// entry's records change.
 struct Voucher: Equatable, Sendable {
     let link: CacheLink
-    /// The upstream node's ID, which only a bug that the simulator injects on purpose uses.
+    /// The upstream node's ID; it is read only when the simulator injects a deliberate bug.
     let node: NodeID
-    /// How often the connection had lost notifications when the entry was requested; another loss
-    /// invalidates the entry.
+    /// The connection's count of gaps in its change notifications at the time of the entry's
+    /// lookup; the entry is invalid once that count changes.
     let gaps: UInt32
 }
 
@@ -77,7 +80,8 @@ struct RememberedVerdict: Sendable {
 
 /// The cached state of one recipient.
 struct CacheEntry: Sendable {
-    /// The records from all answers and notifications since the entry was created.
+    /// The recipient's records, merged from all lookup answers and change notifications since the
+    /// entry was created.
     var marks = PersonMarks() { didSet { lastVerdict = nil } }
     /// The records include every write that was durable before this time, by this node's clock; nil
     /// until the first answer.
@@ -94,7 +98,7 @@ struct CacheEntry: Sendable {
     let bornNanos: UInt64
     /// The number of unanswered lookups; the entry is not evicted while there are any.
     var questionsCount = 0
-    /// Whether a lookup will be sent at the end of this turn.
+    /// Whether the recipient is queued for a lookup at the end of this turn of the event loop.
     var isMissed = false
     var waiters: [Waiter] = []
 

@@ -1,13 +1,15 @@
 // The messages between a cache node and its upstream nodes.
 //
 // The upstream node sends:
-// - `registers`: all settings at first, and each later one before a lease that covers it.
+// - `registers`: all replicated settings at first, then each changed setting. A change is sent
+//   before any message that would tell the cache node that it is up to date past that change.
 // - `news`: numbered notifications about recipients that were looked up.
 // - `beat`: every 250 ms, the latest notification number, which reveals a loss.
 // - `rollout`: function versions.
 //
 // The cache node sends:
-// - `lookup`: the cache misses of one turn. `marks` returns their records and the lease's age.
+// - `lookup`: the cache misses of one event loop turn. `marks` returns their records and the age of
+//   the upstream node's lease.
 // - `scan`: a batch of checks to decide upstream. `verdicts` answers, and is not cached.
 // - `write`: an opt-out that needs a write ID. `written` returns the outcome.
 // - `keep`: a copy of an opt-out that is not yet durable. `kept` confirms that it is stored.
@@ -30,21 +32,22 @@ public struct CacheLink: Hashable, Sendable {
 
 /// The answer to a lookup.
 public struct CacheAnswer: Equatable, Sendable {
-    /// The number of the lookup.
+    /// The request number of the lookup that this message answers.
     public let number: UInt64
     /// The age of the upstream node's lease when the lookup arrived.
     ///
-    /// Nil without a lease. The answer then allows no recipient, and is not cached.
+    /// Nil if the upstream node had no lease. The cache node then uses the answer only to deny
+    /// checks, and does not cache it.
     public let stalenessNanos: UInt64?
     /// The upstream node's CLOCK_BOOTTIME when the lookup arrived, used to detect a paused machine.
     public let bootNanos: UInt64
     /// The upstream node's wall clock, which decides whether a record has expired.
     public let wallMillis: UInt64
-    /// The number of recipients answered, counted from the start of the lookup; the rest did not
-    /// fit into the message.
+    /// How many of the lookup's recipients this answer covers, starting with the first; the records
+    /// of the rest did not fit into the message.
     public let peopleCount: Int
-    /// The ascending positions of recipients whose records may be incomplete, and who therefore
-    /// must not be allowed.
+    /// The indices in the lookup, ascending, of the recipients whose records may be incomplete;
+    /// this answer must not be used to allow mail to them.
     public let partial: [Int]
     /// The records of the answered recipients.
     public let marks: [KeyedMark]
@@ -71,13 +74,15 @@ public struct CacheAnswer: Equatable, Sendable {
 
 /// The heartbeat that an upstream node sends four times a second.
 public struct CacheBeat: Equatable, Sendable {
-    /// The number of notifications on this connection so far, including dropped ones.
+    /// The number of change notifications on this connection so far, including those dropped
+    /// instead of sent.
     public let count: UInt64
     /// The upstream node's CLOCK_BOOTTIME, used to detect a paused machine.
     public let bootNanos: UInt64
     /// The age of the upstream node's lease; nil if it has no lease.
     public let stalenessNanos: UInt64?
-    /// The number of connected cache nodes; a cache node prefers the less busy upstream node.
+    /// The number of cache nodes connected to this upstream node; cache nodes prefer the upstream
+    /// node with the lower number.
     public let load: UInt32
 
     /// Creates a heartbeat.
@@ -96,15 +101,16 @@ public struct CacheBeat: Equatable, Sendable {
 public struct HandedWrite: Equatable, Sendable {
     /// Identifies the request, so that an upstream node recognizes a repeated write.
     public let stamp: RequestStamp
-    /// What to do when no majority answers in time.
+    /// Whether to acknowledge or refuse the write if a majority of the voters has not stored it in
+    /// time.
     public let policy: Policy
-    /// Whether the response may offer an undo; the upstream node decides which of the changes can
-    /// be undone.
+    /// Whether the response to the client may offer to undo the write; the upstream node decides
+    /// which of its changes can be undone.
     public let offersUndo: Bool
     /// Identifies the author of the write, such as an API key; see `WriteRequest.actor`.
     public let actor: UInt64
-    /// The message tag and mailbox provider under which the suppressions are counted; empty before
-    /// format 4.
+    /// The e-mail's tag and the recipient's mailbox provider, by which statistics group this
+    /// write's suppressions; empty while the cluster uses a data format older than version 4.
     public let label: CountLabel
     /// The changes to write, which have no write IDs yet.
     public let drafts: [Draft]
@@ -129,10 +135,10 @@ public struct HandedWrite: Equatable, Sendable {
     /// The request ID, which identifies the write across retries.
     public var id: Recipient { stamp.id }
 
-    /// Whether a node may store the write and submit it later.
+    /// Whether a node may keep the write on its disk and have the cluster apply it later.
     ///
-    /// A consent must not wait, because it could then remove an opt-out that the recipient never
-    /// saw.
+    /// A consent must not be delayed like this, because it could then remove an opt-out that the
+    /// recipient did not see when consenting.
     public var mayBeKept: Bool {
         policy == .available
             && drafts.allSatisfy {
@@ -168,7 +174,8 @@ extension Draft {
 
 /// The outcome of a write that a cache node passed upstream.
 public enum HandedOutcome: Equatable, Sendable {
-    /// The write is durable; a page may offer to undo the changes at the positions in `undoable`.
+    /// The write is durable; `undoable` has the indices of the changes that the recipient's web
+    /// page may offer to undo.
     case quorum(DotRange, undoable: [Int] = [])
     /// The write is on the upstream node's disk, but not yet durable.
     case local(DotRange)
@@ -187,23 +194,29 @@ public enum CacheMessage: Equatable, Sendable {
     case scan(number: UInt64, Scan)
     /// The answer to a scan.
     case verdicts(ScanAnswer)
-    /// Notifications of changed records; `count` is the number of the last one.
+    /// Notifications of changed records; `count` is the total of notifications on this connection
+    /// so far, including these.
     case news(count: UInt64, [KeyedMark])
-    /// Settings, and the number of notifications so far; `isLast` ends the initial transfer.
+    /// Replicated settings; `count` is the total of change notifications on this connection so far,
+    /// and `isLast` marks the last message of a transfer.
     case registers(count: UInt64, [Register], isLast: Bool)
     /// A heartbeat.
     case beat(CacheBeat)
-    /// Submits a write; `isAgain` means that it may have been submitted before.
+    /// Asks the upstream node to apply a write; `isAgain` means that the cache node may have sent
+    /// the same write before.
     case write(HandedWrite, isAgain: Bool)
-    /// The outcome of a write, with its recipients' records.
+    /// The outcome of the write with this request ID, and the current records of the recipients
+    /// that it concerns.
     case written(Recipient, HandedOutcome, [KeyedMark])
-    /// Asks the upstream node to store a copy, and to submit it if the cache node does not.
+    /// Asks the upstream node to store a copy of a write on disk, and to apply the write itself if
+    /// it has not become durable in time.
     case keep(HandedWrite)
     /// Confirms that the upstream node has stored its copy of the write on disk.
     case kept(Recipient)
     /// A message about function versions.
     case rollout(RolloutMessage)
-    /// The durable writes, which a cache node remembers and reports on each new connection.
+    /// A list of writes known to be durable, which a cache node remembers and sends on each new
+    /// connection so that upstream nodes can detect rolled-back disks.
     case testimony(Testimony)
     /// A cache node's statistics: how many checks it has allowed, and the message tags that it has
     /// seen.
@@ -211,7 +224,8 @@ public enum CacheMessage: Equatable, Sendable {
 }
 
 extension CacheMessage {
-    /// Whether a full connection may drop the message, because the receiver notices and asks again.
+    /// Whether the message may be dropped when the connection's buffer is full, because the
+    /// protocol recovers from its loss.
     ///
     /// A dropped setting would be missing for ever, so the connection closes instead.
     public var mayBeSkipped: Bool {

@@ -13,13 +13,15 @@ public typealias CacheHit = (verdict: Verdict, stalenessNanos: UInt64?)
 public struct CachedVerdicts: Sendable {
     /// One verdict for each query: `deny` for a malformed address, `unknown` for a cache miss.
     public var verdicts: VerdictList
-    /// The positions of the queries that an upstream node must be asked about, in order.
+    /// The indices, in ascending order, of the queries that the cache cannot answer and that need
+    /// an upstream node.
     public fileprivate(set) var missed: [Int] = []
     /// The number of queries that cache entries have answered.
     public fileprivate(set) var hitsCount: Int = 0
     /// The age of the oldest data behind the verdicts; nil if any verdict's age is unknown.
     public fileprivate(set) var stalenessNanos: UInt64? = 0
-    /// Whether verdicts from an upstream node (a scan) were used.
+    /// Whether the result uses verdicts that an upstream node decided (a scan), in addition to
+    /// cached records.
     public fileprivate(set) var isScanned: Bool = false
 
     @inline(__always)
@@ -30,14 +32,14 @@ public struct CachedVerdicts: Sendable {
 }
 
 extension Cache {
-    /// Judges the queries of one request.
+    /// Decides the checks of one request, from cached records and any verdicts of an upstream node.
     ///
     /// - Parameters:
-    ///   - queries: nil for a malformed address.
-    ///   - scan: the result of this request's scan, if it has had one.
+    ///   - queries: the request's checks, with nil for each malformed address.
+    ///   - scan: the verdicts that an upstream node has returned for this request, if any.
     ///   - wantsReasons: whether denials need their reason and time.
     ///   - now: CLOCK_BOOTTIME, read after the last byte of the request arrived.
-    /// - Returns: the verdicts, and what is missing.
+    /// - Returns: the verdicts, and the indices of the queries that still need an upstream node.
     public func judge(
         _ queries: [Query?],
         scan: ScanResult? = nil,
@@ -70,9 +72,9 @@ extension Cache {
             } else if decision == .deny {
                 found.verdicts.set(.deny, at: at)
             } else if hasPromises, let query = queries[at], isPromised(query) {
-                // This node has acknowledged an opt-out of the recipient, but the upstream node did
-                // not deny. Read the records to learn whether the upstream node lacks the opt-out
-                // or the recipient has resubscribed.
+                // This node has acknowledged an opt-out of the recipient, yet the upstream verdict
+                // is not `deny`. Decide from the records instead, which show whether the upstream
+                // node lacks the opt-out or the recipient has resubscribed.
                 read(query, at, wantsReasons, now, &found)
             } else if decision == .allow, isFresh {
                 found.verdicts.set(.allow, at: at)
@@ -90,7 +92,8 @@ extension Cache {
     /// be cached.
     @inline(__always)
     public func hit(_ query: Query, now: UInt64) -> CacheHit? {
-        // Check the recipient first; `answer` does not consider rules for the domain.
+        // `answer` ignores rules that apply to a whole mail domain, so query the cache twice: first
+        // for the recipient, then for the recipient's domain.
         guard let own = answer(query, now: now) else { return nil }
         guard query.hasDomain else { return own }
         guard let domain = query.ofDomain.flatMap({ answer($0, now: now) }) else { return nil }

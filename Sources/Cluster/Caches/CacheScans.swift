@@ -4,11 +4,12 @@
 // A batch that is late or undecided is sent once more, to the other upstream node if there is one.
 //
 // A verdict serves only the request that was waiting when the scan was sent, and is then dropped. A
-// scan therefore needs no cache entry, subscription or notification. Its verdicts count as current
-// at the time of sending, minus the age of the upstream node's lease.
+// scan therefore needs no cache entry, subscription or notification. Its verdicts reflect the
+// writes that were durable at the time of sending minus the age of the upstream node's lease.
 //
-// The window keeps the connection and the upstream node from being flooded. Time in the queue does
-// not count while answers keep arriving, so load makes a scan slow, but not `unknown`.
+// The window keeps the connection and the upstream node from being flooded. Queued checks do not
+// time out while answers keep arriving, so high load delays verdicts but does not turn them into
+// `unknown`.
 
 import Suppression
 
@@ -84,7 +85,8 @@ struct Scans: Sendable {
         waitingCount += positions.count
     }
 
-    /// Forgets the scans in flight on one connection, or on all, so that their answers are ignored.
+    /// Forgets the scans in flight on one connection (on all if `link` is nil), so that their
+    /// answers are ignored.
     mutating func dropQuestions(over link: CacheLink? = nil) {
         for at in batches.indices {
             batches[at].questions.removeAll { link == nil || $0.link == link }
@@ -136,7 +138,8 @@ struct Scans: Sendable {
         var next: Int = 0
         let hasReasons: Bool = !verdicts.reasons.isEmpty
         for (ticket, range) in batches[at].parts {
-            // Removing the request from the table lets its verdicts change without a copy.
+            // Take the request out of the dictionary, so that changing its verdicts does not
+            // trigger a copy-on-write.
             guard var request = requests.removeValue(forKey: ticket) else {
                 preconditionFailure("a request outlives its batches")
             }
@@ -175,7 +178,7 @@ struct Scans: Sendable {
         }
     }
 
-    /// Gives up on queued queries, which stay `unknown`.
+    /// Gives up on the queries that have not been sent yet; their verdicts stay `unknown`.
     fileprivate mutating func abandonQueue(_ effects: inout [CacheEffect]) {
         for ticket in queue {
             guard let count = requests[ticket]?.result.positions.count else { continue }
@@ -200,8 +203,8 @@ extension Cache {
     /// The number of recipients whose scan is waiting or in flight.
     public var scanningCount: Int { scans.waitingCount }
 
-    /// Resends the batches whose connection has closed, and sends queued checks up to the limit in
-    /// flight.
+    /// Sends queued checks upstream until the limit on checks in flight is reached, and resends the
+    /// batches whose connection has closed.
     mutating func sendScans(_ now: UInt64, _ effects: inout [CacheEffect]) {
         guard !scans.requests.isEmpty else { return }
         guard let link = best(now)?.link else {
@@ -228,8 +231,8 @@ extension Cache {
             } else if age > bounds.scanRepeatNanos, !scans.batches[at].isRepeated,
                 let first = scans.batches[at].questions.first?.link
             {
-                // With only one upstream node, ask it again: a full buffer may have dropped a
-                // message.
+                // If there is no other upstream node, ask the same one again: a full connection
+                // buffer may have dropped the request or its answer.
                 scans.batches[at].isRepeated = true
                 send(batch: at, over: best(except: first, now)?.link ?? first, now, &effects)
             }

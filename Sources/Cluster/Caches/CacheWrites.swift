@@ -1,11 +1,16 @@
 // A cache node passes each opt-out to an upstream node, and keeps it until it is durable.
 //
 // If the write is not durable after 1 s and its policy permits, the cache node stores it on its own
-// disk and asks another node to store a copy. With both copies it answers `local`, and keeps
-// resubmitting the write. Without them it answers 503 after 2 s.
+// disk and asks another node to store a copy. Once both disks have it, the cache node acknowledges
+// the write with the durability `local`, and keeps resending it upstream. Otherwise it answers 503
+// after 2 s.
 //
 // One disk is not enough for `local`, because an autoscaler may remove a node that is cut off,
-// together with its disk. For the same reason, the node with the copy submits it by itself.
+// together with its disk. For the same reason, the other node eventually applies its copy of the
+// write without waiting for the cache node.
+//
+// The runtime (CacheUpstream.swift) gives every write the policy `strict`, which does not permit
+// these copies on disk.
 
 public import Suppression
 
@@ -13,16 +18,17 @@ public import Suppression
 public enum CachePromise: Equatable, Sendable {
     /// The write is on two disks, but not yet durable.
     case owed(HandedWrite)
-    /// The cache node no longer has to resubmit the write.
+    /// The write is durable or was refused, so the cache node stops resending it upstream.
     case settled(HandedWrite)
     /// An upstream node has stored the write under these IDs, and returned these records.
     case written(HandedWrite, DotRange, [KeyedMark])
 }
 
-/// A write that this cache node has accepted, and must resubmit until it is durable.
+/// A write that this cache node has accepted from a client, and must resend to upstream nodes until
+/// it is durable.
 struct OwedWrite: Sendable {
     let write: HandedWrite
-    /// The requests that wait for a response; empty once they have one.
+    /// The client requests that wait for this write's outcome; empty once they have been answered.
     var tickets: [Ticket]
     let sinceNanos: UInt64
     /// The deadline after which the waiting requests are refused.
@@ -35,23 +41,26 @@ struct OwedWrite: Sendable {
     var hasMoved = false
     /// The upstream node that last refused the write.
     var refuser: NodeID?
-    /// Whether the write may have been submitted before.
+    /// Whether this write may already have been sent to an upstream node.
     var isAgain = false
-    /// Whether this node has started to store the write; `isStored` is set when it has finished.
+    /// Whether this node has started to store the write on its own disk; `isStored` is set when
+    /// that has finished.
     var isKeeping = false
     var isStored = false
     /// Whether another node has stored the write on its disk.
     var isCopied = false
     var copyAskedNanos: UInt64 = 0
-    /// Whether the write was acknowledged as `local`, so that checks must deny its recipients.
+    /// Whether the write was acknowledged to the client before it was durable (as `local`), so that
+    /// this node's checks must deny mail to its recipients.
     var isPromised = false
     var dots: DotRange?
 }
 
 /// The opt-outs that a cache node has recently acknowledged, so that its checks deny them.
 ///
-/// Cache entries are not enough: they can be evicted, and the other upstream node may lag. Once the
-/// staleness bound has passed, every valid answer includes the opt-out.
+/// Cache entries cannot guarantee that: they can be evicted, and a new lookup may reach an upstream
+/// node that lacks the opt-out. Once the staleness bound has passed, every valid upstream answer
+/// includes the opt-out.
 struct Promises: Sendable {
     private struct Promise {
         var marks = PersonMarks()
@@ -120,11 +129,11 @@ struct Promises: Sendable {
             people[key.person]?.untilNanos = untilNanos
             ends.append((key.person, untilNanos))
         }
-        // Remember only the suppressions here, because a consent that is not durable may still be
-        // lost. Cache entries supply the consents.
+        // Remember only the records' suppressions, not their consents, because a consent that is
+        // not durable may still be lost. Checks get consents from the ordinary cache entries.
         for item in marks { item.mark.map { promise(item.key, $0.withoutConsents) } }
-        // Add the write's own suppressions, because the records of a large import may not have fit
-        // into the answer.
+        // Also remember the suppressions in the write itself, because the upstream node's answer
+        // may omit their records, as it does for an import.
         for (n, draft) in write.drafts.enumerated() where n < dots.count {
             let source: Source
             switch draft {
@@ -196,7 +205,8 @@ extension Cache {
         hand(owed.count - 1, now, &effects)
     }
 
-    /// Records an acknowledged write; every worker thread does this.
+    /// Updates this cache's list of acknowledged writes, so that checks respect them; every worker
+    /// thread calls this on its own cache.
     mutating func take(_ promise: CachePromise, _ now: UInt64) {
         switch promise {
         case .owed(let write): promises.owe(write)
@@ -218,7 +228,8 @@ extension Cache {
         effects.append(.promise(promise))
     }
 
-    /// Resumes a write that the previous run left on disk, and may have acknowledged.
+    /// Resumes sending upstream a write that was found on disk at startup, and that this node may
+    /// have acknowledged before it restarted.
     mutating func found(_ write: HandedWrite, _ now: UInt64, _ effects: inout [CacheEffect]) {
         var known = OwedWrite(write: write, tickets: [], sinceNanos: now, dueNanos: now)
         (known.isAgain, known.isKeeping, known.isStored) = (true, true, true)
@@ -227,7 +238,8 @@ extension Cache {
         promise(.owed(write), now, &effects)
     }
 
-    /// Chooses an upstream node by request ID, so that a retry reaches the node that knows it.
+    /// Chooses an upstream node for a write from its request ID, so that a retry reaches the node
+    /// that has already seen the request.
     private func keeper(of write: OwedWrite, _ now: UInt64) -> Link? {
         let id = write.write.id
         let willing = links.filter { $0.isFed && $0.node != write.refuser }
@@ -296,8 +308,9 @@ extension Cache {
             // The write is only on the upstream node's disk, which could still be lost.
             owed[at].isCopied = true
             owed[at].dots = dots
-            // A cache node must not store a consent for later, so acknowledge it with only the
-            // upstream copy. Losing a consent causes no unwanted mail.
+            // A write that a cache node must not store and resend later, such as a consent, is
+            // acknowledged although only the upstream node has it. Losing a consent causes no
+            // unwanted mail.
             if !write.mayBeKept || bugs.has(.forgottenAtLocal) {
                 for ticket in owed[at].tickets {
                     effects.append(.acknowledge(ticket, .local, dots))
@@ -322,7 +335,8 @@ extension Cache {
                     refuse(at, refusal, now, &effects)
                 }
             case .notDurable, .otherBody, .unobserved, .superseded, .notChosen, .unready:
-                // An acknowledged write must still be resubmitted, even after a refusal.
+                // If no client waits, the write has already been acknowledged, so keep it and
+                // resend it later despite this refusal.
                 guard !owed[at].tickets.isEmpty else { return }
                 refuse(at, refusal, now, &effects)
             }
@@ -415,10 +429,12 @@ extension Cache {
         for link in links where link.isFed { handLeft(over: link, now, &effects) }
     }
 
-    /// Resubmits the writes that no request waits for, starting with the least recently tried.
+    /// Resends to this upstream node the writes that are acknowledged but not yet durable, starting
+    /// with the least recently tried.
     ///
-    /// A full connection drops messages, so sending all at once would deliver the same few each
-    /// time. The number in flight is therefore limited, and each answer releases the next write.
+    /// A connection drops messages when its buffer is full, so sending all writes at once would
+    /// deliver the same few each time. The number in flight is therefore limited, and each answer
+    /// lets the next write be sent.
     private mutating func handLeft(
         over link: Link,
         _ now: UInt64,

@@ -1,11 +1,11 @@
-// A line or a failure in a function's log, as a cache node sends it (Docs/internals/formats.md,
-// notice 91).
+// A line or a failure in the log of a user-supplied function, in the form that a cache node sends
+// upstream (Docs/internals/formats.md, notice 91).
 
 import Suppression
 
 /// One entry of a function version's log.
 public struct FunctionLogEntry: Equatable, Sendable {
-    /// One way in which calls have failed.
+    /// The description of one distinct failure, which many calls of the function may share.
     public struct Failure: Hashable, Sendable {
         /// The kind of failure, such as `trap`.
         public let cause: String
@@ -29,7 +29,8 @@ public struct FunctionLogEntry: Equatable, Sendable {
     /// The most log entries in one message: enough for the full logs of three function versions, at
     /// most 550 KB.
     public static let mostCount: Int = 256
-    /// The most bytes of each text in a message: enough for a log level and a line of 1 KiB.
+    /// The maximum size in bytes of each text field of an encoded entry: enough for a log level and
+    /// a line of 1 KiB.
     private static let textBytes: Int = 1_040
 
     /// The digest of the function version, in hexadecimal.

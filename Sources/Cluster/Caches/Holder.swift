@@ -1,23 +1,26 @@
 // The state machine of an upstream node: it answers cache nodes, and notifies them of changes.
 //
 // The upstream node handles five kinds of event:
-// - When a cache node connects, it sends all settings, in parts. Only then can lookups arrive.
+// - For a new connection, it sends the cache node all replicated settings, in parts. Only then can
+//   lookups arrive.
 // - For a lookup, it subscribes the cache node to the recipients, notes the age of its own lease,
 //   reads the records and answers.
 // - For a scan, it notes the lease's age, decides the checks and answers, without a subscription.
-// - When `Core` applies a change, it notifies the subscribers, or all cache nodes for a setting.
-//   When `Core` renews the lease, it stores the lease.
+// - When `Core` applies a change, the upstream node notifies the subscribed cache nodes, or all of
+//   them if a setting has changed. When `Core` renews the lease, the node records the new lease.
 // - On a timer, it sends heartbeats with the notification count and the lease's age.
 //
-// The runtime passes on each effect of `Core` in the order in which it carries them out. A cache
-// node therefore never learns of a change that this node's own checks do not see. It also gets a
-// setting before any lease that covers that setting.
+// `Core` is the node's replication state machine. The runtime passes each effect of `Core` to this
+// state machine, in the order in which it carries them out. A cache node therefore never learns of
+// a change that this node's own checks do not see. It also gets a setting before any lease that
+// covers that setting.
 
 public import Suppression
 
 /// An input to an upstream node's state machine.
 public enum HolderEvent: Equatable, Sendable {
-    /// A cache node has connected; the list has all settings of this node.
+    /// A cache node has connected; the array holds all of this node's replicated settings, to be
+    /// sent to the cache node.
     case linked(CacheLink, [Register])
     /// The connection has closed.
     case unlinked(CacheLink)
@@ -25,7 +28,7 @@ public enum HolderEvent: Equatable, Sendable {
     case filled(CacheLink, Bool)
     /// The cache node has sent a message.
     case received(CacheLink, CacheMessage)
-    /// The runtime has carried out this effect of `Core`.
+    /// The runtime has carried out this effect of `Core`, the node's replication state machine.
     case did(Effect)
     /// The result of the effect `read`: each recipient's records, in the requested order.
     case read(UInt64, [PersonReading])
@@ -35,7 +38,7 @@ public enum HolderEvent: Equatable, Sendable {
     case wrote(UInt64, HandedOutcome)
     /// The copy of a cache node's write with this ID is now on this node's disk.
     case stored(Recipient)
-    /// This copy of a cache node's write was on this node's disk when the node started.
+    /// At startup, the node has found this backup copy of a cache node's write on its disk.
     case found(HandedWrite)
     /// The timer has fired.
     case ticked
@@ -69,7 +72,7 @@ public enum HolderEffect: Equatable, Sendable {
     /// Decide these checks from the current records, not an earlier snapshot, and return the
     /// verdicts in the event `decided`.
     case decide(UInt64, Scan)
-    /// Submit this write to `Core` under its request ID, and send the event `wrote`.
+    /// Pass this write to `Core` under its request ID, and report the outcome in the event `wrote`.
     ///
     /// The runtime decides whether a repeated request needs a new write (`needsRewrite`).
     case write(UInt64, HandedWrite, isAgain: Bool)
@@ -83,19 +86,22 @@ public enum HolderEffect: Equatable, Sendable {
 public struct Holder: Sendable {
     private struct Guest {
         let link: CacheLink
-        /// The number of notifications so far, including dropped ones.
+        /// The number of change notifications for this cache node so far, including those dropped
+        /// instead of sent.
         var count: UInt64 = 0
         var isFull = false
         var beatNanos: UInt64 = 0
         var readingsCount = 0
-        /// The settings to send before any other message; nil if the cache node has all.
+        /// The replicated settings that must be sent to the cache node before any other message;
+        /// nil if all have been sent.
         var owed: [Register]?
         /// The number of queued settings (`owed`) that have been sent.
         var leftCount = 0
         /// The number of queued settings (`owed`) that were written after the connection opened.
         var laterCount = 0
 
-        /// Whether all messages except settings are dropped for now.
+        /// Whether messages to this cache node are being dropped, because the buffer is full or
+        /// settings must be sent first; settings are queued, never dropped.
         var isHeld: Bool { isFull || owed != nil }
     }
 
@@ -114,7 +120,8 @@ public struct Holder: Sendable {
     private var guests: [Guest?] = []
     private var readings: [UInt64: Reading] = [:]
     private var readingsCount: UInt64 = 0
-    /// The writes submitted to `Core`; `link` is nil for a copy that this node submits itself.
+    /// The cache nodes' writes whose outcome `Core` has not yet reported; `link` is nil if this
+    /// node started the write from its own backup copy.
     var handed: [UInt64: (link: CacheLink?, write: HandedWrite)] = [:]
     var handedCount: UInt64 = 0
     /// Copies of cache nodes' writes that are not yet durable, oldest first.
@@ -122,10 +129,10 @@ public struct Holder: Sendable {
     private var interest: Interest?
     private var lease = Lease.void
     private var links: [Int] = []
-    /// The time of the previous event; only a bug that the simulator injects on purpose uses it.
+    /// The time of the previous event; it is read only when the simulator injects a deliberate bug.
     private var beforeNanos: UInt64 = 0
-    /// Settings that wait for the next heartbeat; only a bug that the simulator injects on purpose
-    /// delays them.
+    /// Settings held back until the next heartbeat; always empty unless the simulator injects a
+    /// deliberate bug.
     private var late: [Register] = []
     let bounds: CacheBounds
     let bugs: SeededBugs
@@ -236,7 +243,8 @@ public struct Holder: Sendable {
         switch message {
         case .lookup(let number, let people):
             guard beginReading(number, people, at, now) else { return }
-            // Subscribe before reading, or a write between the two steps would be missed.
+            // Subscribe the cache node to these recipients' changes before reading their records,
+            // or it would miss a write between the two steps.
             if !bugs.has(.interestAfterReading) { note(people, at, now) }
             effects.append(.read(readingsCount, people))
         case .scan(let number, let scan):
@@ -251,8 +259,8 @@ public struct Holder: Sendable {
         }
     }
 
-    /// Registers a lookup or scan under the next `readingsCount`; false if too many are in
-    /// progress.
+    /// Records a cache node's request as in progress, keyed by the incremented `readingsCount`;
+    /// returns false if the connection already has too many.
     private mutating func beginReading(
         _ number: UInt64,
         _ people: [Person],
@@ -327,8 +335,8 @@ public struct Holder: Sendable {
                 bytes + size > Limits.answerBytes
                 || marks.count + found.marks.count > Limits.keyedMarksCount
             if peopleCount > 0, isFull { break }
-            // Omit a recipient's records if they exceed one message, as they can after writes from
-            // thousands of node restarts.
+            // Omit a recipient's records if they do not fit into one message. They can grow that
+            // large if they were written across thousands of node restarts.
             let fits: Bool = size <= Limits.answerBytes
             if fits { marks += found.marks }
             // Mark incomplete records as partial, so that the cache node does not allow the

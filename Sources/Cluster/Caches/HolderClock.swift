@@ -8,12 +8,14 @@
 // outside those bounds shows that one machine was paused together with its clock. The upstream
 // node's lease, or the cache node's entries, are then older than they seem.
 //
-// The lower bound also gives the earliest time at which a heartbeat can have been made. Its time of
-// arrival would make it seem too fresh if it had waited in a queue or in a stopped process.
+// The lower bound also gives the earliest time, on the cache node's clock, at which a heartbeat can
+// have been created. Using the time of arrival instead would make the heartbeat seem too fresh if
+// it had waited in a queue or in a stopped process.
 
 /// The bounds of the offset between two clocks: this node's minus the upstream node's.
 struct HolderClock: Equatable, Sendable {
-    /// Which machine, if any, was paused.
+    /// Which machine the clock comparison shows to have been paused: neither, the upstream node
+    /// (`holder`), or this node (`own`).
     enum Finding { case none, holder, own }
 
     private var low: Int64?
@@ -23,8 +25,10 @@ struct HolderClock: Equatable, Sendable {
     /// When a lookup was last answered.
     private(set) var answeredNanos: UInt64?
 
-    /// A copy for a new connection to the same upstream node; it keeps the clock offset, and makes
-    /// the cache node ask for the lease's age at once.
+    /// The state to use after reconnecting to the same upstream node.
+    ///
+    /// It keeps the clock offset but clears `answeredNanos`, which makes the cache node ask for the
+    /// age of that node's lease at once.
     var again: HolderClock {
         var clock = self
         clock.answeredNanos = nil

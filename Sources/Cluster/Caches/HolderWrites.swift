@@ -13,14 +13,16 @@ import Suppression
 /// A copy of a write that a cache node has accepted and that is not yet durable.
 struct KeptCopy: Sendable {
     let write: HandedWrite
-    /// When the copy arrived, or was last submitted to `Core`.
+    /// When this node received the copy, or last passed it to its replication state machine
+    /// (`Core`) to be written.
     var sinceNanos: UInt64
     /// The connection to notify once the copy is on disk.
     var link: CacheLink?
 }
 
 extension Holder {
-    /// The number of copies that this node keeps for cache nodes.
+    /// The number of cache nodes' writes of which this node keeps a backup copy until they are
+    /// durable.
     public var copiesCount: Int { copies.count }
 
     mutating func hand(
@@ -61,8 +63,8 @@ extension Holder {
     ) {
         guard write.mayBeKept else { return effects.append(.end(link)) }
         if let at = copies.firstIndex(where: { $0.write.id == write.id }) {
-            // The cache node has asked again to store this copy. Confirm now if the copy is on
-            // disk; otherwise `stored` confirms later.
+            // This node already has a copy of the write, so the request is a repeat. Confirm now if
+            // the copy is on disk; otherwise `stored` confirms later.
             if copies[at].link == nil { effects.append(.send(link, .kept(write.id))) }
             return
         }
@@ -80,7 +82,8 @@ extension Holder {
         copies[at].link = nil
     }
 
-    /// Submits the copies that have waited too long, because their cache node may be gone for good.
+    /// Applies the cache nodes' writes whose backup copies have waited here too long, because the
+    /// cache node that should resend them may be gone for good.
     mutating func writeCopies(_ now: Instant, _ effects: inout [HolderEffect]) {
         if bugs.has(.copyWaitsForOwner) { return }
         for at in copies.indices where now.bootNanos > copies[at].sinceNanos + bounds.copyNanos {

@@ -6,17 +6,19 @@
 //     fingerprint u32 | connection u16 | expiry u16, in units of 67 ms
 //
 // The table may cause needless notifications, but never omits one. Two recipients with the same
-// fingerprint share their subscriptions. A recipient's fourth connection turns the subscription
-// into one for all connections. A bucket that overflows gets a wildcard subscription, for all its
-// recipients and all connections, until the wildcard expires. A needless notification costs 90
-// bytes, whereas a missing one would hide a change until the cache entry expires.
+// fingerprint share their subscriptions. When a fourth connection subscribes to a recipient, the
+// recipient's subscriptions are replaced by one for all connections. A bucket that overflows gets a
+// wildcard subscription, for all its recipients and all connections, until the wildcard expires. A
+// needless notification costs 90 bytes, whereas a missing one would hide a change until the cache
+// entry expires.
 
 import Suppression
 
 /// A hash table of the connections that have recently looked up each recipient.
 struct Interest: Sendable {
     private static let slotsCount = 8
-    /// The most connections noted for one recipient; with more, all connections are notified.
+    /// The most connections that can subscribe to one recipient individually; with more, all
+    /// connections are notified of that recipient's changes.
     private static let linksCount = 3
     private static let allLinks = UInt16.max
     /// The wildcard fingerprint, which matches every recipient in a bucket of the table.

@@ -1,12 +1,14 @@
 // Limits for cache nodes and for the upstream nodes that serve them.
 
-/// The limits that a simulation can lower; cache nodes and upstream nodes must use the same ones.
+/// The cache limits that are variables, so that the simulator can lower them; cache nodes and
+/// upstream nodes must use the same values.
 public struct CacheBounds: Equatable, Sendable {
     /// The staleness bound: the greatest age of the data behind an `allow`, in nanoseconds.
     public var stalenessNanos: UInt64 = 60_000_000_000
     /// How long a cache entry is valid; see `Limits.entryNanos`.
     public var entryNanos = Limits.entryNanos
-    /// How long a subscription to a recipient's changes lasts; 0 turns notifications off.
+    /// How long after a lookup an upstream node notifies the cache node of changes to that
+    /// recipient; 0 turns these notifications off.
     public var interestNanos = Limits.interestNanos
     /// How long a connection may be silent before its cache entries become invalid.
     public var silenceNanos = Limits.feedSilenceNanos
@@ -16,13 +18,16 @@ public struct CacheBounds: Equatable, Sendable {
     public var lookupNanos = Limits.lookupNanos
     /// How long a cache node waits before it sends a write upstream again.
     public var handoverNanos = Limits.handoverNanos
-    /// The most writes that are resubmitted to one upstream node at a time in the background.
+    /// The most acknowledged but not yet durable writes that a cache node resends to one upstream
+    /// node at a time.
     public var handedCount = Limits.handedCount
-    /// How long an upstream node keeps a copy of a write before it submits the write itself.
+    /// How long an upstream node holds a backup copy of a cache node's write before it applies the
+    /// write itself.
     public var copyNanos = Limits.copyNanos
     /// The most entries in one thread's cache.
     public var entriesCount = Limits.entriesCount
-    /// The number of buckets in the table of subscriptions; a power of two.
+    /// The initial number of buckets in an upstream node's hash table of which cache nodes to
+    /// notify about which recipients; a power of two.
     public var interestLinesCount = Limits.interestLinesCount
     /// The most replicated settings in one message.
     public var registersCount = Limits.registersCount
@@ -62,19 +67,21 @@ extension Limits {
     public static let feedSilenceNanos: UInt64 = 600_000_000
     /// Nanoseconds after which a lookup is also sent to the other upstream node.
     ///
-    /// This is far above a round trip within a region, so it affects about one lookup in a
-    /// thousand.
+    /// This delay is far longer than a round trip within a region, so only about one lookup in a
+    /// thousand is sent twice.
     public static let hedgeNanos: UInt64 = 50_000_000
     /// Nanoseconds that a check may wait for a lookup before it gets `unknown`.
     ///
-    /// A sender's own timeout for one check is a second or more.
+    /// This is shorter than a mail sender's own timeout for one check, which is a second or more.
     public static let lookupNanos: UInt64 = 500_000_000
-    /// Nanoseconds without any answer after which a cache node asks for the age of the lease.
+    /// Nanoseconds without an answer from an upstream node after which a cache node sends it an
+    /// empty lookup, to learn the age of its lease and compare clocks.
     ///
-    /// Between answers, clock drift makes heartbeats seem older than they are, by up to 2% of this
-    /// time.
+    /// Between answers, the cache node must allow for clock drift, so it overestimates the age of
+    /// heartbeats by up to 2% of this time.
     public static let proofNanos: UInt64 = 5_000_000_000
-    /// Nanoseconds for which a disconnected upstream node's clock is remembered.
+    /// Nanoseconds for which a cache node remembers the measured offset between its own clock and
+    /// that of a disconnected upstream node.
     ///
     /// After this time, clock drift could hide a machine's pause of 0.6 s, the longest silence that
     /// a cache node tolerates (`feedSilenceNanos`).
@@ -89,32 +96,34 @@ extension Limits {
     public static let unprovedNanos: UInt64 = 10_000_000_000
     /// The most entries in one thread's cache; 20,000 misses a second for 2 s need 40,000.
     public static let entriesCount = 131_072
-    /// Bytes per entry: a slot in a half-full table, and one record.
+    /// The estimated memory of one cache entry in bytes: a slot in a half-full hash table, and one
+    /// suppression record.
     public static let entryBytes = 512
-    /// Nanoseconds after which a forwarded write is sent again, and stored on two disks if its
-    /// policy permits.
+    /// Nanoseconds after which a cache node sends an unconfirmed write upstream again and, if the
+    /// write's policy permits, has it stored on its own disk and one other.
     ///
     /// This is half the time for which an upstream node waits for the voters.
     ///
     /// After twice this time without an acknowledgment, the write is refused.
     public static let handoverNanos: UInt64 = 1_000_000_000
-    /// The most writes that a cache node resubmits to one upstream node at a time, after their
-    /// clients were answered.
+    /// The most acknowledged but not yet durable writes that a cache node resends to one upstream
+    /// node at a time.
     ///
     /// At about 200 bytes each, they use little of the connection's buffer or the node's write
     /// queue.
     public static let handedCount = 64
-    /// Nanoseconds after which a node that keeps a copy of a write submits the write itself.
+    /// Nanoseconds after which an upstream node that holds a backup copy of a cache node's write
+    /// applies the write itself.
     ///
-    /// It waits this long because submitting can create a duplicate, and a running cache node has
-    /// retried ten times by then.
+    /// The upstream node waits this long because applying the copy can duplicate the write, and a
+    /// cache node that is still running has resent the write ten times by then.
     public static let copyNanos: UInt64 = 10_000_000_000
     /// The most writes, of about 200 bytes each, that a node keeps until they are durable.
     ///
     /// At 100 opt-outs a second that is more than a minute without any voter.
     public static let owedWritesCount = 8_192
-    /// The most acknowledged opt-outs that a thread remembers in addition to its entries: 1,000 a
-    /// second for a minute.
+    /// The most acknowledged opt-outs that a cache node's thread remembers apart from its cache
+    /// entries: enough for 1,000 a second for a minute.
     public static let promisesCount = 65_536
     /// The number of upstream nodes to which a cache node connects.
     public static let holdersCount = 2
@@ -127,11 +136,15 @@ extension Limits {
     /// The most notifications in one message, which equals the most recipients in one write of an
     /// import.
     public static let newsCount = 1_024
-    /// The bytes of settings after which a message ends.
+    /// The size in bytes at which an upstream node stops adding replicated settings to a message,
+    /// and leaves the rest for the next message.
     ///
-    /// A connection's buffer holds eight such messages, and each turn sends one.
+    /// A connection's buffer holds eight such messages, and each turn of the event loop sends one.
     public static let registersBytes = 128 << 10
-    /// The most settings that may wait for one connection: 10 MB, or what a script adds in an hour.
+    /// The most changed settings that may be queued for one cache node before its connection is
+    /// closed.
+    ///
+    /// That many take 10 MB, and a script that keeps adding settings needs an hour to reach them.
     public static let owedRegistersCount = 32_768
     /// The most settings in one message; each has more than 100 bytes.
     public static let registersCount = 8_192
@@ -141,7 +154,8 @@ extension Limits {
     ///
     /// Cache nodes are not members, so they do not count toward `peersCount`.
     public static let guestsCount = 400
-    /// The most lookups in progress for one connection; a correct cache node sends one per turn.
+    /// The most lookups and scans that an upstream node processes at once for one connection; a
+    /// correct cache node sends one lookup per turn of its event loop.
     public static let readingsCount = 256
     /// The number of buckets, of eight subscriptions each, in an upstream node's `Interest` table
     /// (4 MiB).

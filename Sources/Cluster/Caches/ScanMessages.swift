@@ -10,7 +10,8 @@ public import Suppression
 
 /// Checks that an upstream node decides for a cache node, which stores nothing about them.
 public struct Scan: Equatable, Sendable {
-    /// The most queries in one message: 32 KiB of hashes, and 5 ms if each needs a database lookup.
+    /// The most queries in one message; that many take 32 KiB of hashes, and 5 ms to decide if each
+    /// needs a database lookup.
     public static let queriesCount: Int = 2_048
 
     /// The checks to decide: at least one, and at most `queriesCount`.
@@ -25,11 +26,12 @@ public struct Scan: Equatable, Sendable {
     }
 }
 
-/// The verdicts of some queries, by position; only denials with a reason take more than a byte.
+/// The verdicts for a list of queries, in the same order; each takes one byte, except for a denial
+/// that includes its reason.
 public struct VerdictList: Equatable, Sendable {
     /// One decision for each query.
     public private(set) var decisions: [Decision]
-    /// The denials that have a reason.
+    /// The full verdicts of the denials that include a reason, keyed by the index of their query.
     private(set) var reasons: [Int: Verdict] = [:]
 
     /// Creates a list of verdicts without reasons.

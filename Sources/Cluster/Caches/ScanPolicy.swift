@@ -12,12 +12,13 @@ public import Suppression
 
 /// Counts recent cache misses, to decide whether recipients are checked often enough to be cached.
 public struct ScanPolicy: Sendable {
-    /// A request with at least this many misses is a batch.
+    /// A request with fewer cache misses than this is treated like a single check: its recipients
+    /// are cached as long as the cache is less than half full.
     static let batchCount: Int = 8
     /// The number of misses after which a recipient is worth caching.
     ///
-    /// The threshold keeps a mailing list out of the cache if it is only checked for a few topics,
-    /// or checked once and then prepared for sending.
+    /// The threshold keeps the recipients of a mailing list out of the cache if the list is checked
+    /// only a few times: once for each of a few topics, or once before it is prepared for sending.
     static let repeatsCount: UInt16 = 4
     /// The number of slots in the table of cache misses: 32 KiB, enough to track a few thousand
     /// recipients.
@@ -31,14 +32,15 @@ public struct ScanPolicy: Sendable {
     /// Creates a policy that has counted no cache misses yet.
     public init() {}
 
-    /// Counts the misses of a request.
+    /// Counts a request's cache misses, and chooses between asking an upstream node for verdicts (a
+    /// scan) and fetching records to cache (a lookup).
     ///
     /// - Parameters:
-    ///   - queries: those of the request.
-    ///   - missed: the positions that `cache` could not answer.
+    ///   - queries: the request's checks, with nil for each malformed address.
+    ///   - missed: the indices of the queries that `cache` could not answer.
     ///   - cache: the entries that a lookup would add to.
     ///   - now: CLOCK_BOOTTIME.
-    /// - Returns: true to scan them, false to look up their records.
+    /// - Returns: true to ask only for verdicts, false to fetch and cache the records.
     public mutating func choosesScan(
         _ queries: [Query?],
         missed: [Int],
@@ -47,7 +49,8 @@ public struct ScanPolicy: Sendable {
     ) -> Bool {
         let room: Int = cache.bounds.entriesCount - cache.peopleCount
         if missed.count < Self.batchCount, room > cache.peopleCount { return false }
-        // A recipient may need a second entry, for the domain.
+        // Do not cache these recipients unless two entries for each would fit, because a recipient
+        // may need a second entry for its mail domain.
         if room < 2 * missed.count, !cache.bugs.has(.scanEvicts) { return true }
         if slots.isEmpty || now > clearedNanos + cache.bounds.entryNanos {
             slots = Array(repeating: 0, count: Self.slotsCount)
