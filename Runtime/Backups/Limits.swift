@@ -18,7 +18,7 @@ enum Limits {
     static let backupWatchSeconds: ClosedRange<UInt64> = 2...30
     /// The bytes of backup files to verify in one inspection of the directory.
     ///
-    /// Later inspections verify the rest, so that a waiting backup is not delayed.
+    /// `BackupWatch.readLargeFiles` verifies the rest, so that a waiting backup is not delayed.
     static let backupInspectionBytes: Int = 32 << 20
     /// The pause after inspecting the backup directory, as a multiple of the inspection's duration.
     ///

@@ -600,8 +600,8 @@ public struct Cache: Sendable {
 
     /// Updates the time at which an upstream node was last known to be up to date.
     ///
-    /// The upstream node's lease was `stalenessNanos` old when its clock showed `holderNanos` and
-    /// this node's clock showed at least `ownNanos`.
+    /// `stalenessNanos` is the lease age that the upstream node reported. It measured that age at
+    /// `holderNanos` on its own clock, which was no earlier than `ownNanos` on this node's clock.
     ///
     /// - Returns: the lease's age, or nil if there is no lease or it cannot be trusted.
     @discardableResult

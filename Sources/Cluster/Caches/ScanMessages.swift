@@ -8,7 +8,7 @@
 
 public import Suppression
 
-/// Checks that an upstream node decides for a cache node, which stores nothing about them.
+/// A batch of checks for an upstream node to decide; the cache node does not cache the verdicts.
 public struct Scan: Equatable, Sendable {
     /// The most queries in one message; that many take 32 KiB of hashes, and 5 ms to decide if each
     /// needs a database lookup.

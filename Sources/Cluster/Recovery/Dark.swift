@@ -87,7 +87,7 @@ extension Core {
     }
 
     /// Tells the other voters that this node returned from a long downtime, and resumes voting once
-    /// all of them are back.
+    /// it has heard from all of them.
     ///
     /// Called on every tick.
     mutating func wakeTogether(now: Instant, into effects: inout [Effect]) {
