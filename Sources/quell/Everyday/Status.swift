@@ -107,7 +107,7 @@ struct Status: ParsableCommand {
                 ?? (node.isReady ? "ready" : "NOT READY")
             let role: String = node.isCache ? "cache" : node.role == "edge" ? "replica" : node.role
             let records: String = node.isCache ? "" : node.marksCount.map { "\($0)" } ?? ""
-            var lags: [String] = node.peers.filter { ($0.behind ?? 0) > 0 }
+            var lags: [String] = node.presentPeers.filter { ($0.behind ?? 0) > 0 }
                 .map { "\($0.name) is \($0.behind ?? 0) behind" }
             if let owed = node.owed, owed > 0 { lags.append("\(owed) not on a majority") }
             let lag: String = lags.isEmpty ? "nothing to send" : lags.joined(separator: ", ")
@@ -148,6 +148,14 @@ struct Status: ParsableCommand {
             .map { "\($0.name) \($0.behind ?? 0) behind" }
         if let owed = node.owed, owed > 0 { debts.append("OWES \(owed) to the voters") }
         return debts.isEmpty ? "nothing owed" : debts.joined(separator: ", ")
+    }
+}
+
+extension NodeStatus {
+    /// The peers, without the former ID of a node that has started with an empty disk.
+    fileprivate var presentPeers: [PeerStatus] {
+        let running: Set<String> = Set(peers.filter { $0.state == "alive" }.map(\.name) + [name])
+        return peers.filter { $0.state == "alive" || !running.contains($0.name) }
     }
 }
 
@@ -270,7 +278,12 @@ struct Survey {
         lostVoters = members.filter { $0.role == "voter" && $0.state != "alive" }
         missed = silent.filter { !Survey.isGone($0.address, members) }.map(\.why)
         let answered: Set<String> = Set(nodes.map(\.nodeID))
-        unasked = members.filter { !$0.isGone && !answered.contains($0.nodeID) }.map(\.name)
+        // A node with a new disk has answered, although its former ID is still a member.
+        let names: Set<String> = Set(nodes.map(\.name))
+        unasked = members.filter {
+            !$0.isGone && !answered.contains($0.nodeID)
+                && ($0.state == "alive" || !names.contains($0.name))
+        }.map(\.name)
         let ids = Set(members.filter(\.isGone).map(\.nodeID))
         gone = members.isEmpty ? [] : nodes.filter { $0.isEvicted || ids.contains($0.nodeID) }
         let out = Set(gone.map(\.nodeID))

@@ -47,6 +47,7 @@ def test_a_damaged_voter_waits_and_is_replaced(fresh):
     three = fresh(nodes=3)
     node, target = three.nodes[1], ("--cluster", three.file)
     node.stop()
+    Api(three.node).suppress(address())
     zero_page(node)
 
     def wait(count):
@@ -67,6 +68,9 @@ def test_a_damaged_voter_waits_and_is_replaced(fresh):
                       "a comparison with the new n2", 60, 0.5)
     assert done.stdout.count("n2\t") == 1, done
     eventually(lambda: "n2 has a new disk" in quell("doctor", *target).stdout, "advice", 60, 0.5)
+    eventually(lambda: "not queried" not in (shown := at_terminal("status", *target)[1])
+               and "n2 has a new disk" in shown and " behind" not in shown,
+               "a status without the former n2", 60, 0.5)
     eventually(lambda: "the new n2 replaces" in at_terminal("voters", "replace", "n2", *target)[1],
                "the replacement", 60, 0.5)
 
