@@ -174,6 +174,14 @@ def test_a_shadow_leaves_the_check_at_delivery_on(four: Cluster, tmp_path: Path)
     assert [recheck("spam"), recheck("reader")] == before
 
 
+def test_status_suggests_the_owner(four: Cluster, tmp_path: Path) -> None:
+    """A tenant's function is named TENANT/NAME."""
+    acme, _ = new_tenant(four)
+    deploy(four, rule(tmp_path, "owned", 'export default { check: () => "allow" };'),
+           "--tenant", acme)
+    assert f"did you mean `{acme}/owned`?" in fn(four, "status", "owned", code=1)
+
+
 def test_a_deploy_key_stays_in_its_tenant(four: Cluster, tmp_path: Path) -> None:
     """It changes neither another tenant's rule nor a shared one, and cannot see the former."""
     (acme, acme_key), (shop, shop_key) = new_tenant(four), new_tenant(four)

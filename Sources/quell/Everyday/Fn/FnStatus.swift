@@ -149,7 +149,7 @@ struct FnStatus: ParsableCommand {
         let listing = try look.listingWithCaches()
         if let name { try listing.check(name) }
         if look.json { return print(listing.json) }
-        var table: Table = Table(["Function", "Source", "Calls", "Last error"])
+        var table: Table = Table(["Function", "Source", "Calls of active version", "Last error"])
         for row in listing.functions where name ?? row.name == row.name {
             let calls = row.isCounted ? "\t\(row.calls) calls on \(listing.node)" : ""
             let error = row.error.map { "\tlast error: \($0)" } ?? ""
@@ -188,7 +188,11 @@ extension FunctionListing {
 
     /// Throws for a function that is not there, or of which the key may see nothing.
     fileprivate func check(_ name: String) throws(Failure) {
-        guard knows(name) else { throw Failure(unknown: name) }
+        guard knows(name) else {
+            let owned: String? = functions.map(\.name).first { $0.hasSuffix("/" + name) }
+            guard let owned else { throw Failure(unknown: name) }
+            throw Failure(.no, "\(name): no such function; did you mean `\(owned)`?")
+        }
         try checkSight(of: name)
     }
 
@@ -243,14 +247,19 @@ extension FnStatus {
             }
             result(report.node, report.digest, words.joined(separator: ", "))
         }
-        // A node that has just started, or cannot be reached, has no counts.
+        let silent: String = Terminal.words(
+            "no report (the node is unreachable, or has only just started this version)",
+            piped: "no report"
+        )
         for version in listing.versions {
             let heard: [String] = row.reports.filter { $0.digest == version.digest }.map(\.node)
             for place in version.places where !heard.isEmpty && !heard.contains(place.node) {
-                result(place.node, version.digest, "no report")
+                result(place.node, version.digest, silent)
             }
         }
-        if Terminal.isInteractive, !row.reports.isEmpty { print("\nCalls of \(row.name):") }
+        if Terminal.isInteractive, !row.reports.isEmpty {
+            print("\nCalls of \(row.name) since its last deploy, promotion or rollback:")
+        }
         table.write()
     }
 }
