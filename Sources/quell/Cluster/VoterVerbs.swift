@@ -81,7 +81,8 @@ struct Voters: ParsableCommand {
             abstract: "Bind a voter slot to a replacement node.",
             discussion: """
                 The new node catches up from the other voters, so enough of them must be \
-                reachable: two in a cluster of three voters, or three in a cluster of five.
+                reachable: two in a cluster of three voters, or three in a cluster of five. \
+                While the voters change, checks can return `unknown` for a moment.
 
                 EXAMPLE
                   quell voters replace n2
