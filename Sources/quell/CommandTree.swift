@@ -7,6 +7,10 @@ import NodeConfig
 struct CommandTree {
     private typealias Command = any ParsableCommand.Type
 
+    private static let tenantHint: String =
+        "this command has no --tenant. Commands about recipients use the tenant of their API key: "
+        + "set QUELL_URL and QUELL_API_KEY, or use `quell context add`"
+
     private static let aliases: [[String]] = [["list", "ls"], ["rm", "remove", "delete"]]
     /// Words that are only suggested, because the command may not do what the user expects.
     private static let related: [String: String] = [
@@ -80,6 +84,7 @@ struct CommandTree {
         let known: [String] = options.matches(of: /--[a-z0-9-]+/).map { String($0.output) }
         for word in arguments.prefix(while: { $0 != "--" }) where word.hasPrefix("--") {
             let typed: String = String(word.prefix { $0 != "=" })
+            if typed == "--tenant", !known.contains(typed) { return CommandTree.tenantHint }
             guard !known.contains(typed), !error.contains("'\(typed)'"),
                 let meant = known.min(by: { editDistance($0, typed) < editDistance($1, typed) }),
                 editDistance(meant, typed) <= 2

@@ -282,31 +282,31 @@ extension ImportProgress {
         }
         say(
             skipped,
-            "skipped, starting at this line: the row shows no opt-out, or its suppression has ended"
+            "skipped, first on this line: the row shows no opt-out, or its suppression has ended"
         )
         say(
             resubscribed,
-            "of them skipped, starting at this line: the recipient resubscribed later"
+            "of them skipped, first on this line: the recipient resubscribed later"
         )
         say(
             beforeConsent,
-            "suppressed although the recipient resubscribed later, starting at this line; "
+            "suppressed although the recipient resubscribed later, first on this line; "
                 + "--skip-resubscribed skips such rows if the consent covers the same mail"
         )
-        say(expiring, "will expire, starting at this line: soft bounces and pauses are temporary")
+        say(expiring, "will expire, first on this line: soft bounces and pauses are temporary")
         say(exceptions, "exceptions restored: their topics are allowed again")
-        say(transactional, "stop transactional mail such as password resets, starting at this line")
+        say(transactional, "stop transactional mail such as password resets, first on this line")
         say(
             datesLeftOut,
-            "suppressed without their date, starting at this line: the date cannot be read"
+            "suppressed without their date, first on this line: the date cannot be read"
         )
         say(
             reasonsLeftOut,
-            "suppressed as `\(reason)`, starting at this line: their reason cannot be read"
+            "suppressed as `\(reason)`, first on this line: their reason cannot be read"
         )
         say(
             refsLeftOut,
-            "suppressed without their `ref`, starting at this line: it must be 1 to 64 "
+            "suppressed without their `ref`, first on this line: it must be 1 to 64 "
                 + "bytes, without @"
         )
     }

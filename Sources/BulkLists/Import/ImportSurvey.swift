@@ -30,7 +30,7 @@ package struct ImportSurvey {
             for (name, count) in piece.reasons { reasons[name ?? reason, default: 0] += count }
             digests += piece.exportedCount
         }
-        if repeated > 0 { note("\(repeated) rows repeat an earlier row and are counted once") }
+        if repeated > 0 { note("\(Terminal.count(repeated, "duplicate row")) counted once") }
         if digests > 0 {
             note(
                 "\(digests) rows identify recipients by hash: only the cluster that "

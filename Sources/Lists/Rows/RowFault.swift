@@ -68,7 +68,7 @@ public enum RowFault: Error, Equatable, Sendable, CustomStringConvertible {
                 + "file and its address column"
         case .needsChoice(let text): text
         case .noAddress: "no address; every row needs one"
-        case .notAddress: "`address` is not an e-mail address"
+        case .notAddress: "the address is not a valid e-mail address"
         case .textBehindQuote:
             "text after a closing quote; double the quotes inside a quoted field"
         case .openQuote: "a quoted field is not closed; add the quote that is missing"

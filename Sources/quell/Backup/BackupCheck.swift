@@ -17,7 +17,7 @@ struct BackupCheck {
         links.removeAll { link in
             do throws(BackupFault) {
                 let head = try BackupFile.check(link.path)
-                if !isJSON { print(head.line(link.path)) }
+                if !isJSON { print(head.line(link.path, state: "is intact")) }
                 return false
             } catch {
                 faults.append("\(link.path) \(error)")
@@ -69,8 +69,15 @@ extension BackupHead {
         ]
     }
 
-    /// What is printed of its file.
-    func line(_ path: String) -> String {
-        "\(path)\twhole until \(wholeText)\t\(marksCount) marks" + (parent == nil ? "" : " changed")
+    /// What is printed of its file; only a terminal shows `state`.
+    func line(_ path: String, state: String) -> String {
+        let isFull: Bool = parent == nil
+        let records: String = Terminal.count(marksCount, isFull ? "record" : "changed record")
+        return Terminal.words(
+            "\(path.replacing("//", with: "/")) \(state): \(isFull ? "full" : "incremental") "
+                + "backup, \(records), complete up to at least \(Table.time(wholeText))",
+            piped: "\(path)\twhole until \(wholeText)\t\(marksCount) marks"
+                + (isFull ? "" : " changed")
+        )
     }
 }

@@ -148,7 +148,7 @@ struct Backup: ParsableCommand {
                     + "the next backup replaces; create the directory to keep several"
             )
         }
-        if !json { print(head.line(name)) }
+        if !json { print(head.line(name, state: "was written")) }
         var removed: [String] = []
         // The backup exists, so report it even if an old one cannot be removed.
         defer {

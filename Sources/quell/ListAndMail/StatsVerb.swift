@@ -105,6 +105,12 @@ struct StatsVerb: ParsableCommand {
         if asked.contains("topic") { asked.append("stream") }
         let totals: [String] = observed ? ["recipients"] : ["suppressed", "allowed"]
         write(counts.rows, StatsVerb.dimensions.filter(asked.contains) + totals)
+        guard Terminal.isInteractive, !csv, !observed, !counts.rows.isEmpty else { return }
+        print(
+            "\nFrom \(from.map(time) ?? "29 days ago") to \(to.map(time) ?? "today"). SUPPRESSED "
+                + "counts new suppressions, without imports and RESP writes.\nALLOWED counts the "
+                + "`allow` answers to checks that had a tag."
+        )
     }
 
     private func listEvents(_ query: [(StaticString, String)], _ doors: Endpoints) throws {

@@ -47,6 +47,8 @@ EVERYDAY = [
     ("proof keys", " | signing | "), ("retention hard_bounce=90d", "hard_bounce | 90 days"),
     ("fn deploy --shipped cap", "NODE | STATE\nn1 | active"),
     ("fn list", "FUNCTION | SOURCE | VERSION"), ("fn versions", " | active | "),
+    ("backup --to b.qbk", "b.qbk was written: full backup, "),
+    ("backup --check b.qbk", "b.qbk is intact: full backup, "),
     ("fn secret list", "demo has no secrets"), ("fn rollback check", "built-in")]
 PRIVATE_WORDS = r"\b(marks?|lifted|stands|owed|seated|is there|is ended|Not Found)\b|\t"
 VARIES = [
@@ -121,6 +123,7 @@ def test_aliases(run):
     ("unsubscribe", "`quell suppress`?"), ("fn xyzzy", "`quell fn --help` lists the commands"),
     ("check a@example.com --steam marketing", "option `--steam`; did you mean `--stream`?"),
     ("consent a@example.com --stream marketing --metho=phone", "did you mean `--method`?"),
+    ("check a@example.com --stream marketing --tenant demo", "use the tenant of their API key"),
     ("stream list --tenant nope", "quell: Unknown tenant `nope`;"),
     ("topic list --stream nope", "Unknown stream `nope`;"),
     ("link a@example.com --stream marketing --topic nope", "Unknown topic `nope` of"),

@@ -295,7 +295,12 @@ struct DevCluster {
         guard let node = file.nodes.first, let quell = node.command.first else { return }
         let are: String
         if cachesCount > 0 {
-            are = "\(nodesCount) nodes and \(cachesCount) with a cache are ready; their"
+            let all: String = Terminal.words(
+                Terminal.count(nodesCount, "voter") + " and "
+                    + Terminal.count(cachesCount, "cache node"),
+                piped: "\(nodesCount) nodes and \(cachesCount) with a cache"
+            )
+            are = "\(all) are ready; their"
         } else {
             are = nodesCount == 1 ? "1 node is ready; its" : "\(nodesCount) nodes are ready; their"
         }
