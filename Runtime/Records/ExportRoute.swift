@@ -173,9 +173,9 @@ extension Refused {
     /// An export whose reader may join rows on the recipient's own hash alone.
     static let needsMatchAll = Refused(
         .conflict,
-        "This export has rows that stop whole domains. Pass --match all (`match=all`) to confirm "
-            + "that its reader applies them, by also matching the hashes in `also` of POST "
-            + "/v1/people."
+        "This export can have rows that stop whole domains. Pass --match all (`match=all`) to "
+            + "confirm that its reader applies them, by also matching the hashes in `also` of "
+            + "POST /v1/people."
     )
 }
 

@@ -8,8 +8,8 @@ struct CommandTree {
     private typealias Command = any ParsableCommand.Type
 
     private static let tenantHint: String =
-        "this command has no --tenant. Commands about recipients use the tenant of their API key: "
-        + "set QUELL_URL and QUELL_API_KEY, or use `quell context add`"
+        "this command has no --tenant. Commands such as `check` use the tenant of their API key, "
+        + "from QUELL_API_KEY or `quell context add`"
 
     private static let aliases: [[String]] = [["list", "ls"], ["rm", "remove", "delete"]]
     /// Words that are only suggested, because the command may not do what the user expects.

@@ -282,31 +282,31 @@ extension ImportProgress {
         }
         say(
             skipped,
-            "skipped, first on this line: the row shows no opt-out, or its suppression has ended"
+            "skipped (first one here): the row shows no opt-out, or its suppression has ended"
         )
         say(
             resubscribed,
-            "of them skipped, first on this line: the recipient resubscribed later"
+            "of them skipped (first one here): the recipient resubscribed later"
         )
         say(
             beforeConsent,
-            "suppressed although the recipient resubscribed later, first on this line; "
+            "suppressed although the recipient resubscribed later (first one here); "
                 + "--skip-resubscribed skips such rows if the consent covers the same mail"
         )
-        say(expiring, "will expire, first on this line: soft bounces and pauses are temporary")
+        say(expiring, "will expire (first one here): soft bounces and pauses are temporary")
         say(exceptions, "exceptions restored: their topics are allowed again")
-        say(transactional, "stop transactional mail such as password resets, first on this line")
+        say(transactional, "stop transactional mail such as password resets (first one here)")
         say(
             datesLeftOut,
-            "suppressed without their date, first on this line: the date cannot be read"
+            "suppressed without their date (first one here): the date cannot be read"
         )
         say(
             reasonsLeftOut,
-            "suppressed as `\(reason)`, first on this line: their reason cannot be read"
+            "suppressed as `\(reason)` (first one here): their reason cannot be read"
         )
         say(
             refsLeftOut,
-            "suppressed without their `ref`, first on this line: it must be 1 to 64 "
+            "suppressed without their `ref` (first one here): it must be 1 to 64 "
                 + "bytes, without @"
         )
     }

@@ -30,7 +30,9 @@ package struct ImportSurvey {
             for (name, count) in piece.reasons { reasons[name ?? reason, default: 0] += count }
             digests += piece.exportedCount
         }
-        if repeated > 0 { note("\(Terminal.count(repeated, "duplicate row")) counted once") }
+        if repeated > 0 {
+            note("\(Terminal.count(repeated, "row")) not counted for repeating an earlier row")
+        }
         if digests > 0 {
             note(
                 "\(digests) rows identify recipients by hash: only the cluster that "

@@ -82,7 +82,7 @@ struct Voters: ParsableCommand {
             discussion: """
                 The new node catches up from the other voters, so enough of them must be \
                 reachable: two in a cluster of three voters, or three in a cluster of five. \
-                While the voters change, checks can return `unknown` for a moment.
+                Checks can return `unknown`, usually for less than a second.
 
                 EXAMPLE
                   quell voters replace n2

@@ -106,11 +106,10 @@ struct StatsVerb: ParsableCommand {
         let totals: [String] = observed ? ["recipients"] : ["suppressed", "allowed"]
         write(counts.rows, StatsVerb.dimensions.filter(asked.contains) + totals)
         guard Terminal.isInteractive, !csv, !observed, !counts.rows.isEmpty else { return }
-        print(
-            "\nFrom \(from.map(time) ?? "29 days ago") to \(to.map(time) ?? "today"). SUPPRESSED "
-                + "counts new suppressions, without imports and RESP writes.\nALLOWED counts the "
-                + "`allow` answers to checks that had a tag."
-        )
+        let start: String = from.map { "From \(time($0))" } ?? "The 30 days"
+        print("\n\(start) up to \(to.map(time) ?? "today"), in UTC.")
+        print("SUPPRESSED counts new suppressions, without imports and RESP writes.")
+        print("ALLOWED counts the `allow` answers to checks that had a tag.")
     }
 
     private func listEvents(_ query: [(StaticString, String)], _ doors: Endpoints) throws {

@@ -189,9 +189,9 @@ extension FunctionListing {
     /// Throws for a function that is not there, or of which the key may see nothing.
     fileprivate func check(_ name: String) throws(Failure) {
         guard knows(name) else {
-            let owned: String? = functions.map(\.name).first { $0.hasSuffix("/" + name) }
-            guard let owned else { throw Failure(unknown: name) }
-            throw Failure(.no, "\(name): no such function; did you mean `\(owned)`?")
+            let owned: [FunctionRow] = functions.filter { $0.name.hasSuffix("/" + name) }
+            guard owned.count == 1 else { throw Failure(unknown: name) }
+            throw Failure(.no, "\(name): no such function; did you mean `\(owned[0].name)`?")
         }
         try checkSight(of: name)
     }
@@ -258,7 +258,7 @@ extension FnStatus {
             }
         }
         if Terminal.isInteractive, !row.reports.isEmpty {
-            print("\nCalls of \(row.name) since its last deploy, promotion or rollback:")
+            print("\nCalls of \(row.name) since its versions last changed, without cache nodes:")
         }
         table.write()
     }
