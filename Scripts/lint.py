@@ -33,7 +33,7 @@ TOOLS = {
     "shellcheck": (r".*\.sh", ["shellcheck", "--external-sources", "--format", "gcc"]),
     "mypy": (r"Clients/Python/quell_client/.*\.py|Scripts/timings\.py", [
         "mypy", "--strict", "--cache-dir", os.devnull]),
-    "eslint": (r".*\.js", ["eslint", "--format", "unix"]),
+    "eslint": (r".*\.[cm]?js", ["eslint", "--format", "unix"]),
     "tsc": (r"Runtime/CConsole/.*\.js", [
         "tsc", "--allowJs", "--checkJs", "--noEmit", "--skipLibCheck", "--target", "es2021",
         "--lib", "es2022,dom,dom.iterable", "--typeRoots", os.devnull]),

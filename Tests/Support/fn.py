@@ -5,6 +5,7 @@ import functools
 import hashlib
 import json
 import re
+import shutil
 import subprocess
 import tempfile
 
@@ -136,6 +137,11 @@ def printed(page, folder):
         (folder / path).parent.mkdir(parents=True, exist_ok=True)
         (folder / path).write_text(content, encoding="utf-8")
     return folder / files[0][0].split("/")[0]
+
+
+def manual_example(name, folder):
+    """Copies a function of Docs/functions/examples into a folder; returns the copy."""
+    return shutil.copytree(ROOT / "Docs" / "functions" / "examples" / name, folder / name)
 
 
 def prebuilt(folder):

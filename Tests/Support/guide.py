@@ -53,11 +53,10 @@ def example(name):
 
 def source(language):
     """The program that reads addresses and prints a word for each."""
-    if language == "js":
-        return programs("js")[0]
     if language == "swift":
         return (ROOT / "Clients" / "Swift" / "main.swift").read_text()
-    return example({"python": "check.py", "java": "Check.java"}.get(language, f"check.{language}"))
+    names = {"python": "check.py", "java": "Check.java", "js": "check.mjs"}
+    return example(names.get(language, f"check.{language}"))
 
 
 def lack(language):

@@ -105,7 +105,7 @@ def test_the_documented_prepare(project: Project, api: Api) -> None:
     """One invalid address does not fail the others."""
     allowed, stopped = address(), address()
     api.suppress(stopped)
-    lines = project.run("prepare.mjs", documented(3), stopped, f"Ann <{allowed}>", "nobody")
+    lines = project.run("prepare.mjs", documented(2), stopped, f"Ann <{allowed}>", "nobody")
     sent, *dropped = [line.split() for line in lines.splitlines()]
     assert sent[:2] == ["send", allowed] and "/u/" in sent[2]
     assert dropped == [["drop", stopped, "unsubscribe"], ["drop", "nobody", "invalid"]]
@@ -228,7 +228,7 @@ def test_the_documented_feed(tmp_path: Path, fresh: Callable[[], Cluster]) -> No
     assert refusal["status"] == 401
     for who, person in zip(people, hashes):
         api.suppress(who)
-        assert project.run("feed.mjs", documented(4)) == f"{person} news true\n"
+        assert project.run("feed.mjs", documented(3)) == f"{person} news true\n"
 
 
 def events(*blocks: str) -> bytes:

@@ -12,6 +12,7 @@ import pytest
 
 from api import Api, one_click
 from cluster import Cluster, address, eventually, quell
+from guide import example
 from node_package import Project, documented, needs_node
 from pretender import Asked, Pretender, reply, results
 from sending import (
@@ -248,7 +249,7 @@ def test_the_campaign_program_counts_a_retry_once(
     sink.moods[who] = b"450 later"
     (tmp_path / "list").write_text(who)
     with CountingProxy(sending.node) as proxy:
-        project.run("campaign.cjs", documented(2), "list",
+        project.run("campaign.cjs", example("campaign.cjs"), "list",
                     SMTP_URL=f"smtp://{sink.place}", QUELL_NODES=proxy.url)
     first, second = (json.loads(asked.body)["message"] for asked in proxy.asked)
     assert first == second and sink.recipients == [who]

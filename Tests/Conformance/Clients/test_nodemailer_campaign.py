@@ -10,7 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from node_package import ENV, Project, documented, needs_node
+from guide import example
+from node_package import ENV, Project, needs_node
 from sending import Mailing, Sink, sending_cluster
 
 pytestmark = [pytest.mark.integration, pytest.mark.alone, needs_node]
@@ -23,7 +24,7 @@ def test_a_campaign_through_nodemailer(tmp_path: Path) -> None:
     with cluster, Sink(is_held=True) as sink:
         mailing = Mailing(cluster, count)
         project = Project(tmp_path, [node.http for node in cluster.nodes], cluster.api_key)
-        (tmp_path / "campaign.cjs").write_text(documented(2))
+        (tmp_path / "campaign.cjs").write_text(example("campaign.cjs"))
         (tmp_path / "list").write_text("".join(f"Reader <{who}>\n" for who in mailing.people))
         smtp = f"smtp://{sink.place}?pool=true&maxConnections=64&maxMessages={count}"
         start = time.monotonic()

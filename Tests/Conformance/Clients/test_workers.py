@@ -107,7 +107,7 @@ def test_the_redis_client(node, api, people, tmp_path):
     """`"1"` alone means send."""
     if not shutil.which("node"):
         pytest.skip("`node` is not on this machine")
-    (tmp_path / "check.mjs").write_text(programs("js")[1])
+    (tmp_path / "check.mjs").write_text(programs("js")[0])
     (tmp_path / "node_modules").symlink_to(MODULES)
     assert run(tmp_path, "node", "check.mjs", *people, "nobody", QUELL_KEY=api.key,
                QUELL_RESP=f"redis://{node.resp}") == ["send", "keep", "keep"]

@@ -9,7 +9,7 @@ import redis
 
 from api import Api
 from cluster import Cluster, address, call, eventually, quell, split
-from fn import admin, deploy, edit, fn, function, prebuilt, printed, runs, shipped
+from fn import admin, deploy, edit, fn, function, manual_example, prebuilt, runs, shipped
 from postfix import Postfix
 from postfix_policy import ask, settings
 
@@ -21,7 +21,7 @@ VERDICTS = {
 
 @pytest.fixture(scope="module", name="rules")
 def _rules(tmp_path_factory):
-    folder = printed("address-rules.md", tmp_path_factory.mktemp("rules"))
+    folder = manual_example("rules", tmp_path_factory.mktemp("rules"))
     edit(folder, "Sources/Entry.swift", "        return .allow\n", """\
         let seconds = 4_102_444_800 + UInt64(mailbox.count)  // from 2100-01-01 on
         return details.domain.equals("later.example") ? .notBefore(seconds * 1_000) : .allow

@@ -130,10 +130,11 @@ def test_an_old_token_with_the_length_of_a_quell_token(two, tmp_path):
 
 
 def test_the_guide_shows_the_example():
-    """Without its first comment."""
+    """The guide quotes the part that a user must change."""
     text = (ROOT / "Docs" / "functions" / "verify-callers.md").read_text()
     shown = re.findall(r"^```ts\n(.*?)^```", text, re.M | re.S)[0]
-    assert (ROOT / "Functions/examples/old-links/src/index.ts").read_text().endswith(shown)
+    assert "async function recipient" in shown
+    assert shown in (ROOT / "Functions/examples/old-links/src/index.ts").read_text()
 
 
 @pytest.mark.integration
@@ -309,13 +310,12 @@ def test_an_upgrade_must_be_finalized_first(fresh, tmp_path):
 
 
 def test_a_swift_function_verifies_a_link(two, tmp_path):
-    """The function that the guide prints, whose other path returns digests."""
-    text = (ROOT / "Docs" / "functions" / "verify-callers.md").read_text()
-    source = re.search(r"^```swift\n(.*?)^```", text, re.M | re.S)[1]
+    """The guide's example handler, with another path that returns digests."""
+    source = (ROOT / "Docs" / "functions" / "examples" / "OldLink.swift").read_text()
     folder = project(tmp_path, "native", "", verifies("demo") + "secrets: [OLD_LINK_KEY]")
     edit(folder, "function.yaml", "build: {entry: src/index.ts}\n", "")
     (folder / "Sources").mkdir()
-    (folder / "Sources" / "Entry.swift").write_text("import FunctionKit\n" + source + """
+    (folder / "Sources" / "Entry.swift").write_text(source + """
         @_expose(wasm, "quell_handle")
         @_cdecl("quell_handle")
         public func handle(_ kind: Int32, _ length: Int32) -> Int32 {

@@ -10,13 +10,13 @@ import pytest
 from api import Api, problem
 from cluster import BINARY, Cluster, address, eventually, quell
 from crm import CRM, suppress
-from fn import deploy, edit, fn, get, prebuilt, printed
+from fn import deploy, edit, fn, get, manual_example, prebuilt
 from surveys import post
 
 
 @pytest.fixture(scope="module", name="crm")
 def _crm(tmp_path_factory):
-    folder = printed("forwarding.md", tmp_path_factory.mktemp("crm"))
+    folder = manual_example("crm", tmp_path_factory.mktemp("crm"))
     edit(folder, "Sources/Entry.swift", '("PATCH")', '("PATCH", accepted: [404])')
     return prebuilt(folder)
 
@@ -68,7 +68,7 @@ def test_requests_retries_and_the_cursor(one, forward, tmp_path):
 
 def test_dead_letters(one, forward, tmp_path):
     """A path that would leave `--to` is never sent. An erasure removes feedback from the file."""
-    deploy(one, prebuilt(printed("surveys.md", tmp_path)))
+    deploy(one, prebuilt(manual_example("survey", tmp_path)))
     api, reader, dead = Api(one.node), address(), tmp_path / "place.dead"
     with CRM() as server:
         server.statuses = {"rejected": [400]}

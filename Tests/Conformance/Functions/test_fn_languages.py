@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from cluster import ROOT, Cluster, eventually, quell
-from fn import deploy, edit, fn, greet, greets
+from fn import deploy, edit, fn, greet, greets, manual_example
 
 PAGE = ROOT / "Docs" / "functions" / "other-languages.md"
 WASM = Path("/usr/lib/rustlib/wasm32-unknown-unknown")
@@ -29,8 +29,7 @@ def blocks(kind):
 @pytest.mark.parametrize("source, compiler", [
     ("hello.c", "clang"), pytest.param("hello.rs", "rustc", marks=pytest.mark.integration)])
 def test_the_page_builds(one, tmp_path, source, compiler):
-    """The manifest, the source and the command of the page, typed as they stand."""
-    [text] = blocks(source.split(".")[1].replace("rs", "rust"))
+    """The example folder builds with the command that the page prints."""
     [command] = [line[2:] for block in blocks("console") for line in block.splitlines()
                  if line.startswith(f"$ {compiler} ")]
     words = shlex.split(command)
@@ -38,12 +37,9 @@ def test_the_page_builds(one, tmp_path, source, compiler):
         if not WASM.exists() or not list(WASM.parents[2].glob("bin/wasm-ld-*")):
             pytest.skip("Debian's rustc for wasm is missing; run `make test-integration`")
         words[0] = "/usr/bin/rustc"
-    folder = tmp_path / "hello"
-    (folder / "fixtures").mkdir(parents=True)
-    (folder / "fixtures" / "ada.http").write_text("GET /f/hello/Ada\n")
-    (folder / source).write_text(text)
-    [manifest] = blocks("yaml")
-    (folder / "function.yaml").write_text(manifest.replace("1.0.0", f"1.0.{len(compiler)}"))
+    assert source in words
+    folder = manual_example("hello", tmp_path)
+    edit(folder, "function.yaml", "1.0.0", f"1.0.{len(compiler)}")
     subprocess.run(words, cwd=folder, check=True, timeout=60)
     assert "passed" in fn(None, "test", str(folder))
     deploy(one, folder)

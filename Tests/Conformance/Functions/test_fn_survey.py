@@ -11,7 +11,7 @@ import pytest
 from api import FORM, Api, one_click, visit
 from backups import RECOVERY
 from cluster import Cluster, Dialed, address, eventually, exchange, quell, split
-from fn import deploy, prebuilt, printed, runs
+from fn import deploy, manual_example, prebuilt, runs
 from ledgers import later, retention, seal
 from personal_data import files_with, rows
 from planted import repair
@@ -23,7 +23,7 @@ AWKWARD = 'Zu viele "Mails" \\ 🙁\n<b>","ref":"x'
 
 @pytest.fixture(scope="module", name="survey")
 def _survey(tmp_path_factory):
-    return prebuilt(printed("surveys.md", tmp_path_factory.mktemp("survey")))
+    return prebuilt(manual_example("survey", tmp_path_factory.mktemp("survey")))
 
 
 @pytest.fixture(scope="module", name="three")

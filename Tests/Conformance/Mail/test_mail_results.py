@@ -235,8 +235,7 @@ plugin.hook_rcpt(code => console.log(code ?? 0), {}, [{address: () => process.ar
 @pytest.mark.integration
 def test_the_haraka_recipe(node: Node) -> None:
     """It runs with only the globals that Haraka gives a plugin, and defers without a verdict."""
-    page = (ROOT / "Docs" / "sending" / "postfix.md").read_text(encoding="utf-8")
-    recipe, = re.findall(r"```js\n(.*?)```", page, re.S)
+    recipe = (ROOT / "Clients" / "Examples" / "haraka.js").read_text(encoding="utf-8")
     recipe = recipe.replace("127.0.0.1:8100", node.http)
     api, gone = Api(node), "a+" + address()
     api.suppress(gone)
