@@ -23,6 +23,23 @@ struct Voters: ParsableCommand {
     /// Thirty seconds, within which a node that was just started meets its peers.
     private static let attemptsCount: Int = 120
 
+    /// Five seconds; a change of voters usually interrupts leases for less than one.
+    private static let leasePausesCount: Int = 100
+
+    /// Waits until the node has a lease from the new voters, and they all vote.
+    ///
+    /// The change is already durable, so neither an error nor the time limit fails the command.
+    private static func awaitLease(_ client: QuellClient) {
+        for _ in 0..<leasePausesCount {
+            guard let node: NodeStatus = try? client.status() else { return }
+            let causes: [String] = (node.findings ?? []).map(\.cause)
+            let isChanging: Bool = causes.contains("tolerance") || causes.contains("voter_change")
+            if node.isLeaseValid, !isChanging { return }
+            Thread.sleep(forTimeInterval: 0.05)
+        }
+        note("the change is stored, but not all voters vote yet; `quell status` shows the progress")
+    }
+
     /// Repeats a change while the named node, or the queried one, has yet to meet the cluster.
     private static func whenConnected(
         _ client: QuellClient,
@@ -101,9 +118,11 @@ struct Voters: ParsableCommand {
         func run() throws {
             let node = by ?? name
             let done = try options.call { client throws(ClientError) in
-                try Voters.whenConnected(client) { () throws(ClientError) in
+                let done = try Voters.whenConnected(client) { () throws(ClientError) in
                     try client.replaceVoter(name, by: node)
                 }
+                Voters.awaitLease(client)
+                return done
             }
             let new: String = node == name ? "the new \(name)" : node
             let words: String = Terminal.words(
@@ -125,9 +144,11 @@ struct Voters: ParsableCommand {
 
         func run() throws {
             let done = try options.call { client throws(ClientError) in
-                try Voters.whenConnected(client) { () throws(ClientError) in
+                let done = try Voters.whenConnected(client) { () throws(ClientError) in
                     try client.changeVoters("add", names)
                 }
+                Voters.awaitLease(client)
+                return done
             }
             options.say(done, "\(names.joined(separator: ", ")): voters once they caught up")
         }
@@ -144,7 +165,9 @@ struct Voters: ParsableCommand {
 
         func run() throws {
             let done = try options.call { client throws(ClientError) in
-                try client.changeVoters("remove", names)
+                let done = try client.changeVoters("remove", names)
+                Voters.awaitLease(client)
+                return done
             }
             options.say(done, "\(names.joined(separator: ", ")): no voters once the rest caught up")
         }
