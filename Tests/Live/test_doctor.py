@@ -139,7 +139,7 @@ def stalled_disk(site):
     site.recovers()
     site.disk.arm()
     assert "iostat" in (yield "the disk of n3 does not finish a write")
-    site.finding("bring back n3")
+    site.finding("any other problem of n3")
     site.disk.end()
 
 

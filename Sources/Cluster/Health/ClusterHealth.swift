@@ -184,21 +184,38 @@ public struct ClusterHealth: Sendable {
             found.append(HealthFinding(.warning, "zones", problem, next: next))
         }
         guard tolerated < possible else { return found }
+        let isServing: Bool = !members.flatMap { $0.report?.findings ?? [] }
+            .contains { $0.cause == "not_ready" || $0.cause == "joining" }
         let problem: String =
             switch tolerated {
             case ..<0: "no majority of the voters is working, so no write becomes durable"
-            case 0: "the cluster works, but may stop if one more voter fails"
+            case 0 where isServing: "the cluster works, but may stop if one more voter fails"
+            case 0: "the cluster tolerates no further voter failure"
             default: "the cluster tolerates only \(tolerated) of \(possible) voter failures"
             }
-        let idle: [String] = voters.slots.indices.filter { !votes($0) }
-            .map { voters.slots[$0].name }
-        let step: String =
-            idle.isEmpty ? "connect the voters" : "bring back " + idle.joined(separator: ", ")
+        let step: String = stepToFullTolerance
         let next: String =
             tolerated < 0
             ? "\(step); if their data is lost, run `quell recover`"
             : "\(step), and stop no other voter until `quell status` exits with 0"
         return found + [HealthFinding(.bad, "tolerance", problem, next: next)]
+    }
+
+    private var stepToFullTolerance: String {
+        var (absent, running): ([String], [String]) = ([], [])
+        for (index, slot) in voters.slots.enumerated() where !votes(index) {
+            // After `voters replace --by`, the slot keeps the name of the replaced node.
+            let name: String = members.first { $0.id == slot.node }?.name ?? slot.name
+            if living[index]?.isConnected == true {
+                running.append(name)
+            } else {
+                absent.append(name)
+            }
+        }
+        if !absent.isEmpty { return "bring back " + absent.joined(separator: ", ") }
+        guard !running.isEmpty else { return "connect the voters" }
+        let names: String = running.joined(separator: ", ")
+        return "wait for \(names) to catch up (or fix any other problem of \(names))"
     }
 
     private func backupFindings(nowMillis: UInt64) -> [HealthFinding] {
@@ -207,7 +224,7 @@ public struct ClusterHealth: Sendable {
         guard age > Limits.oldBackupMillis else { return [] }
         let problem: String =
             made == 0 ? "there is no backup" : "the last backup is \(age / 3_600_000) hours old"
-        let next: String = made == 0 ? "`quell backup` makes one" : "`quell backup`"
+        let next: String = "run `quell backup --to DIR`"
         return [HealthFinding(.warning, "backup_old", problem, next: next)]
     }
 }

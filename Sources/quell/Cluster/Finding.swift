@@ -19,8 +19,15 @@ struct Finding {
     static func bad(_ text: String) -> Finding { Finding(kind: .bad, problem: text) }
     static func unseen(_ text: String) -> Finding { Finding(kind: .unseen, problem: text) }
 
-    /// The finding on one line.
-    var text: String { Terminal.column(next.map { "\(problem): \($0)" } ?? problem) }
+    /// The finding on one line, for a pipe and for JSON.
+    var text: String {
+        var step: String? = next
+        // Scripts may read the released wording.
+        if cause == "backup_old" {
+            step = problem == "there is no backup" ? "`quell backup` makes one" : "`quell backup`"
+        }
+        return Terminal.column(step.map { "\(problem): \($0)" } ?? problem)
+    }
 
     var json: String {
         JSONText.object([

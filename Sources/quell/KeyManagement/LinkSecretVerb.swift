@@ -31,7 +31,8 @@ struct LinkSecretVerb: ParsableCommand {
             let done = try options.call { client throws(ClientError) in try client.addLinkSecret() }
             options.say(
                 done,
-                "created the link secret \(done.id); it takes effect after the next `quell backup`",
+                "created the link secret \(done.id); it takes effect after the next backup "
+                    + "(`quell backup --to DIR`)",
                 piped: "secret \(done.id) is used once `quell backup` has it"
             )
         }

@@ -71,14 +71,46 @@ def replaced(cluster, name):
     return voters(cluster, "replace", name).returncode == 0
 
 
+def restart_empty(cluster):
+    """Restarts n2 with an empty disk, and waits until it has joined as a learner."""
+    node = cluster.nodes[1]
+    node.kill()
+    shutil.rmtree(node.data)
+    node.run(wait=False)
+    eventually(lambda: node.role() == "learner", "a learner")
+    node.wait_ready()
+    eventually(lambda: all(sees(other, node) for other in cluster.nodes[::2]), "the new n2")
+
+
+def test_replace_returns_once_the_node_has_a_lease(three):
+    """Or it says that it has stopped waiting, as it may on a busy machine."""
+    restart_empty(three)
+    done = voters(three, "replace", "n2")
+    status = three.node.status()
+    assert (done.returncode, done.stdout) == (0, "n2 is bound to n2, which catches up now\n")
+    assert status["lease"]["valid"] or "not all voters vote yet" in done.stderr, status
+
+
+def test_findings_while_a_replacement_catches_up(three):
+    """They neither ask for the replaced voter nor say that a cluster without leases works."""
+    restart_empty(three)
+    answer = call(three.node.admin, "POST", "/v1/voters", '{"action":"replace","name":"n2"}', {
+        "Authorization": f"Bearer {three.admin_key}", "Content-Type": "application/json"})
+    assert answer.status == 200
+
+    def is_complete():
+        status = three.node.status()
+        text = json.dumps(status["findings"])
+        assert "bring back" not in text
+        assert "n1 is not ready" not in text or "the cluster works" not in text
+        return status["ready"] and status["tolerated_failures"] == 1
+
+    eventually(is_complete, "three voters")
+
+
 def test_two_commands_at_once(three):
     """Two conflicting `quell voters` commands at once: one generation."""
-    three.nodes[1].kill()
-    shutil.rmtree(three.nodes[1].data)
-    three.nodes[1].run(wait=False)
-    eventually(lambda: three.nodes[1].role() == "learner", "a learner")
-    three.nodes[1].wait_ready()
-    eventually(lambda: all(sees(node, three.nodes[1]) for node in three.nodes[::2]), "the new n2")
+    restart_empty(three)
 
     def ask(node):
         wanted = {"action": "replace", "name": "n2"}
