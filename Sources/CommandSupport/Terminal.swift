@@ -26,8 +26,23 @@ package enum Terminal {
     }
 
     /// A number with its noun, such as `1 record` or `2 records`.
-    package static func count(_ number: some BinaryInteger, _ noun: String) -> String {
-        "\(number) \(noun)\(number == 1 ? "" : "s")"
+    ///
+    /// Pass `plural` unless it is the noun with an `s`, as for `row is` and `rows are`.
+    package static func count(
+        _ number: some BinaryInteger,
+        _ noun: String,
+        _ plural: String? = nil
+    ) -> String {
+        "\(number) \(number == 1 ? noun : plural ?? noun + "s")"
+    }
+
+    /// `count` for a released line of standard output, where a pipe always gets the plural.
+    package static func outputCount(
+        _ number: some BinaryInteger,
+        _ noun: String,
+        _ plural: String? = nil
+    ) -> String {
+        words(count(number, noun, plural), piped: "\(number) \(plural ?? noun + "s")")
     }
 
     /// Prints a line to standard error, unless this process has done so before.

@@ -129,11 +129,13 @@ private struct SignedReport {
     init(_ doors: Endpoints, about address: GivenAddress) throws(Failure) {
         var texts: [String] = []
         var keys: [String] = []
-        try EveryNode(doors).each { client throws(ClientError) in
-            texts.append(try client.report(address: address.text))
-            // During a rotation, one node may sign with a key that another has yet to receive.
-            keys += try client.proofKeys().filter { !keys.contains($0) }
-        }
+        do throws(Failure) {
+            try EveryNode(doors).each { client throws(ClientError) in
+                texts.append(try client.report(address: address.text))
+                // During a rotation, one node may sign with a key that another has yet to receive.
+                keys += try client.proofKeys().filter { !keys.contains($0) }
+            }
+        } catch { throw error.naming([address]) ?? error }
         let key: String = keys.joined(separator: ",")
         guard let notary = NotaryKey(hex: key) else {
             throw Failure(.internal, "no node returned a public key")

@@ -18,7 +18,10 @@ struct HistoryReport {
     func write(_ addresses: [GivenAddress]) throws {
         let nodes = try EveryNode(doors)
         for address in addresses {
-            let history = try nodes.history(of: address.text, isDomain: address.isDomain)
+            let history: PersonHistory
+            do throws(Failure) {
+                history = try nodes.history(of: address.text, isDomain: address.isDomain)
+            } catch { throw error.naming([address]) ?? error }
             if isJSON {
                 print(
                     JSONText.object([

@@ -84,12 +84,11 @@ struct Suppress: ParsableCommand {
                 }
             } catch {
                 // One line that is no address must not leave those behind it in the mail.
-                guard all.count > 1, error.code == .usage else { throw error }
-                refused.append("\(address.name): \(error.description)")
+                let named: Failure? = error.naming([address])
+                guard all.count > 1, error.code == .usage else { throw named ?? error }
+                refused.append(named?.description ?? "\(address.name): \(error.description)")
                 // Where nobody gets through, the stream or the reason is wrong and not the line.
-                let isAboutLine: Bool = ["`address`", "`domain`"].contains {
-                    error.description.contains($0)
-                }
+                let isAboutLine: Bool = named != nil || error.description.contains("`domain`")
                 if refused.count >= 10, !isOneStored, !isAboutLine { throw error }
                 continue
             }
@@ -129,13 +128,15 @@ struct Suppress: ParsableCommand {
             for line in refused { note(line) }
             throw Failure(
                 .rejectedRows,
-                "\(refused.count) of \(all.count) addresses are not suppressed; see above"
+                "\(refused.count) of \(all.count) addresses \(refused.count == 1 ? "is" : "are") "
+                    + "not suppressed; see above"
             )
         }
         guard unsignedCount == 0 else {
             throw Failure(
                 .unknown,
-                "\(unsignedCount) suppressions have no receipt; the node may run an older release"
+                Terminal.count(unsignedCount, "suppression has", "suppressions have")
+                    + " no receipt; the node may run an older release"
             )
         }
     }
@@ -163,7 +164,7 @@ struct Show: ParsableCommand {
         let addresses = try given.all()
         if history { return try HistoryReport(doors, isJSON: json).write(addresses) }
         for address in addresses {
-            let listing = try doors.call { client throws(ClientError) in
+            let listing = try doors.call(about: [address]) { client throws(ClientError) in
                 try client.show(address: address.text, isDomain: address.isDomain)
             }
             if json {
@@ -270,7 +271,7 @@ struct Consent: ParsableCommand {
         }
         let address = try given.one()
         let doors = try target.publicDoors()
-        let outcome = try doors.call { client throws(ClientError) in
+        let outcome = try doors.call(about: [address]) { client throws(ClientError) in
             try client.consent(
                 address: address.text,
                 isDomain: address.isDomain,
@@ -377,12 +378,13 @@ struct MakeLink: ParsableCommand {
     var json = false
 
     func run() throws {
-        let asked = try given.all().map(\.text)
+        let all = try given.all()
+        let asked = all.map(\.text)
         guard ref == nil || asked.count == 1 else { throw Failure.refOfMany }
         guard asked.count <= ClientLimits.batchAddressesCount else {
             throw Failure(.usage, "at most \(ClientLimits.batchAddressesCount) addresses at once")
         }
-        let listing = try target.publicDoors().call { client throws(ClientError) in
+        let listing = try target.publicDoors().call(about: all) { client throws(ClientError) in
             try client.links(
                 stream: scope.stream,
                 topic: scope.topic,
