@@ -150,7 +150,10 @@ struct RestoreVerb: ParsableCommand {
             ]
             return print(JSONText.object(members))
         }
-        print("restored \(done.marksCount) marks to \(directory)")
+        print(
+            "restored \(Terminal.count(done.marksCount, "suppression record")) to \(directory)",
+            piped: "restored \(done.marksCount) marks to \(directory)"
+        )
         print("opt-outs from \(done.wholeText) on may be missing: no check returns allow yet")
         if let user {
             print("the files belong to user \(user): run the node as that user")

@@ -166,9 +166,12 @@ struct FnStatus: ParsableCommand {
             let said = row.message.isEmpty ? "" : "\t\(FnVersions.line(row.message))"
             let words = "\(row.version)\tpublished \(row.published)\(signed)\(said)"
             let message: String = row.message.isEmpty ? "" : ": \(FnVersions.line(row.message))"
+            let keys: String = row.signers.map { "`\($0)`" }.joined(separator: ", ")
+            let noun: String = row.signers.count == 1 ? "key" : "keys"
+            let signature: String = keys.isEmpty ? "" : ", signed with the deployer \(noun) \(keys)"
             print(
                 "\n\(row.name), version \(row.digest.prefix(12)), published "
-                    + "\(Table.time(row.published))\(signed)\(message)",
+                    + "\(Table.time(row.published))\(signature)\(message)",
                 piped: "\(row.name)\t\(row.digest.prefix(12))\t\(words)"
             )
             var nodes: Table = Table(["Node", "State", "Cause"])
@@ -210,8 +213,9 @@ extension Failure {
 
 extension FnStatus {
     private func add(_ place: VersionPlace, as name: String, to table: inout Table) {
+        let state: String = place.state == "ready" ? "not in use (can be activated)" : place.state
         table.add(
-            [name, place.state, place.why ?? ""],
+            [name, state, place.why ?? ""],
             piped: "  \(name)\t\(place.state)\(place.why.map { "\t\($0)" } ?? "")"
         )
     }
@@ -238,11 +242,11 @@ extension FnStatus {
             table.add([node, version, text], piped: "  \(node)\t\(version)\t\(text)")
         }
         for report in row.reports {
-            var words = ["\(report.failed) of \(report.calls) calls failed"]
+            var words = ["\(report.failed) of \(Terminal.outputCount(report.calls, "call")) failed"]
             if report.isBroken { words.append("broken: \(report.cause ?? "no word")") }
             if row.trial?.kind == "shadow", report.digest == row.trial?.digest {
                 words.append("\(report.compared) compared")
-                words.append("\(report.differing) differ")
+                words.append(Terminal.outputCount(report.differing, "differs", "differ"))
                 words.append("\(report.loosened) would allow more")
             }
             result(report.node, report.digest, words.joined(separator: ", "))
