@@ -77,7 +77,8 @@ package struct AddressExport: ~Copyable {
         guard addressCount > 0 else { throw Failure(.usage, "\(file) contains no address") }
         report()
         if rejectedCount > 0 {
-            throw Failure(.rejectedRows, "\(file): \(rejectedCount) rows could not be read")
+            let rows: String = Terminal.count(rejectedCount, "row")
+            throw Failure(.rejectedRows, "\(file): \(rows) could not be read")
         }
         if rowCount == 0, !entries.isEmpty {
             throw Failure(
@@ -152,8 +153,9 @@ package struct AddressExport: ~Copyable {
         let people: [Entry] = entries.values.filter { $0.records.allSatisfy { $0.domain == nil } }
         let unmatched: Int = people.count { $0.written.isEmpty }
         note(
-            "\(rowCount) rows written; \(people.count - unmatched) of \(people.count) suppressed "
-                + "recipients matched, \(unmatched) are not in \(file)"
+            "\(Terminal.count(rowCount, "row")) written; \(people.count - unmatched) of "
+                + "\(Terminal.count(people.count, "suppressed recipient")) matched, "
+                + "\(Terminal.count(unmatched, "is", "are")) not in \(file)"
         )
         if !domains.isEmpty {
             note(
@@ -163,19 +165,22 @@ package struct AddressExport: ~Copyable {
         }
         if omittedExceptionCount > 0 {
             note(
-                "\(omittedExceptionCount) exceptions are left out, so their topics count as "
+                Terminal.count(omittedExceptionCount, "exception is", "exceptions are")
+                    + " left out, so the topics count as "
                     + "suppressed; to move to another Quell cluster, pass --include exceptions"
             )
         }
         if respelledCount > 0 {
             note(
-                "\(respelledCount) rows are for a second reading of an ambiguous address in "
+                Terminal.count(respelledCount, "row is", "rows are")
+                    + " for a second reading of an ambiguous address in "
                     + "\(file), such as bob@ for -bob@; the address in each row is suppressed"
             )
         }
         if bracketedCount > 0 {
             note(
-                "\(bracketedCount) rows have their address in <angle brackets>, because a "
+                Terminal.count(bracketedCount, "row has its", "rows have their")
+                    + " address in <angle brackets>, because a "
                     + "spreadsheet would read it as a formula"
             )
         }

@@ -1,5 +1,6 @@
 // The progress of an import or an audience check, shown on standard error.
 
+import CommandSupport
 import Foundation
 
 /// The bar on a terminal: rows, rate, time left.
@@ -18,7 +19,7 @@ struct Meter {
     func show(rows: Int, since: Int, bytes: Int) {
         guard isShown else { return }
         let rate = seconds > 0 ? Double(rows - since) / seconds : 0
-        var line = "\(rows) rows, \(Int(rate))/s"
+        var line = "\(Terminal.count(rows, "row")), \(Int(rate))/s"
         if totalBytes > 0 {
             let part = min(Double(bytes) / Double(totalBytes), 1)
             let filled = Int(part * 24)

@@ -23,7 +23,9 @@ package struct UnnamedRecipients {
 
     /// Prints the counts to standard error.
     package func report() {
-        var text: String = "\(unnamedCount) of \(totalCount) suppressed recipients have no address"
+        let all: String = Terminal.count(totalCount, "suppressed recipient")
+        let verb: String = unnamedCount == 1 ? "has" : "have"
+        var text: String = "\(unnamedCount) of \(all) \(verb) no address"
         if erasedCount > 0 { text += " (\(erasedCount) erased)" }
         if unnamedCount > erasedCount { text += "; `quell addresses fill FILE` adds missing ones" }
         if erasedCount > 0 { text += "; after a move to other keys, repeat the erasures there" }

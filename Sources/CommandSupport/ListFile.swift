@@ -74,7 +74,8 @@ package final class ListFile {
         }
         note(
             "\(origin.name): \(found.matchedCount) of \(found.matchedCount + found.unmatchedCount) "
-                + "hashed rows match the \(knownCount) recipients of \(audience.origin.name)"
+                + "hashed rows match the \(Terminal.count(knownCount, "recipient")) of "
+                + "\(audience.origin.name)"
                 + (found.unmatchedCount > 0 ? "; the other hashes are not stored" : "")
         )
         if let line = found.firstInvalidLine {
@@ -119,7 +120,8 @@ package final class ListFile {
             }
         } catch { throw Failure(.rejectedRows, error.description) }
         if let first = rejected.first {
-            note("\(path):\(first.line): \(first.why); \(rejected.count) rows cannot be matched")
+            let rows: String = Terminal.count(rejected.count, "row")
+            note("\(path):\(first.line): \(first.why); \(rows) cannot be matched")
         }
         return count
     }

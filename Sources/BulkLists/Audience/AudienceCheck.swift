@@ -121,7 +121,8 @@ package struct AudienceCheck {
         }
         meter.clear()
         if let fault, fault.needsChoice, tally.rows > 0 {
-            throw Failure(fault, rest: "; do not use the results of the first \(tally.rows) rows")
+            let rows: String = tally.rows == 1 ? "row" : "\(tally.rows) rows"
+            throw Failure(fault, rest: "; do not use the results of the first \(rows)")
         }
         if let fault {
             // Nothing was read at all: the wrong file, or an empty one.

@@ -83,7 +83,10 @@ package struct ImportRun {
             let count = total.people
             let done = options.undo == nil ? "suppressed" : "done"
             let none = fault.needsChoice ? "; nothing was written" : ""
-            let rest = count == 0 ? none : "; \(count) recipients before that point are \(done)"
+            let before: String =
+                Terminal.count(count, "recipient") + " before that point "
+                + (count == 1 ? "is" : "are")
+            let rest = count == 0 ? none : "; \(before) \(done)"
             noteID()
             throw Failure(fault, rest: rest)
         } catch {
@@ -277,38 +280,25 @@ extension ImportRun {
 extension ImportProgress {
     /// Says what of the list went nowhere, though its people did not lose by it.
     func noteLeftOut(file: String, reason: String) {
-        func say(_ what: LeftOut, _ words: String) {
-            if what.count > 0 { note("\(file):\(what.line): \(what.count) \(words)") }
+        func say(_ what: LeftOut, _ outcome: String, _ why: String, noun: String = "row") {
+            guard what.count > 0 else { return }
+            let rows: String = Terminal.count(what.count, noun)
+            let start: String = what.count == 1 ? "" : ", starting at this line"
+            note("\(file):\(what.line): \(rows) \(outcome)\(start): \(why)")
         }
-        say(
-            skipped,
-            "skipped (first one here): the row shows no opt-out, or its suppression has ended"
-        )
-        say(
-            resubscribed,
-            "of them skipped (first one here): the recipient resubscribed later"
-        )
+        say(skipped, "skipped", "the row shows no opt-out, or its suppression has ended")
+        say(resubscribed, "among the skipped ones", "the recipient resubscribed later")
         say(
             beforeConsent,
-            "suppressed although the recipient resubscribed later (first one here); "
-                + "--skip-resubscribed skips such rows if the consent covers the same mail"
+            "suppressed although the recipient resubscribed later",
+            "--skip-resubscribed skips such rows if the consent covers the same mail"
         )
-        say(expiring, "will expire (first one here): soft bounces and pauses are temporary")
-        say(exceptions, "exceptions restored: their topics are allowed again")
-        say(transactional, "stop transactional mail such as password resets (first one here)")
-        say(
-            datesLeftOut,
-            "suppressed without their date (first one here): the date cannot be read"
-        )
-        say(
-            reasonsLeftOut,
-            "suppressed as `\(reason)` (first one here): their reason cannot be read"
-        )
-        say(
-            refsLeftOut,
-            "suppressed without their `ref` (first one here): it must be 1 to 64 "
-                + "bytes, without @"
-        )
+        say(expiring, "will expire", "soft bounces and pauses are temporary")
+        say(exceptions, "restored", "the topic is allowed again", noun: "exception")
+        say(transactional, "will stop transactional mail", "this includes password resets")
+        say(datesLeftOut, "suppressed without a date", "the date cannot be read")
+        say(reasonsLeftOut, "suppressed as `\(reason)`", "the reason cannot be read")
+        say(refsLeftOut, "suppressed without a `ref`", "it must be 1 to 64 bytes, without @")
     }
 
     fileprivate func json(

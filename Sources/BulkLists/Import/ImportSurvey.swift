@@ -35,8 +35,9 @@ package struct ImportSurvey {
         }
         if digests > 0 {
             note(
-                "\(digests) rows identify recipients by hash: only the cluster that "
-                    + "exported them, or one restored from it, can import them"
+                Terminal.count(digests, "row identifies a recipient", "rows identify recipients")
+                    + " by hash: only the cluster that exported them, or one restored from it, "
+                    + "can import them"
             )
         }
         write(found, reasons.sorted { ($1.value, $0.key) < ($0.value, $1.key) }, reader)
@@ -74,9 +75,11 @@ package struct ImportSurvey {
         if let sample = reader.sample { Terminal.write("first address: \(sample)") }
         let link: String = Terminal.words("with the reason", piped: "for")
         let parts = reasons.map { "\($0.value) \(link) \($0.key)" }.joined(separator: ", ")
+        let people: String = Terminal.outputCount(found.people, "person", "people")
+        let rejected: String = Terminal.outputCount(found.invalid, "row")
         Terminal.write(
-            "\(found.people) people would be suppressed\(parts.isEmpty ? "" : ": " + parts); "
-                + "\(found.invalid) rows rejected, \(found.skipped.count) skipped"
+            "\(people) would be suppressed\(parts.isEmpty ? "" : ": " + parts); "
+                + "\(rejected) rejected, \(found.skipped.count) skipped"
         )
         for line in decisions.lines(verb: "to suppress") { Terminal.write(line) }
         Terminal.write(Terminal.words("Nothing was changed (dry run).", piped: "nothing was sent"))

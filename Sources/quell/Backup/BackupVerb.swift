@@ -223,7 +223,7 @@ struct Backup: ParsableCommand {
             number += 1
             count += bytes.count
             guard isWatched, let head else { continue }
-            let line = "\r\(head.marksCount) records: \(count >> 20) MiB written"
+            let line = "\r\(Terminal.count(head.marksCount, "record")): \(count >> 20) MiB written"
             FileHandle.standardError.write(Data(line.utf8))
         }
         guard let head else { throw Failure(.internal, "the node returned an empty backup") }

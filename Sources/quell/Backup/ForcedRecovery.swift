@@ -52,7 +52,9 @@ struct ForcedRecovery {
         let names = lost.names.joined(separator: ",")
         print("kept: every opt-out acknowledged before \(lost.wholeUntil ?? "an unknown moment")")
         print("may be lost: later ones that only \(names) had")
-        if lost.missingCount > 0 { print("known to be missing: \(lost.missingCount) writes") }
+        if lost.missingCount > 0 {
+            print("known to be missing: " + Terminal.outputCount(lost.missingCount, "write"))
+        }
         print("\(names) will never vote again; what they have is merged if they come back")
         print("type the names of those that are gone for ever: \(names)")
     }

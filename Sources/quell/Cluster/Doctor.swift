@@ -207,7 +207,8 @@ enum CertificateCheck {
             return [.unseen("the certificate of \(address): \(error.description)")]
         }
         guard let days, days < fewDays else { return [] }
-        return [.warning("the certificate of \(address) ends in \(days) days: renew it")]
+        let left: String = Terminal.outputCount(days, "day")
+        return [.warning("the certificate of \(address) ends in \(left): renew it")]
     }
 }
 

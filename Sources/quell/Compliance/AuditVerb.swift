@@ -212,7 +212,8 @@ struct Audit: ParsableCommand {
                 ])
             )
         } else {
-            print("\(total.messages) messages, \(total.findings) after an opt-out")
+            let messages: String = Terminal.outputCount(total.messages, "message")
+            print("\(messages), \(total.findings) after an opt-out")
             if unjudged > 0 { print("\(unjudged) could not be judged") }
             if let wholeSince {
                 print("opt-outs that were lifted or repeated are known since \(wholeSince)")

@@ -132,8 +132,9 @@ struct SealVerb: ParsableCommand {
             )
         }
         table.write()
+        let entries: String = Terminal.count(round.factsCount, "history entry", "history entries")
         print(
-            "compared \(round.factsCount) history entries (\(round.freshCount) new, "
+            "compared \(entries) (\(round.freshCount) new, "
                 + "\(round.erasedCount) erased); mismatches with the ledger: "
                 + "\(round.findingsCount + (isTold ? 0 : 1))",
             piped: "\(round.factsCount) facts, \(round.freshCount) of them new, "

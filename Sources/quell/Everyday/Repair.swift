@@ -83,7 +83,10 @@ struct Repair: ParsableCommand {
             }
             table.write()
             if let damaged = outcome.damagedCount {
-                print("\(damaged) \(Terminal.words("rows", piped: "marks")) with a wrong checksum")
+                print(
+                    Terminal.count(damaged, "row") + " with a wrong checksum",
+                    piped: "\(damaged) marks with a wrong checksum"
+                )
             }
             if outcome.isMemoryEqual == false {
                 let what: String = Terminal.words("records, settings or files", piped: "records")
@@ -120,7 +123,8 @@ struct Repair: ParsableCommand {
         guard row.historyDifferences > 0 else { return "" }
         let conflicts: String =
             row.historyConflicts > 0 ? ", \(row.historyConflicts) in conflict" : ""
-        return "\t\(row.historyDifferences) history differences\(conflicts)"
+        let count: String = Terminal.outputCount(row.historyDifferences, "history difference")
+        return "\t\(count)\(conflicts)"
     }
 
     private func verdict(_ outcome: RepairOutcome, joiners: [String]) -> String {

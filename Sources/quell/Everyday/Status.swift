@@ -134,7 +134,8 @@ struct Status: ParsableCommand {
         guard seen.isReached, seen.nodes.count > 1 else { return nil }
         guard seen.isEqual else {
             let why =
-                seen.verdict.map { "at least \($0) records differ; run `quell repair`" }
+                seen.verdict.map { Terminal.outputCount($0, "record differs", "records differ") }
+                .map { "at least \($0); run `quell repair`" }
                 ?? "asked \(seen.times) times in a second; run `quell repair --dry-run` for details"
             return "NOT EQUAL, \(why)"
         }
@@ -235,7 +236,8 @@ struct Survey {
     /// What to do with a node that was ruled out and still runs.
     static func advice(on node: NodeStatus) -> String {
         guard let owed = node.owed, owed > 0 else { return "stop it" }
-        return "it OWES \(owed) writes to the voters: keep its disk, and see its log"
+        let writes: String = Terminal.outputCount(owed, "write")
+        return "it OWES \(writes) to the voters: keep its disk, and see its log"
     }
 
     /// Asks every node, and forgets what they said before.

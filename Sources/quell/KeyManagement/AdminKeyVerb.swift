@@ -113,7 +113,8 @@ struct AdminKeyVerb: ParsableCommand {
             }
             options.register.say(
                 done,
-                "revoked the admin key \(id); your key signed its \(done.signedCount) settings",
+                "revoked the admin key \(id); your key signed its "
+                    + Terminal.count(done.signedCount, "setting"),
                 piped: "key \(id) counts no more; \(done.signedCount) settings were signed again"
             )
             note(signed.words)

@@ -64,6 +64,9 @@ struct FillAddresses: ParsableCommand {
                 ? "{\"stored\":\(stored),\"skipped\":\(skipped),\"invalid\":\(invalid)}"
                 : "\(stored) stored, \(skipped) skipped (no records, or erased), \(invalid) invalid"
         )
-        if invalid > 0 { throw Failure(.rejectedRows, "\(file): \(invalid) rows are invalid") }
+        if invalid > 0 {
+            let rows: String = Terminal.count(invalid, "row is", "rows are")
+            throw Failure(.rejectedRows, "\(file): \(rows) invalid")
+        }
     }
 }

@@ -176,7 +176,8 @@ struct Forward: ParsableCommand {
         if let confirm {
             let count: Int = try RepairFiles(state: state ?? "").confirm(confirm)
             if json { return print(JSONText.object([("confirmed", .count(count))])) }
-            return print("confirmed \(count) changes; the forwarder checks and applies them")
+            let changes: String = Terminal.outputCount(count, "change")
+            return print("confirmed \(changes); the forwarder checks and applies them")
         }
         let doors = try target.publicDoors()
         if dryRun, let service, let options = try repairOptions() {

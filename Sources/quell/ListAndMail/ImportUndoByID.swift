@@ -41,12 +41,16 @@ struct ImportUndoByID {
         let done: UndoneImport = try doors.call(limits: limits) { client throws(ClientError) in
             try client.undoImport(id: id)
         }
-        let verb: String = Terminal.words("suppressions removed", piped: "lifted")
-        let summary: String =
-            "\(done.removed) \(verb), \(done.kept) stay suppressed by another import or source"
+        let removed: String = Terminal.words(
+            Terminal.count(done.removed, "suppression") + " removed",
+            piped: "\(done.removed) lifted"
+        )
+        let kept: String = Terminal.outputCount(done.kept, "stays", "stay")
+        let summary: String = "\(removed), \(kept) suppressed by another import or source"
         print(command.json ? done.json : summary)
         if done.damaged > 0 {
-            note("\(done.damaged) records cannot be read; run `quell repair`, then undo again")
+            let records: String = Terminal.count(done.damaged, "record")
+            note("\(records) cannot be read; run `quell repair`, then undo again")
             finish(.unknown)
         }
         if done.kept > 0, !command.json {

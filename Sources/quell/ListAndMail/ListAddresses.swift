@@ -66,7 +66,8 @@ struct ListAddresses: ParsableCommand {
         unnamed.report()
         if csv, exceptionsCount > 0 {
             note(
-                "\(exceptionsCount) exceptions are left out, so their topics count as suppressed; "
+                Terminal.count(exceptionsCount, "exception is", "exceptions are")
+                    + " left out, so the topics count as suppressed; "
                     + "`quell export --include addresses,exceptions` has them"
             )
         }

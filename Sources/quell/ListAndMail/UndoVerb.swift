@@ -66,7 +66,8 @@ struct UndoVerb: ParsableCommand {
         if json {
             print(done.json)
         } else {
-            let counts = "\(done.hardBounces) hard bounces and \(done.onProbation) on probation"
+            let bounces: String = Terminal.outputCount(done.hardBounces, "hard bounce")
+            let counts = "\(bounces) and \(done.onProbation) on probation"
             if isNone {
                 print(
                     "no reported bounce of \(domain) from that time is still in effect",
@@ -89,9 +90,14 @@ struct UndoVerb: ParsableCommand {
                 )
             }
             if done.kept > 0 {
+                let kept: String = Terminal.outputCount(
+                    done.kept,
+                    "hard bounce of that time stays, of any domain: it",
+                    "hard bounces of that time stay, of any domain: they"
+                )
                 print(
-                    "\(done.kept) hard bounces of that time stay, of any domain: they came by the "
-                        + "API or a list, or the address had bounced on an earlier day"
+                    "\(kept) came by the API or a list, or the address had bounced on an "
+                        + "earlier day"
                 )
             }
         }
@@ -102,18 +108,20 @@ struct UndoVerb: ParsableCommand {
         let done = try target.publicDoors().call(limits: limits) { client throws(ClientError) in
             try client.undo(tag: tag, from: from, to: to, applies: apply)
         }
+        let optOuts: String = Terminal.outputCount(done.removed, "page opt-out")
         if json {
             print(done.json)
         } else if done.removed == 0 {
             print("no page opt-out of \(tag) from that time can be removed")
         } else if let operation = done.operation {
-            print("removed \(done.removed) page opt-outs, operation \(operation)")
+            print("removed \(optOuts), operation \(operation)")
             note("`quell stats` still counts and lists them")
         } else {
-            print("\(done.removed) page opt-outs would be removed; pass --apply to remove them")
+            print("\(optOuts) would be removed; pass --apply to remove them")
         }
         if !json, done.kept > 0 {
-            print("\(done.kept) remain, because the recipient may also have opted out another way")
+            let kept: String = Terminal.outputCount(done.kept, "remains", "remain")
+            print("\(kept), because the recipient may also have opted out another way")
         }
         if done.removed == 0 { finish(.no) }
     }

@@ -91,4 +91,4 @@ def test_a_second_reading_is_reported(leaving, tmp_path):
     listed = tmp_path / "dash.csv"
     listed.write_text("email\n-bob@example.com\n")
     done = run(leaving, "export", "--addresses", str(listed))
-    assert "\nbob@example.com," in done.stdout and "1 rows are for a second reading" in done.stderr
+    assert "\nbob@example.com," in done.stdout and "1 row is for a second reading" in done.stderr

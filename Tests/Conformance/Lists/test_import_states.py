@@ -3,6 +3,7 @@
 import datetime
 import gzip
 import json
+import re
 from urllib.parse import quote
 
 import pytest
@@ -162,7 +163,7 @@ def test_ambiguous_only_in_the_last_row(api, tmp_path):
     assert done.returncode == 64 and "`subscribed` in 10500 rows" in done.stderr, done
     assert "nothing was written" in done.stderr and api.decision(first) == "allow"
     done = run(api, "import", "-", stdin=text)
-    assert done.returncode == 64 and "1 recipients before that point" in done.stderr, done
+    assert done.returncode == 64 and "1 recipient before that point" in done.stderr, done
     assert api.decision(first) == "deny"
     assert "the 1 recipients before it" in problem(post(api, text), 400)["detail"]
 
@@ -393,5 +394,6 @@ def test_the_summary_names_the_effects(api, stream, stopping):
     rows = {address(): reason for reason in ("soft bounce", "manual", "legal", "unsubscribe")}
     text = "email,reason\n" + "".join(f"{who},{reason}\n" for who, reason in rows.items())
     done = quell("import", "-", "--stream", stream, "--cluster", api.node.cluster.file, stdin=text)
-    assert "1 will expire" in done.stderr and f"{stopping} stop transactional" in done.stderr, done
+    assert "1 row will expire" in done.stderr, done
+    assert re.search(rf"{stopping} rows? will stop transactional", done.stderr), done
     assert [api.decision(who, "transactional", "*") for who in rows].count("deny") == stopping

@@ -260,7 +260,7 @@ def test_backfill_and_move_to_a_cluster_with_other_keys(fresh, tmp_path):
         api.suppress(who, reason="pause")
 
     done = command(api, "export", "--match", "all", "--include", "addresses,exceptions")
-    assert "1 of 327 suppressed recipients have no address (1 erased)" in done.stderr
+    assert "1 of 327 suppressed recipients has no address (1 erased)" in done.stderr
     (tmp_path / "all.ndjson").write_text(done.stdout)
     moved = enabled(target)
     done = command(moved, "import", tmp_path / "all.ndjson", "--domain-rules", code=65)
@@ -274,7 +274,7 @@ def test_backfill_and_move_to_a_cluster_with_other_keys(fresh, tmp_path):
     assert named(moved) == named(api)
     (first,), (second,) = api.marks(odd[0]), moved.marks(odd[0])
     assert (first["since"], first["until"]) == (second["since"], second["until"])
-    assert "1 exceptions are left out" in command(api, "addresses", "list", "--csv").stderr
+    assert "1 exception is left out" in command(api, "addresses", "list", "--csv").stderr
 
 
 @pytest.mark.parametrize("text", ["{}", "{}\nb@b.example", "name,email\nAda,{}"])

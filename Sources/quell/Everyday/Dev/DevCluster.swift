@@ -88,7 +88,7 @@ struct DevCluster {
             guard oldCount == nodesCount else {
                 throw Failure(
                     .configuration,
-                    "\(directory) contains a cluster of \(oldCount) nodes, not "
+                    "\(directory) contains a cluster of \(Terminal.count(oldCount, "node")), not "
                         + "\(nodesCount); pass --nodes \(oldCount), or another --dir"
                 )
             }
