@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+from backups import RECOVERY, backed_up
 from cluster import Cluster, eventually, quell
 from releases import RELEASED, needs_released, released_format
 from terminal import at_terminal
@@ -134,10 +135,24 @@ def test_aliases(run):
     ("stream rm nope --dry-run", "Unknown stream `nope`;"),
     ("topic rm news --stream transactional --dry-run", "Unknown topic `news`;"),
     ("key rm nope --dry-run", "Unknown key `nope`;"),
+    *[(command, "quell: `nobody` is not a valid e-mail address") for command in (
+        f"suppress nobody {NEWS}", "show nobody", "show nobody --history", f"link nobody {NEWS}",
+        f"consent nobody {NEWS} --method phone", "report nobody", "erase nobody --yes")],
+    (f"suppress a@example.com {NEWS} --reason=nope", "quell: --reason must be one of"),
+    (f"link a@example.com {NEWS} --ref a@b", "quell: --ref must have no `@`"),
+    ("stats --by nope", "quell: --by must be"),
     ("undo --tag a --from 1h --to 0s --apply --dry-run", "either --apply or --dry-run")])
 def test_errors_name_the_mistake(run, command, error):
     done = run(command)
     assert (done.returncode, done.stdout) == (64, "") and error in done.stderr, done
+
+
+@pytest.mark.parametrize("command, code", [("suppress", 65), ("link", 64), ("show", 64)])
+def test_a_bad_address_in_a_file_is_named_by_its_line(run, tmp_path, command, code):
+    (tmp_path / "list").write_text("eve@example.com\n\nnobody\n")
+    done = run(f"{command} --file {tmp_path / 'list'} {'' if command == 'show' else NEWS}")
+    assert done.returncode == code and "nobody" not in done.stderr, done
+    assert "the address in line 3 is not a valid e-mail address" in done.stderr
 
 
 def test_a_dry_run_changes_nothing(run):
@@ -160,3 +175,81 @@ def test_the_hint_for_a_domain_rule_says_that_it_affects_everyone(fresh):
         quell(*command.split(), *cluster).check_returncode()
     _, shown = at_terminal(*f"consent ada@example.org {NEWS} --method phone".split(), *cluster)
     assert "removes the rule for everyone at example.org" in shown
+
+
+def test_one_of_a_kind_is_singular(fresh, tmp_path):
+    """A pipe keeps the released plural."""
+    cluster = ("--cluster", fresh().file)
+    (tmp_path / "list.csv").write_text("email\nada@example.com\nnobody\n")
+    for command, *parts in [
+            (f"import list.csv {NEWS} --dry-run", "1 person would be", "; 1 row rejected"),
+            (f"import list.csv {NEWS}", "1 newly suppressed"),
+            ("export --addresses list.csv", "1 row written; 1 of 1 suppressed recipient ")]:
+        _, shown = at_terminal(*command.split(), *cluster, cwd=tmp_path)
+        assert all(part in shown for part in parts), shown
+    piped = quell(*f"import list.csv {NEWS} --dry-run".split(), *cluster, cwd=tmp_path).stdout
+    assert "1 people would be suppressed: 1 for import; 1 rows rejected" in piped
+
+
+@pytest.mark.parametrize("count, note", [
+    (1, "list.csv:3: 1 row skipped: "), (2, "list.csv:3: 2 rows skipped, starting at this line: ")])
+def test_an_import_names_the_first_skipped_row(tmp_path, count, note):
+    rows = "".join(f"r{n}@example.com,subscribed\n" for n in range(count))
+    (tmp_path / "list.csv").write_text("email,status\nada@example.com,unsubscribed\n" + rows)
+    assert note in at_terminal("import", "list.csv", "--dry-run", cwd=tmp_path)[1]
+
+
+def test_restore_counts_suppression_records(fresh, tmp_path):
+    cluster = fresh()
+    quell(*f"suppress ada@example.com {NEWS}".split(), "--cluster", cluster.file).check_returncode()
+    words = ("restore", backed_up(cluster, tmp_path / "b"), "--recovery-key",
+             cluster.dir / RECOVERY)
+    _, shown = at_terminal(*words, "--data", "one", "--keys", "keys1", cwd=tmp_path)
+    assert "restored 1 suppression record to one" in shown
+    piped = quell(*words, "--data", "two", "--keys", "keys2", cwd=tmp_path).stdout
+    assert "restored 1 marks to two" in piped
+
+
+def test_the_advice_to_make_a_backup_can_be_run(fresh, tmp_path):
+    cluster = ("--cluster", fresh().file)
+    _, shown = at_terminal("status", *cluster)
+    advice = re.search(r"there is no backup\s+Next: .*`quell (.*?)`", shown)
+    assert advice, shown
+    quell(*advice[1].replace("DIR", str(tmp_path)).split(), *cluster).check_returncode()
+    eventually(lambda: "no backup" not in at_terminal("status", *cluster)[1], "the backup counts")
+
+
+def test_fn_status_explains_a_superseded_version(fresh):
+    cluster = ("--cluster", fresh().file)
+    for command in ("fn deploy --shipped cap", "fn rollback check"):
+        quell(*command.split(), *cluster).check_returncode()
+    _, shown = at_terminal("fn", "status", "check", *cluster)
+    assert "UTC, signed with the deployer key `first`" in shown
+    assert re.search(r"n1 +not in use \(can be activated\)", shown)
+    piped = quell("fn", "status", "check", *cluster).stdout
+    assert " by first" in piped and "  n1\tready\n" in piped
+
+
+def test_stats_explains_its_period_and_columns(fresh):
+    """Only below a table at a terminal."""
+    cluster = ("--cluster", fresh().file)
+    quell(*f"suppress ada@example.com {NEWS}".split(), *cluster).check_returncode()
+    eventually(lambda: "unsubscribe" in quell("stats", *cluster).stdout, "the count")
+    today = datetime.datetime.now(datetime.timezone.utc).date()
+    start, end = today - datetime.timedelta(days=2), today + datetime.timedelta(days=1)
+    for flags, period in [("", "The 30 days up to today"),
+                          (f"--to {end}", f"The 30 days up to {end}"),
+                          (f"--from {start}", f"From {start} up to today")]:
+        _, shown = at_terminal("stats", *flags.split(), *cluster)
+        assert f"\n\n{period}, in UTC.\nSUPPRESSED counts " in shown
+        assert "\nALLOWED counts " in shown
+    assert "UTC" not in quell("stats", *cluster).stdout + at_terminal("stats", "--csv", *cluster)[1]
+
+
+def test_dev_greets_with_its_cache_nodes(tmp_path):
+    cluster = Cluster(tmp_path / "dev", "--loops", "1", caches=2)
+    try:
+        code, shown = at_terminal("dev", "--detach", "--dir", cluster.dir, *cluster.flags)
+    finally:
+        cluster.stop()
+    assert code == 0 and "1 voter and 2 cache nodes are ready; their files are in" in shown
