@@ -127,6 +127,8 @@ public struct Changed: Sendable {
     public let json: String
     /// The request has restored a deleted tenant, stream or topic.
     public var isRestored: Bool = false
+    /// The generation that the change has created, if the answer names one.
+    package var generation: Int64?
 }
 
 extension QuellClient {
@@ -285,6 +287,10 @@ extension QuellClient {
 
     func change(_ request: Request) throws(ClientError) -> Changed {
         let json: JSONValue = try ask(request)
-        return Changed(json: json.text, isRestored: json["restored"]?.bool ?? false)
+        return Changed(
+            json: json.text,
+            isRestored: json["restored"]?.bool ?? false,
+            generation: json["generation"]?.integer
+        )
     }
 }

@@ -23,21 +23,27 @@ struct Voters: ParsableCommand {
     /// Thirty seconds, within which a node that was just started meets its peers.
     private static let attemptsCount: Int = 120
 
-    /// Five seconds; a change of voters usually interrupts leases for less than one.
-    private static let leasePausesCount: Int = 100
+    /// A change of voters usually takes about a second, and interrupts leases for less.
+    private static let leaseWaitSeconds: Double = 5
 
-    /// Waits until the node has a lease from the new voters, and they all vote.
+    /// Waits until the node has applied the change, all voters vote, and leases are back.
     ///
     /// The change is already durable, so neither an error nor the time limit fails the command.
-    private static func awaitLease(_ client: QuellClient) {
-        for _ in 0..<leasePausesCount {
-            guard let node: NodeStatus = try? client.status() else { return }
-            let causes: [String] = (node.findings ?? []).map(\.cause)
-            let isChanging: Bool = causes.contains("tolerance") || causes.contains("voter_change")
-            if node.isLeaseValid, !isChanging { return }
+    private static func awaitLease(_ client: QuellClient, after change: Changed) {
+        let deadline: Date = Date(timeIntervalSinceNow: leaseWaitSeconds)
+        let passing: Set<String> = ["voter_change", "tolerance", "not_ready"]
+        while Date() < deadline {
+            if let voters = try? client.voters(), voters.generation >= change.generation ?? 0,
+                let node: NodeStatus = try? client.status()
+            {
+                // A restored cluster gets no lease until the operator accepts it.
+                if node.why?.contains("`quell recover`") == true { return }
+                let isChanging: Bool = (node.findings ?? []).contains { passing.contains($0.cause) }
+                if node.isLeaseValid, !isChanging { return }
+            }
             Thread.sleep(forTimeInterval: 0.05)
         }
-        note("the change is stored, but not all voters vote yet; `quell status` shows the progress")
+        note("the change is stored, but not all nodes are ready yet; see `quell status`")
     }
 
     /// Repeats a change while the named node, or the queried one, has yet to meet the cluster.
@@ -121,7 +127,7 @@ struct Voters: ParsableCommand {
                 let done = try Voters.whenConnected(client) { () throws(ClientError) in
                     try client.replaceVoter(name, by: node)
                 }
-                Voters.awaitLease(client)
+                Voters.awaitLease(client, after: done)
                 return done
             }
             let new: String = node == name ? "the new \(name)" : node
@@ -147,7 +153,7 @@ struct Voters: ParsableCommand {
                 let done = try Voters.whenConnected(client) { () throws(ClientError) in
                     try client.changeVoters("add", names)
                 }
-                Voters.awaitLease(client)
+                Voters.awaitLease(client, after: done)
                 return done
             }
             options.say(done, "\(names.joined(separator: ", ")): voters once they caught up")
@@ -166,7 +172,7 @@ struct Voters: ParsableCommand {
         func run() throws {
             let done = try options.call { client throws(ClientError) in
                 let done = try client.changeVoters("remove", names)
-                Voters.awaitLease(client)
+                Voters.awaitLease(client, after: done)
                 return done
             }
             options.say(done, "\(names.joined(separator: ", ")): no voters once the rest caught up")

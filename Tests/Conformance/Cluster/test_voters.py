@@ -88,7 +88,15 @@ def test_replace_returns_once_the_node_has_a_lease(three):
     done = voters(three, "replace", "n2")
     status = three.node.status()
     assert (done.returncode, done.stdout) == (0, "n2 is bound to n2, which catches up now\n")
-    assert status["lease"]["valid"] or "not all voters vote yet" in done.stderr, status
+    assert status["lease"]["valid"] or "not all nodes are ready yet" in done.stderr, status
+
+
+def test_remove_and_add_return_once_the_change_is_complete(three):
+    for action in ("remove", "add"):
+        done = voters(three, action, "n2", "n3")
+        assert done.returncode == 0, done
+        assert not listing(three)["joint"] or "not all nodes are ready yet" in done.stderr
+        eventually(lambda: not listing(three)["joint"], "the end of the change")
 
 
 def test_findings_while_a_replacement_catches_up(three):
