@@ -155,7 +155,7 @@ public struct ClusterHealth: Sendable {
         var found: [HealthFinding] = []
         for one in running {
             for other in running where one < other && isCut(one, other) {
-                let (first, second) = (voters.slots[one].name, voters.slots[other].name)
+                let (first, second) = (name(inSlot: one), name(inSlot: other))
                 let problem: String = "voters \(first) and \(second) are not connected"
                 let next: String = "allow TCP between the addresses that `quell members` lists"
                 found.append(HealthFinding(.bad, "voters_apart", node: first, problem, next: next))
@@ -201,27 +201,27 @@ public struct ClusterHealth: Sendable {
         return found + [HealthFinding(.bad, "tolerance", problem, next: next)]
     }
 
+    /// After `voters replace --by`, a slot keeps the name of the replaced node.
+    private func name(inSlot index: Int) -> String {
+        members.first { $0.id == voters.slots[index].node }?.name ?? voters.slots[index].name
+    }
+
     private var stepToFullTolerance: String {
-        var (absent, running): ([String], [String]) = ([], [])
-        for (index, slot) in voters.slots.enumerated() where !votes(index) {
-            // After `voters replace --by`, the slot keeps the name of the replaced node.
-            let name: String = members.first { $0.id == slot.node }?.name ?? slot.name
-            if living[index]?.isConnected == true {
-                running.append(name)
-            } else {
-                absent.append(name)
-            }
+        let idle: [String] = voters.slots.indices.filter { !votes($0) }.map(name(inSlot:))
+        let absent: [String] = idle.filter { name in
+            !members.contains { $0.name == name && $0.state == .alive && $0.isConnected }
         }
         if !absent.isEmpty { return "bring back " + absent.joined(separator: ", ") }
-        guard !running.isEmpty else { return "connect the voters" }
-        let names: String = running.joined(separator: ", ")
-        return "wait for \(names) to catch up (or fix any other problem of \(names))"
+        guard !idle.isEmpty else { return "connect the voters" }
+        return "fix any other problem of \(idle.joined(separator: ", ")), or wait for "
+            + "\(idle.count == 1 ? "it" : "them") to catch up"
     }
 
     private func backupFindings(nowMillis: UInt64) -> [HealthFinding] {
         let made: UInt64 = members.compactMap { $0.report?.backupMillis }.max() ?? 0
         let age: UInt64 = nowMillis - min(nowMillis, made)
         guard age > Limits.oldBackupMillis else { return [] }
+        // `quell doctor` recognizes the first text, to print its released advice in a pipe.
         let problem: String =
             made == 0 ? "there is no backup" : "the last backup is \(age / 3_600_000) hours old"
         let next: String = "run `quell backup --to DIR`"

@@ -23,27 +23,27 @@ struct Voters: ParsableCommand {
     /// Thirty seconds, within which a node that was just started meets its peers.
     private static let attemptsCount: Int = 120
 
-    /// A change of voters usually takes about a second, and interrupts leases for less.
-    private static let leaseWaitSeconds: Double = 5
+    /// A change of voters usually takes about a second.
+    private static let completionWaitSeconds: Double = 5
 
-    /// Waits until the node has applied the change, all voters vote, and leases are back.
+    /// Waits until the change is complete and the queried node has a lease again.
     ///
     /// The change is already durable, so neither an error nor the time limit fails the command.
-    private static func awaitLease(_ client: QuellClient, after change: Changed) {
-        let deadline: Date = Date(timeIntervalSinceNow: leaseWaitSeconds)
-        let passing: Set<String> = ["voter_change", "tolerance", "not_ready"]
-        while Date() < deadline {
-            if let voters = try? client.voters(), voters.generation >= change.generation ?? 0,
-                let node: NodeStatus = try? client.status()
-            {
-                // A restored cluster gets no lease until the operator accepts it.
-                if node.why?.contains("`quell recover`") == true { return }
-                let isChanging: Bool = (node.findings ?? []).contains { passing.contains($0.cause) }
-                if node.isLeaseValid, !isChanging { return }
-            }
+    /// Returns whether the change is complete.
+    @discardableResult
+    private static func awaitCompletion(of change: Changed, _ client: QuellClient) -> Bool {
+        let deadline: Date = Date(timeIntervalSinceNow: completionWaitSeconds)
+        while Date() < deadline, let voters = try? client.voters(),
+            let node: NodeStatus = try? client.status()
+        {
+            let isComplete: Bool = voters.generation >= change.generation ?? 0 && !voters.isJoint
+            // A node that waits for an operator, as after a restore, gets no lease by waiting.
+            let needsOperator: Bool = node.why?.contains("`quell recover`") == true
+            if needsOperator || (isComplete && node.isLeaseValid) { return isComplete }
             Thread.sleep(forTimeInterval: 0.05)
         }
         note("the change is stored, but not all nodes are ready yet; see `quell status`")
+        return false
     }
 
     /// Repeats a change while the named node, or the queried one, has yet to meet the cluster.
@@ -127,7 +127,7 @@ struct Voters: ParsableCommand {
                 let done = try Voters.whenConnected(client) { () throws(ClientError) in
                     try client.replaceVoter(name, by: node)
                 }
-                Voters.awaitLease(client, after: done)
+                Voters.awaitCompletion(of: done, client)
                 return done
             }
             let new: String = node == name ? "the new \(name)" : node
@@ -149,14 +149,18 @@ struct Voters: ParsableCommand {
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
-            let done = try options.call { client throws(ClientError) in
+            let (done, isComplete) = try options.call { client throws(ClientError) in
                 let done = try Voters.whenConnected(client) { () throws(ClientError) in
                     try client.changeVoters("add", names)
                 }
-                Voters.awaitLease(client, after: done)
-                return done
+                return (done, Voters.awaitCompletion(of: done, client))
             }
-            options.say(done, "\(names.joined(separator: ", ")): voters once they caught up")
+            let piped: String = "voters once they caught up"
+            let result: String = Terminal.words(
+                isComplete ? "added to the voters" : piped,
+                piped: piped
+            )
+            options.say(done, "\(names.joined(separator: ", ")): \(result)")
         }
     }
 
@@ -170,12 +174,16 @@ struct Voters: ParsableCommand {
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
-            let done = try options.call { client throws(ClientError) in
+            let (done, isComplete) = try options.call { client throws(ClientError) in
                 let done = try client.changeVoters("remove", names)
-                Voters.awaitLease(client, after: done)
-                return done
+                return (done, Voters.awaitCompletion(of: done, client))
             }
-            options.say(done, "\(names.joined(separator: ", ")): no voters once the rest caught up")
+            let piped: String = "no voters once the rest caught up"
+            let result: String = Terminal.words(
+                isComplete ? "removed from the voters" : piped,
+                piped: piped
+            )
+            options.say(done, "\(names.joined(separator: ", ")): \(result)")
         }
     }
 }

@@ -71,7 +71,7 @@ def replaced(cluster, name):
     return voters(cluster, "replace", name).returncode == 0
 
 
-def restart_empty(cluster):
+def restart_empty(cluster, peers=None):
     """Restarts n2 with an empty disk, and waits until it has joined as a learner."""
     node = cluster.nodes[1]
     node.kill()
@@ -79,7 +79,8 @@ def restart_empty(cluster):
     node.run(wait=False)
     eventually(lambda: node.role() == "learner", "a learner")
     node.wait_ready()
-    eventually(lambda: all(sees(other, node) for other in cluster.nodes[::2]), "the new n2")
+    others = peers or cluster.nodes[::2]
+    eventually(lambda: all(sees(other, node) for other in others), "the new n2")
 
 
 def test_replace_returns_once_the_node_has_a_lease(three):
@@ -97,6 +98,19 @@ def test_remove_and_add_return_once_the_change_is_complete(three):
         assert done.returncode == 0, done
         assert not listing(three)["joint"] or "not all nodes are ready yet" in done.stderr
         eventually(lambda: not listing(three)["joint"], "the end of the change")
+
+
+def test_a_change_does_not_wait_for_a_voter_that_is_down(five):
+    five.nodes[4].kill()
+    restart_empty(five, peers=(five.nodes[0], five.nodes[2], five.nodes[3]))
+
+    def advice():
+        return [finding["next"] for finding in five.node.status()["findings"]
+                if finding["cause"] == "tolerance"]
+
+    eventually(lambda: any(step.startswith("bring back n5,") for step in advice()), "only n5")
+    done = voters(five, "replace", "n2")
+    assert (done.returncode, done.stderr) == (0, ""), done
 
 
 def test_findings_while_a_replacement_catches_up(three):
