@@ -7,8 +7,11 @@ extension ListDecisions {
     /// One indented line for each value; `verb` says what happens to an opt-out.
     func lines(verb: String = "suppressed") -> [String] {
         all.map { decision in
+            let quoted: String = "`\(decision.value ?? "")`"
+            let plain: String? = ["(a date)": "filled in", "(empty)": "empty"][decision.value ?? ""]
+            let value: String = Terminal.words(plain ?? quoted, piped: quoted)
             let cause: String =
-                decision.column.map { "`\($0)` is `\(decision.value ?? "")`" }
+                decision.column.map { "`\($0)` is \(value)" }
                 ?? "no column shows a subscription state"
             let rows: String = decision.count == 1 ? "1 row" : "\(decision.count) rows"
             return "  \(rows) \(decision.isSuppressed ? verb : "skipped"): \(cause)"

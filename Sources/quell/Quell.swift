@@ -83,7 +83,7 @@ import NodeConfig
             if !(command is Doctor) { noteMisspelled() }
             try command.run()
         } catch let failure as Failure {
-            end(failure.code.rawValue, "quell: \(failure.namingOption(in: tree.arguments))")
+            end(failure.code.rawValue, "quell: \(failure.namingOptions(in: tree.arguments))")
         } catch {
             let code = exitCode(for: error)
             // Help and version are no failures, and go to standard output.

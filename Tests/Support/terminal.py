@@ -9,14 +9,14 @@ import subprocess
 from cluster import BINARY, background
 
 
-def at_terminal(*arguments, cwd="/"):
+def at_terminal(*arguments, cwd="/", env=None):
     """The exit code of `quell`, and what the terminal shows."""
     screen, terminal = pty.openpty()
     shown = b""
     with background(
             ["timeout", "90", BINARY, *map(str, arguments)], cwd=cwd, stdin=subprocess.DEVNULL,
             stdout=terminal, stderr=terminal,
-            env={"PATH": os.environ["PATH"], "HOME": "/nonexistent"}) as process:
+            env={"PATH": os.environ["PATH"], "HOME": "/nonexistent", **(env or {})}) as process:
         os.close(terminal)
         # Linux reports the end of a terminal's output as an error.
         with contextlib.suppress(OSError):

@@ -287,7 +287,7 @@ extension ImportProgress {
             note("\(file):\(what.line): \(rows) \(outcome)\(start): \(why)")
         }
         say(skipped, "skipped", "the row shows no opt-out, or its suppression has ended")
-        say(resubscribed, "among the skipped ones", "the recipient resubscribed later")
+        say(resubscribed, "skipped (counted above)", "the recipient resubscribed later")
         say(
             beforeConsent,
             "suppressed although the recipient resubscribed later",

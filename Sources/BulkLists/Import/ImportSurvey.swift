@@ -36,8 +36,8 @@ package struct ImportSurvey {
         if digests > 0 {
             note(
                 Terminal.count(digests, "row identifies a recipient", "rows identify recipients")
-                    + " by hash: only the cluster that exported them, or one restored from it, "
-                    + "can import them"
+                    + " by hash: only the cluster that wrote the export, or one restored from "
+                    + "it, can import such rows"
             )
         }
         write(found, reasons.sorted { ($1.value, $0.key) < ($0.value, $1.key) }, reader)

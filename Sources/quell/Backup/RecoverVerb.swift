@@ -66,6 +66,8 @@ struct Recover: ParsableCommand {
     }
 
     struct Accept: ParsableCommand {
+        private static let leaseWaitSeconds: Double = 5
+
         static let configuration = CommandConfiguration(
             abstract: "Accept that opt-outs may be missing and allow sending again.",
             discussion: """
@@ -85,10 +87,20 @@ struct Recover: ParsableCommand {
         func run() throws {
             let state = try options.call { client throws(ClientError) in try client.recovery() }
             let done = try options.call { client throws(ClientError) in
-                try client.acceptRestore()
+                let done = try client.acceptRestore()
+                // Checks return `unknown` until the node has a lease, which takes a moment.
+                let deadline: Date = Date(timeIntervalSinceNow: Accept.leaseWaitSeconds)
+                while Date() < deadline, (try? client.status())?.isLeaseValid == false {
+                    Thread.sleep(forTimeInterval: 0.05)
+                }
+                return done
             }
             if options.json { return print(done.json) }
-            print("accepted: nodes allow again; opt-outs from \(state.moment) on may be missing")
+            print(
+                "Sending is allowed again. Opt-outs since \(state.moment) may be missing.",
+                piped:
+                    "accepted: nodes allow again; opt-outs from \(state.moment) on may be missing"
+            )
             state.sayKeys(awake: true)
         }
     }
@@ -114,7 +126,9 @@ struct Recover: ParsableCommand {
             let names = done.older.joined(separator: ", ")
             options.say(
                 done.change,
-                names.isEmpty
+                (names.isEmpty ? "" : "Stop \(names) now: an older release keeps allowing mail.\n")
+                    + "Sending is paused: no check returns allow until `quell recover accept`.",
+                piped: names.isEmpty
                     ? "held: nobody is allowed until `quell recover accept`"
                     : "stop these first: \(names); their older release knows of no hold and goes "
                         + "on to allow\nheld: the others allow nobody until `quell recover accept`"
@@ -148,7 +162,11 @@ struct Recover: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.lockBackups(publicKey: lock.hex)
             }
-            options.say(done, "backups are sealed for this key")
+            options.say(
+                done,
+                "backups are now encrypted for this recovery key",
+                piped: "backups are sealed for this key"
+            )
         }
     }
 }
@@ -160,8 +178,15 @@ extension RecoveryState {
     fileprivate func say() {
         if let lost {
             let names = lost.names.joined(separator: ", ")
-            print("NO MAJORITY: \(names) missing; nobody is allowed")
-            return print("start them again; if they are gone for good: quell recover --from NAME")
+            print(
+                "NO MAJORITY: these voters are missing, so no check returns allow: \(names)",
+                piped: "NO MAJORITY: \(names) missing; nobody is allowed"
+            )
+            return print(
+                "Start them again. If they are permanently lost, run `quell recover --from "
+                    + "NAME` with the name of a surviving voter.",
+                piped: "start them again; if they are gone for good: quell recover --from NAME"
+            )
         }
         if isDamaged {
             print("DAMAGED: corrupt records were deleted, and no healthy node has a copy")
@@ -173,18 +198,36 @@ extension RecoveryState {
         }
         if isStuck, !isClosed {
             print(
-                "STUCK: voters were off for long, put back from a copy, or lack writes that a "
+                "STUCK: no check returns allow, because the voters were offline for a long "
+                    + "time, were restored from disk copies, or have lost writes.",
+                piped:
+                    "STUCK: voters were off for long, put back from a copy, or lack writes that a "
                     + "witness knows of; nobody is allowed"
             )
             print("opt-outs from \(moment) on may be missing")
-            print("start all voters; to import the missing opt-outs, first: quell recover hold")
-            return print("to go on with those that run, and without it: quell recover accept")
+            print(
+                "Start all voters. To import the missing opt-outs, first run `quell recover "
+                    + "hold`.",
+                piped: "start all voters; to import the missing opt-outs, first: quell recover hold"
+            )
+            return print(
+                "To continue with the running voters and without those opt-outs, run `quell "
+                    + "recover accept`.",
+                piped: "to go on with those that run, and without it: quell recover accept"
+            )
         }
-        guard isClosed else { return print("nothing waits to be accepted") }
-        print("CLOSED: opt-outs from \(moment) on may be missing; nobody is allowed")
+        guard isClosed else {
+            return print("The cluster needs no recovery.", piped: "nothing waits to be accepted")
+        }
+        print(
+            "PAUSED: no check returns allow, because opt-outs since \(moment) may be " + "missing.",
+            piped: "CLOSED: opt-outs from \(moment) on may be missing; nobody is allowed"
+        )
         sayKeys(awake: false)
         print(
-            "import the missing opt-outs from your provider, revoke what was revoked since, "
+            "Next: import the missing opt-outs from your email provider, revoke again "
+                + "any key that was revoked since then, and run `quell recover accept`.",
+            piped: "import the missing opt-outs from your provider, revoke what was revoked since, "
                 + "then: quell recover accept"
         )
     }
@@ -192,11 +235,20 @@ extension RecoveryState {
     /// Keys of the backup that could do more.
     fileprivate func sayKeys(awake: Bool) {
         let word = awake ? "may again" : "sleeps:"
+        let state: String = awake ? "enabled again" : "suspended until you accept"
         for key in keys {
-            print("key \(key.name) of \(key.tenant)\t\(word) \(key.scopes.joined(separator: ","))")
+            let scopes: String = key.scopes.joined(separator: ", ")
+            print(
+                "API key `\(key.name)` of \(key.tenant): these scopes are \(state): \(scopes)",
+                piped:
+                    "key \(key.name) of \(key.tenant)\t\(word) \(key.scopes.joined(separator: ","))"
+            )
         }
         for key in adminKeys {
-            print("admin key \(key.id) \(key.name)\t" + (awake ? "counts again" : "sleeps"))
+            print(
+                "Admin key `\(key.name)` (\(key.id)) is \(state).",
+                piped: "admin key \(key.id) \(key.name)\t" + (awake ? "counts again" : "sleeps")
+            )
         }
     }
 }

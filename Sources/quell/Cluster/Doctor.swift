@@ -207,8 +207,7 @@ enum CertificateCheck {
             return [.unseen("the certificate of \(address): \(error.description)")]
         }
         guard let days, days < fewDays else { return [] }
-        let left: String = Terminal.outputCount(days, "day")
-        return [.warning("the certificate of \(address) ends in \(left): renew it")]
+        return [.warning("the certificate of \(address) ends in \(days) days: renew it")]
     }
 }
 

@@ -107,9 +107,18 @@ struct FirstConfiguration: ParsableArguments {
         }
         for other in hosts where other.name != own && own == hosts.first?.name {
             let name = other.name
-            print("copy \(keys)/cluster.key to \(name), then the same with --name \(name)")
+            print(
+                "copy \(keys)/cluster.key to \(name), and run the same command there with "
+                    + "--name \(name)",
+                piped: "copy \(keys)/cluster.key to \(name), then the same with --name \(name)"
+            )
         }
-        if publicURL == nil { print("set public_url there before this node makes links for mail") }
+        if publicURL == nil {
+            print(
+                "set public_url in \(place) before this node creates unsubscribe links",
+                piped: "set public_url there before this node makes links for mail"
+            )
+        }
         let hasUnit = isPackage && FileManager.default.fileExists(atPath: "/run/systemd/system")
         print(hasUnit ? "systemctl enable --now quell" : "quell serve --config \(place)")
     }

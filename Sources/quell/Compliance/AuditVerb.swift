@@ -213,10 +213,17 @@ struct Audit: ParsableCommand {
             )
         } else {
             let messages: String = Terminal.outputCount(total.messages, "message")
-            print("\(messages), \(total.findings) after an opt-out")
+            print(
+                "\(messages) checked; \(total.findings) sent after an opt-out",
+                piped: "\(messages), \(total.findings) after an opt-out"
+            )
             if unjudged > 0 { print("\(unjudged) could not be judged") }
             if let wholeSince {
-                print("opt-outs that were lifted or repeated are known since \(wholeSince)")
+                print(
+                    "The history of removed or repeated opt-outs begins at "
+                        + "\(Table.time(wholeSince)).",
+                    piped: "opt-outs that were lifted or repeated are known since \(wholeSince)"
+                )
             }
         }
         if total.findings > 0 { finish(.no) }

@@ -257,9 +257,18 @@ extension PersonReport {
             }
         }
         if history.erasure?.stands == true, !isErasedWhereAsked {
-            print("the erasure is not carried out on every node: run `quell erase`")
+            print(
+                "The erasure is not complete on every node. Run `quell erase` again.",
+                piped: "the erasure is not carried out on every node: run `quell erase`"
+            )
         }
-        if hidesEvidence { print("evidence is left out: the key lacks the scope consent") }
+        if hidesEvidence {
+            print(
+                "Consent evidence is not shown, because the API key lacks the scope "
+                    + "`consent`.",
+                piped: "evidence is left out: the key lacks the scope consent"
+            )
+        }
         guard !missing.isEmpty else { return }
         let nodes: String = missing.joined(separator: ", ")
         print(

@@ -57,7 +57,11 @@ struct ProofVerb: ParsableCommand {
             }
             options.say(
                 done,
-                "key \(done.id) signs from now on; give your auditors the output of `quell proof`"
+                "key \(done.id) now signs receipts and statements; give your auditors the "
+                    + "output of `quell proof`",
+                piped:
+                    "key \(done.id) signs from now on; "
+                    + "give your auditors the output of `quell proof`"
             )
         }
     }

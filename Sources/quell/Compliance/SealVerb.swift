@@ -141,7 +141,12 @@ struct SealVerb: ParsableCommand {
                 + "\(round.erasedCount) erased; findings: "
                 + "\(round.findingsCount + (isTold ? 0 : 1))"
         )
-        if round.expiredCount > 0 { print("gone by `quell retention`: \(round.expiredCount)") }
+        if round.expiredCount > 0 {
+            print(
+                "entries deleted by a retention rule: \(round.expiredCount)",
+                piped: "gone by `quell retention`: \(round.expiredCount)"
+            )
+        }
         if acceptedCount > 0 { print("findings that were accepted before: \(acceptedCount)") }
     }
 }

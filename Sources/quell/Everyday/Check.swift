@@ -161,12 +161,14 @@ struct Check: ParsableCommand {
     private func write(_ batch: [String], _ results: [CheckResult]) {
         guard !Terminal.isInteractive else {
             var table: Table = Table([
-                "Decision", "Address", "Reason", "Since", "Not before", "Rule", "Rule's reason",
+                "Decision", "Address", "Reason", "Since", "Not before", "Rule name",
+                "Rule's reason",
             ])
             for (address, result) in zip(batch, results) {
                 let times: [String] = [Table.time(result.since), Table.time(result.notBefore)]
                 let rule: [String] = [result.rule ?? "", result.ruleReason ?? ""]
-                let decision: [String] = [result.word, address, result.reason ?? ""]
+                let reason: String = result.reason ?? (result.rule == nil ? "" : "a deployed rule")
+                let decision: [String] = [result.word, address, reason]
                 table.add(decision + times + rule)
             }
             return table.write()

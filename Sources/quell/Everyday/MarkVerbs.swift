@@ -86,7 +86,8 @@ struct Suppress: ParsableCommand {
                 // One line that is no address must not leave those behind it in the mail.
                 let named: Failure? = error.naming([address])
                 guard all.count > 1, error.code == .usage else { throw named ?? error }
-                refused.append(named?.description ?? "\(address.name): \(error.description)")
+                let why: String = error.namingOptions(in: CommandLine.arguments)
+                refused.append(named?.description ?? "\(address.name): \(why)")
                 // Where nobody gets through, the stream or the reason is wrong and not the line.
                 let isAboutLine: Bool = named != nil || error.description.contains("`domain`")
                 if refused.count >= 10, !isOneStored, !isAboutLine { throw error }

@@ -236,8 +236,7 @@ struct Survey {
     /// What to do with a node that was ruled out and still runs.
     static func advice(on node: NodeStatus) -> String {
         guard let owed = node.owed, owed > 0 else { return "stop it" }
-        let writes: String = Terminal.outputCount(owed, "write")
-        return "it OWES \(writes) to the voters: keep its disk, and see its log"
+        return "it OWES \(owed) writes to the voters: keep its disk, and see its log"
     }
 
     /// Asks every node, and forgets what they said before.
@@ -328,14 +327,16 @@ struct Members: ParsableCommand {
         for member in members.rows {
             let trip = member.roundTripMillis.map { "\($0) ms" } ?? "-"
             let role: String = member.role == "edge" ? "replica" : member.role
+            let isFormer: Bool = member.state == "evicted"
             table.add(
                 [
-                    member.name, member.state, role, member.zone, member.address, trip,
-                    member.nodeID,
+                    member.name, member.state, isFormer ? "former member" : role, member.zone,
+                    member.address, isFormer ? "" : trip, member.nodeID,
                 ],
                 piped: "\(member.name)\t\(member.state)\t\(member.role)\t\(member.zone)\t"
                     + "\(member.address)\t\(trip)\tid \(member.nodeID)"
             )
+            if isFormer { table.add(remark: "This node ID was replaced or removed.", piped: nil) }
         }
         table.write()
     }

@@ -32,7 +32,11 @@ struct LinkKeyVerb: ParsableCommand {
             let done = try options.register.call { client throws(ClientError) in
                 try client.addLinkKey(tenant: tenant)
             }
-            options.register.say(done, "new links of \(tenant) have a new key")
+            options.register.say(
+                done,
+                "new unsubscribe links of \(tenant) use a new key; earlier links keep working",
+                piped: "new links of \(tenant) have a new key"
+            )
         }
     }
 

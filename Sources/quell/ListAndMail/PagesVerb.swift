@@ -68,7 +68,11 @@ struct PagesVerb: ParsableCommand {
             let pages = try options.register.call { client throws(ClientError) in
                 try client.pages(tenant: tenant)
             }
-            return print(pages)
+            guard pages == "{}", !options.register.json else { return print(pages) }
+            return print(
+                "\(tenant) uses the default unsubscribe pages; see `quell pages --help`",
+                piped: pages
+            )
         }
         let done = try options.register.call { client throws(ClientError) in
             try client.setPages(tenant: tenant, texts: texts, words: phrases)

@@ -86,7 +86,11 @@ struct UndoVerb: ParsableCommand {
             }
             if done.outside > 0 {
                 print(
-                    "\(done.outside) more went on probation outside this window; widen it for them"
+                    "\(done.outside) more went on probation outside this period; widen --from "
+                        + "and --to to include them",
+                    piped:
+                        "\(done.outside) more went on probation outside this window; "
+                        + "widen it for them"
                 )
             }
             if done.kept > 0 {
@@ -115,7 +119,7 @@ struct UndoVerb: ParsableCommand {
             print("no page opt-out of \(tag) from that time can be removed")
         } else if let operation = done.operation {
             print("removed \(optOuts), operation \(operation)")
-            note("`quell stats` still counts and lists them")
+            note("`quell stats` still counts and lists removed opt-outs")
         } else {
             print("\(optOuts) would be removed; pass --apply to remove them")
         }

@@ -11,18 +11,22 @@ extension Failure {
         guard let field = description.prefixMatch(of: #/`address(?:es\[(\d+)\])?` is not an /#),
             let address = addresses.dropFirst(field.1.flatMap { Int($0) } ?? 0).first
         else { return nil }
-        let name: String = address.name == address.text ? "`\(address.text)`" : address.name
+        let isTyped: Bool = address.name == address.text
+        let name: String = isTyped ? "the address `\(address.text)`" : address.name
         return Failure(code, "\(name) is not a valid e-mail address, such as ada@example.com")
     }
 
-    /// The message with `--until` in place of a leading field `until`, if that option was passed.
-    func namingOption(in arguments: [String]) -> String {
-        guard code == .usage,
-            let field = description.prefixMatch(of: #/`([a-z_]+?)(?:s\[\d+\])?` /#)
-        else { return description }
-        let option: String = "--" + String(field.1.map { $0 == "_" ? "-" : $0 })
-        let isPassed: Bool = arguments.contains { $0 == option || $0.hasPrefix(option + "=") }
-        return isPassed ? "\(option) \(description[field.range.upperBound...])" : description
+    /// The message with `--until` in place of the field `until`, for each option that was passed.
+    ///
+    /// Only a message that starts with a field is changed. Others may quote the user's own text.
+    func namingOptions(in arguments: [String]) -> String {
+        let field = #/`([a-z_]+?)(?:s\[\d+\])?`/#
+        guard code == .usage, description.prefixMatch(of: field) != nil else { return description }
+        return description.replacing(field) { match -> String in
+            let option: String = "--" + String(match.1.map { $0 == "_" ? "-" : $0 })
+            let isPassed: Bool = arguments.contains { $0 == option || $0.hasPrefix(option + "=") }
+            return isPassed ? option : String(match.0)
+        }
     }
 }
 

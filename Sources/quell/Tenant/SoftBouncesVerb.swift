@@ -48,6 +48,11 @@ struct SoftBouncesVerb: ParsableCommand {
         guard let days = rule.windowDays else {
             return print("soft bounces of \(name) always expire after 14 days")
         }
-        print("soft bounces on \(rule.count) of \(days) days stop the marketing mail of \(name)")
+        print(
+            "a recipient with soft bounces on \(rule.count) of \(days) days gets no more "
+                + "marketing mail from \(name)",
+            piped:
+                "soft bounces on \(rule.count) of \(days) days stop the marketing mail of \(name)"
+        )
     }
 }

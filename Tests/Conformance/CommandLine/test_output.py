@@ -3,11 +3,13 @@
 import datetime
 import json
 import re
+import shutil
 
 import pytest
 
-from backups import RECOVERY, backed_up
+from backups import RECOVERY, backed_up, restored
 from cluster import Cluster, eventually, quell
+from dark import admin, alive
 from releases import RELEASED, needs_released, released_format
 from terminal import at_terminal
 
@@ -50,6 +52,7 @@ EVERYDAY = [
     ("fn list", "FUNCTION | SOURCE | VERSION"), ("fn versions", " | active | "),
     ("backup --to b.qbk", "b.qbk was written: full backup, "),
     ("backup --check b.qbk", "b.qbk is intact: full backup, "),
+    ("recover", "needs no recovery"), ("pages --tenant demo", "uses the default unsubscribe pages"),
     ("fn secret list", "demo has no secrets"), ("fn rollback check", "built-in")]
 PRIVATE_WORDS = r"\b(marks?|lifted|stands|owed|seated|is there|is ended|Not Found)\b|\t"
 VARIES = [
@@ -135,11 +138,13 @@ def test_aliases(run):
     ("stream rm nope --dry-run", "Unknown stream `nope`;"),
     ("topic rm news --stream transactional --dry-run", "Unknown topic `news`;"),
     ("key rm nope --dry-run", "Unknown key `nope`;"),
-    *[(command, "quell: `nobody` is not a valid e-mail address") for command in (
+    *[(command, "the address `nobody` is not a valid e-mail address") for command in (
         f"suppress nobody {NEWS}", "show nobody", "show nobody --history", f"link nobody {NEWS}",
         f"consent nobody {NEWS} --method phone", "report nobody", "erase nobody --yes")],
     (f"suppress a@example.com {NEWS} --reason=nope", "quell: --reason must be one of"),
     (f"link a@example.com {NEWS} --ref a@b", "quell: --ref must have no `@`"),
+    ("show history --history", "the address `history` is not a valid e-mail address"),
+    ("stats --from 2020-02-01 --to 2020-01-01", "quell: --to is earlier than --from"),
     ("stats --by nope", "quell: --by must be"),
     ("undo --tag a --from 1h --to 0s --apply --dry-run", "either --apply or --dry-run")])
 def test_errors_name_the_mistake(run, command, error):
@@ -153,6 +158,12 @@ def test_a_bad_address_in_a_file_is_named_by_its_line(run, tmp_path, command, co
     done = run(f"{command} --file {tmp_path / 'list'} {'' if command == 'show' else NEWS}")
     assert done.returncode == code and "nobody" not in done.stderr, done
     assert "the address in line 3 is not a valid e-mail address" in done.stderr
+
+
+def test_a_bad_option_is_named_for_each_line_of_a_file(run, tmp_path):
+    (tmp_path / "list").write_text("eve@example.com\nmax@example.com\n")
+    done = run(f"suppress --file {tmp_path / 'list'} {NEWS} --reason nope")
+    assert "line 2: --reason must be one of" in done.stderr, done
 
 
 def test_a_dry_run_changes_nothing(run):
@@ -210,6 +221,34 @@ def test_restore_counts_suppression_records(fresh, tmp_path):
     assert "restored 1 marks to two" in piped
 
 
+def test_recovery_in_plain_words(fresh, tmp_path):
+    """A check that follows `recover accept` at once is answered."""
+    cluster = fresh()
+    backup = backed_up(cluster, tmp_path / "b")
+    cluster.node.kill()
+    shutil.rmtree(cluster.node.data)
+    restored(cluster, cluster.node, backup, tmp_path / "keys")
+    alive(cluster.node)
+    env = admin(cluster.node, cluster.admin_key)
+    eventually(lambda: "CLOSED" in quell("recover", env=env).stdout, "the restored node")
+    _, shown = at_terminal("recover", env=env)
+    assert "PAUSED: no check returns allow" in shown and "suspended until you accept" in shown
+    _, shown = at_terminal("recover", "accept", env=env)
+    assert cluster.node.status()["lease"]["valid"]
+    assert "Sending is allowed again" in shown and "is enabled again" in shown
+
+
+def test_the_audit_log_has_no_hashes_at_a_terminal(fresh, tmp_path):
+    cluster = fresh()
+    backed_up(cluster, tmp_path)
+    target = ("--cluster", cluster.file)
+    eventually(lambda: "\tbackup\t" in quell("trail", *target).stdout, "the backup's entry")
+    _, shown = at_terminal("trail", *target)
+    assert re.search(r"admin key `first` +created +backup", shown), shown
+    assert re.search(r"set +topic +topic news of demo", shown)
+    assert not re.search(r"[0-9a-f]{16}", shown), shown
+
+
 def test_the_advice_to_make_a_backup_can_be_run(fresh, tmp_path):
     cluster = ("--cluster", fresh().file)
     _, shown = at_terminal("status", *cluster)
@@ -225,7 +264,7 @@ def test_fn_status_explains_a_superseded_version(fresh):
         quell(*command.split(), *cluster).check_returncode()
     _, shown = at_terminal("fn", "status", "check", *cluster)
     assert "UTC, signed with the deployer key `first`" in shown
-    assert re.search(r"n1 +not in use \(can be activated\)", shown)
+    assert re.search(r"n1 +kept \(not in use\)", shown)
     piped = quell("fn", "status", "check", *cluster).stdout
     assert " by first" in piped and "  n1\tready\n" in piped
 

@@ -29,7 +29,11 @@ struct FnPrefix: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.addPrefix(prefix)
             }
-            options.say(done, "functions may have paths below \(prefix)")
+            options.say(
+                done,
+                "functions can now serve routes below \(prefix)",
+                piped: "functions may have paths below \(prefix)"
+            )
         }
     }
 
@@ -61,7 +65,11 @@ struct FnPrefix: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.removePrefix(prefix)
             }
-            options.say(done, "functions have no paths below \(prefix) any more")
+            options.say(
+                done,
+                "functions no longer serve routes below \(prefix)",
+                piped: "functions have no paths below \(prefix) any more"
+            )
         }
     }
 }

@@ -149,17 +149,20 @@ struct FnStatus: ParsableCommand {
         let listing = try look.listingWithCaches()
         if let name { try listing.check(name) }
         if look.json { return print(listing.json) }
-        var table: Table = Table(["Function", "Source", "Calls of active version", "Last error"])
+        var table: Table = Table(["Function", "Source", "Calls on \(listing.node)", "Last error"])
         for row in listing.functions where name ?? row.name == row.name {
             let calls = row.isCounted ? "\t\(row.calls) calls on \(listing.node)" : ""
             let error = row.error.map { "\tlast error: \($0)" } ?? ""
-            let count: String = row.isCounted ? "\(row.calls) on \(listing.node)" : ""
+            let count: String = row.isCounted ? "\(row.calls)" : ""
             table.add(
                 [row.name, row.source, count, row.error ?? "none"],
                 piped: "\(row.name)\t\(row.source)\(calls)\(error)"
             )
         }
         table.write()
+        if Terminal.isInteractive, listing.functions.contains(where: { $0.isCounted }) {
+            print("Counts omit calls on cache nodes and in `quell forward`.")
+        }
         for row in listing.activations where name ?? row.name == row.name { show(row, listing) }
         for row in listing.versions where name ?? row.name == row.name {
             let signed = row.signers.isEmpty ? "" : " by \(row.signers.joined(separator: ", "))"
@@ -213,7 +216,7 @@ extension Failure {
 
 extension FnStatus {
     private func add(_ place: VersionPlace, as name: String, to table: inout Table) {
-        let state: String = place.state == "ready" ? "not in use (can be activated)" : place.state
+        let state: String = place.state == "ready" ? "kept (not in use)" : place.state
         table.add(
             [name, state, place.why ?? ""],
             piped: "  \(name)\t\(place.state)\(place.why.map { "\t\($0)" } ?? "")"
@@ -262,7 +265,7 @@ extension FnStatus {
             }
         }
         if Terminal.isInteractive, !row.reports.isEmpty {
-            print("\nCalls of \(row.name) since its versions last changed, without cache nodes:")
+            print("\nCalls of \(row.name) on each node since the last deploy or rollback:")
         }
         table.write()
     }
