@@ -14,7 +14,11 @@ extension ListDecisions {
                 decision.column.map { "`\($0)` is \(value)" }
                 ?? "no column shows a subscription state"
             let rows: String = decision.count == 1 ? "1 row" : "\(decision.count) rows"
-            return "  \(rows) \(decision.isSuppressed ? verb : "skipped"): \(cause)"
+            let line: String = "  \(rows) \(decision.isSuppressed ? verb : "skipped"): \(cause)"
+            let optOuts: String = decision.count == 1 ? "an opt-out" : "opt-outs"
+            let meaning: String = decision.isSuppressed ? "read as \(optOuts)" : "skipped"
+            let why: String = decision.column == nil ? "the file has no status column" : cause
+            return Terminal.words("  \(rows) \(meaning), because \(why)", piped: line)
         }
     }
 

@@ -70,8 +70,8 @@ extension SettingsPlan {
     /// A warning if the file omits an item, which stays without `--prune`, and adds another.
     package var suspectedCopy: String? {
         guard let (old, new) = firstReplacement(among: keptItems) else { return nil }
-        return "opt-outs of \(old.subject) do not apply to \(new.subject), in case that replaces "
-            + "it. \(SettingsPlan.advice(for: old))"
+        return "if \(new.subject) is meant to replace \(old.subject), the opt-outs will not "
+            + "carry over. \(SettingsPlan.advice(for: old))"
     }
 
     private static func advice(for item: Difference) -> String {

@@ -180,8 +180,12 @@ private struct AudienceTally {
 
     func words(_ seconds: Double) -> String {
         let time = String(format: "%.1f", seconds)
-        return "\(counts[0]) may be sent, \(counts[1]) must not, \(counts[2]) to ask again, "
-            + "\(rejected) rejected, in \(time) s"
+        return Terminal.words(
+            "\(counts[0]) allowed, \(counts[1]) denied, \(counts[2]) to check again later, "
+                + "\(rejected) unreadable, in \(time) s",
+            piped: "\(counts[0]) may be sent, \(counts[1]) must not, \(counts[2]) to ask again, "
+                + "\(rejected) rejected, in \(time) s"
+        )
     }
 
     func json(_ decisions: ListDecisions, _ seconds: Double) -> String {

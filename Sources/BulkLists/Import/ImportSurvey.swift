@@ -72,7 +72,9 @@ package struct ImportSurvey {
         decisions.warn(file: file)
         if options.json { return Terminal.write(line(found, reasons, reading, decisions)) }
         Terminal.write(reading.words)
-        if let sample = reader.sample { Terminal.write("first address: \(sample)") }
+        if let sample = reader.sample {
+            Terminal.write("first address\(Terminal.words(" (masked)", piped: "")): \(sample)")
+        }
         let link: String = Terminal.words("with the reason", piped: "for")
         let parts = reasons.map { "\($0.value) \(link) \($0.key)" }.joined(separator: ", ")
         let people: String = Terminal.outputCount(found.people, "person", "people")

@@ -75,7 +75,9 @@ extension BackupHead {
         let records: String = Terminal.count(marksCount, isFull ? "record" : "changed record")
         return Terminal.words(
             "\(path.replacing("//", with: "/")) \(state): \(isFull ? "full" : "incremental") "
-                + "backup, \(records), complete up to at least \(Table.time(wholeText))",
+                + "backup, \(records), made at \(Table.time(madeText))\n"
+                + "It has at least every write up to \(Table.time(wholeText)). "
+                + "(That time is a minute early on purpose, in case the nodes' clocks differ.)",
             piped: "\(path)\twhole until \(wholeText)\t\(marksCount) marks"
                 + (isFull ? "" : " changed")
         )

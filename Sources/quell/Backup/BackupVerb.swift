@@ -97,7 +97,7 @@ struct Backup: ParsableCommand {
         let made = to == "-" ? try write(to: output) : try write(toFileAt: to)
         if increment || after != nil, made.head.parent == nil {
             note(
-                "quell: this is a full backup: there is no earlier backup, or too much has "
+                "note: this is a full backup: there is no earlier backup, or too much has "
                     + "changed since"
             )
         }

@@ -154,16 +154,27 @@ struct RestoreVerb: ParsableCommand {
             "restored \(Terminal.count(done.marksCount, "suppression record")) to \(directory)",
             piped: "restored \(done.marksCount) marks to \(directory)"
         )
-        print("opt-outs from \(done.wholeText) on may be missing: no check returns allow yet")
+        print(
+            "sending is blocked until you run `quell recover accept`, because opt-outs "
+                + "made after \(Table.time(done.wholeText)) may be missing",
+            piped: "opt-outs from \(done.wholeText) on may be missing: no check returns allow yet"
+        )
         if let user {
             print("the files belong to user \(user): run the node as that user")
         } else if geteuid() == 0 {
-            print("the files belong to root: for another user, run chown -R USER: \(directory)")
+            print(
+                "if the node does not run as root, first run: chown -R USER: \(directory)",
+                piped: "the files belong to root: for another user, run chown -R USER: \(directory)"
+            )
         }
         print(
             "start it with: quell serve --name \(name) --zone \(zone) --data \(directory) "
                 + "--cluster-key \(keys)/cluster.key"
         )
-        print("then import the missing opt-outs, and resume sending with: quell recover accept")
+        print(
+            "then import newer opt-outs from your email provider, and run `quell recover "
+                + "accept` with the new admin key in \(keys)",
+            piped: "then import the missing opt-outs, and resume sending with: quell recover accept"
+        )
     }
 }

@@ -30,9 +30,10 @@ struct UpgradeVerb: ParsableCommand {
         func run() throws {
             let seen = try options.call { client throws(ClientError) in try client.releases() }
             if options.json { return print(seen.json) }
-            let state: String = seen.isFinalized ? "finalized" : "not finalized"
+            let state: String =
+                seen.isFinalized ? "No upgrade is in progress." : "The upgrade is not finalized."
             print(
-                "This node writes data format \(seen.format). Its last upgrade is \(state).",
+                "The cluster uses data format \(seen.format). \(state)",
                 piped: "disk format \(seen.format)" + (seen.isFinalized ? ", finalized" : "")
             )
             var table: Table = Table(["Node", "Newest supported format"])

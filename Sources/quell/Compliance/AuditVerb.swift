@@ -170,7 +170,11 @@ struct Audit: ParsableCommand {
         let message = finding.message
         guard json else {
             let why = "\(finding.reason) since \(finding.since)"
-            print("line \(message.line)\tsent \(message.times)\t\(why)")
+            print(
+                "line \(message.line): sent \(message.times), although suppressed "
+                    + "(\(finding.reason)) since \(Table.time(finding.since))",
+                piped: "line \(message.line)\tsent \(message.times)\t\(why)"
+            )
             return
         }
         print(
@@ -199,7 +203,10 @@ struct Audit: ParsableCommand {
                 ("late_in_any_zone", .number(Int64(most))),
             ])
             let doubt = most > count ? " in UTC, up to \(most) in other zones; pass --zone" : ""
-            print(json ? row : "\(one.words)\t\(count) too late\(doubt)")
+            let plain: String = "\(one.words); messages sent after this deadline: \(count)\(doubt)"
+            print(
+                json ? row : Terminal.words(plain, piped: "\(one.words)\t\(count) too late\(doubt)")
+            )
         }
         if json {
             print(
@@ -214,14 +221,15 @@ struct Audit: ParsableCommand {
         } else {
             let messages: String = Terminal.outputCount(total.messages, "message")
             print(
-                "\(messages) checked; \(total.findings) sent after an opt-out",
+                "\(messages) checked; \(total.findings) sent more than \(grace) after a "
+                    + "suppression (change this grace period with --grace)",
                 piped: "\(messages), \(total.findings) after an opt-out"
             )
             if unjudged > 0 { print("\(unjudged) could not be judged") }
             if let wholeSince {
                 print(
-                    "The history of removed or repeated opt-outs begins at "
-                        + "\(Table.time(wholeSince)).",
+                    "Opt-outs that were removed before \(Table.time(wholeSince)) are not on "
+                        + "record, so violations of those cannot be found.",
                     piped: "opt-outs that were lifted or repeated are known since \(wholeSince)"
                 )
             }

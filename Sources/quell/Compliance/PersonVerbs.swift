@@ -108,6 +108,9 @@ struct Erase: ParsableCommand {
             if asking > 0 { Thread.sleep(forTimeInterval: 0.5) }
             signed = try SignedReport(doors, about: address)
         }
+        if Terminal.isInteractive, !json, signed.report.unerased.isEmpty {
+            print("Erased \(address.text). Only the records below remain.\n")
+        }
         try signed.finish(out, isJSON: json)
         let left = signed.report.unerased
         guard left.isEmpty else {

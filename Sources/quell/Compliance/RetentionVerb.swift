@@ -35,8 +35,8 @@ struct RetentionVerb: ParsableCommand {
         }
         if !limits.isEmpty {
             try confirmation.require(
-                "This will permanently delete the history of \(tenant), starting now: "
-                    + limits.joined(separator: ", ") + ".",
+                "This will permanently delete old history entries of \(tenant), starting now: "
+                    + limits.joined(separator: ", ") + ". Active suppressions stay.",
                 on: options.register.target
             )
         }

@@ -134,8 +134,8 @@ struct SealVerb: ParsableCommand {
         table.write()
         let entries: String = Terminal.count(round.factsCount, "history entry", "history entries")
         print(
-            "compared \(entries) (\(round.freshCount) new, "
-                + "\(round.erasedCount) erased); mismatches with the ledger: "
+            "read \(entries) (\(round.freshCount) not yet in the ledger, "
+                + "\(round.erasedCount) removed by GDPR erasures); mismatches with the ledger: "
                 + "\(round.findingsCount + (isTold ? 0 : 1))",
             piped: "\(round.factsCount) facts, \(round.freshCount) of them new, "
                 + "\(round.erasedCount) erased; findings: "

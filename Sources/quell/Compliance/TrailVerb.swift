@@ -68,6 +68,7 @@ struct TrailVerb: ParsableCommand {
         switch cells[3] {
         case "backup": cells[2] = "created"
         case "action": (cells[2], cells[3]) = ("ran", "command")
+        case "erase", "resubscribe", "undo": (cells[2], cells[3]) = (cells[3], "recipients")
         case "admin", "deployer", "recovery": cells[3] += " key"
         case "token-key": cells[3] = "link key"
         default: break

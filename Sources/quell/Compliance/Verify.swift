@@ -66,7 +66,10 @@ struct Verify: ParsableCommand {
                 for line in one.lines { print(line) }
             }
             for report in reports { report.write() }
-            print("signed by this key: \(statements.count) of \(statements.count)")
+            print(
+                "Valid: every statement (\(statements.count)) is signed by this key.",
+                piped: "signed by this key: \(statements.count) of \(statements.count)"
+            )
         }
         if reports.contains(where: { !$0.missing.isEmpty }) { finish(.unknown) }
     }

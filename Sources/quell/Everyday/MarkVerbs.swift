@@ -316,10 +316,17 @@ struct Consent: ParsableCommand {
                 print(JSONText.object([("ids", .list(quoted))]))
             } else if ids.isEmpty {
                 let place = "\(scope.stream):\(scope.topic)"
-                print("\(address.name) has no suppression for \(reason) in \(place)")
+                print(
+                    "\(address.name) has no suppression with the reason \(reason) in \(place)",
+                    piped: "\(address.name) has no suppression for \(reason) in \(place)"
+                )
                 try writeOthers(address, doors)
             } else {
-                print("nothing was removed; pass the IDs that the recipient agreed to remove:")
+                print(
+                    "Nothing was removed yet. Each ID below is one suppression; to remove it, "
+                        + "repeat the command with:",
+                    piped: "nothing was removed; pass the IDs that the recipient agreed to remove:"
+                )
                 for id in ids { print("  --observed \(id)") }
             }
             finish(.no)

@@ -84,7 +84,7 @@ struct Repair: ParsableCommand {
             table.write()
             if let damaged = outcome.damagedCount {
                 print(
-                    Terminal.count(damaged, "row") + " with a wrong checksum",
+                    Terminal.count(damaged, "stored record") + " with a wrong checksum",
                     piped: "\(damaged) marks with a wrong checksum"
                 )
             }

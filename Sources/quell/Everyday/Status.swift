@@ -108,9 +108,9 @@ struct Status: ParsableCommand {
             let role: String = node.isCache ? "cache" : node.role == "edge" ? "replica" : node.role
             let records: String = node.isCache ? "" : node.marksCount.map { "\($0)" } ?? ""
             var lags: [String] = node.presentPeers.filter { ($0.behind ?? 0) > 0 }
-                .map { "\($0.name) is \($0.behind ?? 0) behind" }
-            if let owed = node.owed, owed > 0 { lags.append("\(owed) not on a majority") }
-            let lag: String = lags.isEmpty ? "nothing to send" : lags.joined(separator: ", ")
+                .map { "writes on the way to \($0.name): \($0.behind ?? 0)" }
+            if let owed = node.owed, owed > 0 { lags.append("\(owed) not yet durable") }
+            let lag: String = lags.isEmpty ? "up to date" : lags.joined(separator: ", ")
             table.add([node.name, state, role, node.zone, records, lag])
             if node.findings == nil { table.add(remark: node.why, piped: nil) }
         }
@@ -331,7 +331,7 @@ struct Members: ParsableCommand {
             table.add(
                 [
                     member.name, member.state, isFormer ? "former member" : role, member.zone,
-                    member.address, isFormer ? "" : trip, member.nodeID,
+                    member.address, member.state == "alive" ? trip : "", member.nodeID,
                 ],
                 piped: "\(member.name)\t\(member.state)\t\(member.role)\t\(member.zone)\t"
                     + "\(member.address)\t\(trip)\tid \(member.nodeID)"

@@ -69,6 +69,11 @@ extension TenantOptions {
             try client.storesAddresses(tenant: tenant, isOn: wanted)
         }
         if register.json { return print("{\"store_addresses\":\(isOn)}") }
-        print("\(tenant) \(isOn ? "stores" : "does not store") addresses")
+        let state: String = "\(tenant) \(isOn ? "stores" : "does not store") addresses"
+        let more: String =
+            isOn
+            ? " with new suppressions; `quell addresses fill FILE` adds earlier ones"
+            : ", only their hashes"
+        print("the tenant \(state)\(more)", piped: state)
     }
 }

@@ -86,6 +86,13 @@ struct Export: ParsableCommand {
                 }
             }
             unnamed?.report()
+            if Terminal.isInteractive, unnamed == nil {
+                note(
+                    "Each line is one suppression. `recipient` is a hash of the address, and "
+                        + "`pepper` names the hashing key (it is no secret).\nTo get addresses, "
+                        + "pass your own list: quell export --addresses FILE"
+                )
+            }
             return
         }
         let list: ListFile = try ListFile(addresses, choice)

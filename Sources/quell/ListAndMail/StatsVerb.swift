@@ -108,8 +108,8 @@ struct StatsVerb: ParsableCommand {
         guard Terminal.isInteractive, !csv, !observed, !counts.rows.isEmpty else { return }
         let start: String = from.map { "From \(time($0))" } ?? "The 30 days"
         print("\n\(start) up to \(to.map(time) ?? "today"), in UTC.")
-        print("SUPPRESSED counts new suppressions, without imports and RESP writes.")
-        print("ALLOWED counts the `allow` answers to checks that had a tag.")
+        print("SUPPRESSED counts new suppressions, except imports and Redis protocol writes.")
+        print("ALLOWED counts allowed messages, but only if the check named a campaign (--tag).")
     }
 
     private func listEvents(_ query: [(StaticString, String)], _ doors: Endpoints) throws {

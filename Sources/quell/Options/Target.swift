@@ -76,8 +76,8 @@ struct Target: ParsableArguments {
         if FileManager.default.fileExists(atPath: localPath) { sources.append(localPath) }
         guard !sources.isEmpty else { return }
         note(
-            "note: commands here use \(sources.joined(separator: " or ")), not the context "
-                + "\(current), unless you pass --context \(current)"
+            "note: in this shell and directory, \(sources.joined(separator: " or ")) overrides the "
+                + "context \(current); pass --context \(current) to use the context"
         )
     }
 

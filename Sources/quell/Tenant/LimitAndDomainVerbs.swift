@@ -54,7 +54,9 @@ extension Table {
             row["rate_limit"].map { "limit \($0)" },
         ]
         let cells: [String] = [
-            isExpired ? "expired" : "active", Table.time(row["last_used"] ?? unused),
+            isExpired ? "expired" : "active",
+            // A key's use is recorded to the minute.
+            Table.time(row["last_used"] ?? unused).replacing(":00 UTC", with: " UTC"),
             Table.time(row["expires"]), row.text("rate_limit"),
         ]
         add(first + cells, piped: (first + piped.compactMap { $0 }).joined(separator: "\t"))
@@ -87,7 +89,15 @@ extension KeyVerb {
                 try client.setKeyLimits(tenant: tenant, name: name, changes)
             }
             let words: [String] = changes.map { "\($0.name) is \($0.value ?? "not set")" }
-            options.register.say(done, "key \(name): \(words.joined(separator: ", "))")
+            let plain: [String] = changes.map { change in
+                let label: String = change.name == "expires" ? "expiry" : "rate limit"
+                return change.value.map { "\(label) set to \($0)" } ?? "\(label) removed"
+            }
+            options.register.say(
+                done,
+                "key \(name): \(plain.joined(separator: ", "))",
+                piped: "key \(name): \(words.joined(separator: ", "))"
+            )
         }
     }
 }

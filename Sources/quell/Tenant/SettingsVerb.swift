@@ -122,7 +122,7 @@ struct SettingsVerb: ParsableCommand {
             guard !plan.kept.isEmpty else { return }
             let more: String = plan.kept.count > 5 ? ", and \(plan.kept.count - 5) more" : ""
             let some: String = plan.kept.prefix(5).joined(separator: ", ")
-            note("note: not in the file, and kept without --prune: \(some)\(more)")
+            note("note: these are not in the file, and only --prune deletes them: \(some)\(more)")
         }
 
         /// Stops the command; a dry run only warns.

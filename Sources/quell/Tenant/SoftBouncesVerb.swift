@@ -46,11 +46,15 @@ struct SoftBouncesVerb: ParsableCommand {
         }
         if options.json { return print(rule.json) }
         guard let days = rule.windowDays else {
-            return print("soft bounces of \(name) always expire after 14 days")
+            return print(
+                "\(name) has no limit on soft bounces: each one stops marketing mail for 14 "
+                    + "days",
+                piped: "soft bounces of \(name) always expire after 14 days"
+            )
         }
         print(
-            "a recipient with soft bounces on \(rule.count) of \(days) days gets no more "
-                + "marketing mail from \(name)",
+            "\(name) permanently stops marketing mail to a recipient who soft-bounces on "
+                + "\(rule.count) different days within \(days) days",
             piped:
                 "soft bounces on \(rule.count) of \(days) days stop the marketing mail of \(name)"
         )

@@ -90,7 +90,9 @@ struct DomainRulesVerb: ParsableCommand {
             let (isOn, json) = try options.call { client throws(ClientError) in
                 try client.domainRules(tenant: name)
             }
-            return print(options.json ? json : isOn ? "on" : "off")
+            if options.json { return print(json) }
+            let word: String = isOn ? "on" : "off"
+            return print("rules that block a whole domain are \(word) for \(name)", piped: word)
         }
         guard ["on", "off"].contains(state) else { throw Failure(.usage, "the state must be `on`") }
         if state == "on" {

@@ -112,7 +112,8 @@ def test_the_cluster_is_named_when_there_is_a_choice(one, tmp_path):
     assert said(*check, cwd=beside_dev) == said("stream", "list", cwd=beside_dev) == dev
     assert said(*check, **variables) == "note: using QUELL_URL, not the context prod\n"
     for words in (("use", "prod"), ("list",)):
-        assert ".quell/dev/cluster.json, not the" in said("context", *words, cwd=beside_dev)
+        assert ".quell/dev/cluster.json overrides the context prod" in said(
+            "context", *words, cwd=beside_dev)
     said("context", "add", "staging", "--url", one.node.http, "--key", "-")
     assert said(*check) == "note: using the context staging\n"
     (tmp_path / ".config" / "quell" / "contexts.json").write_text(json.dumps([]))

@@ -313,7 +313,10 @@ struct DevCluster {
                 addresses: ["ada@example.com"]
             )
             if let link = links.rows.first {
-                print("Open this link as ada@example.com would:\n  \(link.url)\n")
+                print(
+                    "An unsubscribe link for the test recipient ada@example.com:\n  \(link.url)\n",
+                    piped: "Open this link as ada@example.com would:\n  \(link.url)\n"
+                )
             }
         } catch {
             print("(no link could be made: \(error))\n")

@@ -113,11 +113,15 @@ struct Deployment {
             let trial = activated.trial.map { trial in
                 ", \(trial.kind) \(trial.digest.prefix(12)) for \(trial.percent) %"
             }
+            let share: String? = activated.trial.map { trial in
+                "; \(trial.percent)% of recipients go to the \(trial.kind) version "
+                    + trial.digest.prefix(12)
+            }
             let version: String = digest == first ? "its built-in version" : "version \(digest)"
             let state: String =
                 digest == "serves no more" ? "is deactivated" : "now runs \(version)"
             print(
-                "\(activated.name) \(state)\(trial ?? ""), after \(millis) ms",
+                "\(activated.name) \(state)\(share ?? "") (took \(millis) ms)",
                 piped:
                     "\(activated.name) \(digest)\(trial ?? ""), "
                     + "generation \(activated.generation), in \(millis) ms"

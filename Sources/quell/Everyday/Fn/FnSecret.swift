@@ -46,8 +46,8 @@ struct FnSecret: ParsableCommand {
             options.register.say(done, "\(name) is set")
             guard tenant != "*" else { return }
             note(
-                "note: functions see this secret only in requests that their key or `callers` "
-                    + "assigns to \(tenant); other requests see the secrets of --tenant '*'"
+                "note: functions see this secret only in requests that are authenticated for "
+                    + "the tenant \(tenant); for other requests, set it with --tenant '*'"
             )
         }
 

@@ -65,6 +65,11 @@ struct FnList: ParsableCommand {
                 piped: words.joined(separator: "\t")
             )
         }
+        for row in listing.activations {
+            guard let trial = row.trial else { continue }
+            let version: String = "\(trial.kind) \(trial.digest.prefix(12)) (\(trial.percent)%)"
+            table.add(remark: "\(row.name) also runs the \(version)", piped: nil)
+        }
         for row in listing.banned {
             table.add(
                 [row.name, "banned", String(row.digest.prefix(12))],
@@ -155,7 +160,7 @@ struct FnStatus: ParsableCommand {
             let error = row.error.map { "\tlast error: \($0)" } ?? ""
             let count: String = row.isCounted ? "\(row.calls)" : ""
             table.add(
-                [row.name, row.source, count, row.error ?? "none"],
+                [row.name, row.source, count, row.error.map(FnStatus.explained) ?? "none"],
                 piped: "\(row.name)\t\(row.source)\(calls)\(error)"
             )
         }
@@ -168,7 +173,8 @@ struct FnStatus: ParsableCommand {
             let signed = row.signers.isEmpty ? "" : " by \(row.signers.joined(separator: ", "))"
             let said = row.message.isEmpty ? "" : "\t\(FnVersions.line(row.message))"
             let words = "\(row.version)\tpublished \(row.published)\(signed)\(said)"
-            let message: String = row.message.isEmpty ? "" : ": \(FnVersions.line(row.message))"
+            let message: String =
+                row.message.isEmpty ? "" : ", message: \(FnVersions.line(row.message))"
             let keys: String = row.signers.map { "`\($0)`" }.joined(separator: ", ")
             let noun: String = row.signers.count == 1 ? "key" : "keys"
             let signature: String = keys.isEmpty ? "" : ", signed with the deployer \(noun) \(keys)"
@@ -215,6 +221,10 @@ extension Failure {
 }
 
 extension FnStatus {
+    private static func explained(_ error: String) -> String {
+        error == "trap" ? "the function threw or crashed; see `quell fn logs`" : error
+    }
+
     private func add(_ place: VersionPlace, as name: String, to table: inout Table) {
         let state: String = place.state == "ready" ? "kept (not in use)" : place.state
         table.add(
@@ -255,7 +265,7 @@ extension FnStatus {
             result(report.node, report.digest, words.joined(separator: ", "))
         }
         let silent: String = Terminal.words(
-            "no report (the node is unreachable, or has only just started this version)",
+            "no counts from this node yet",
             piped: "no report"
         )
         for version in listing.versions {
@@ -455,9 +465,12 @@ struct FnLogs: ParsableCommand {
     private func words(_ fault: FaultRow) -> String {
         let names = FaultNames(digest: fault.digest)
         let times = fault.count == 1 ? "once" : "\(fault.count) times"
-        return "fault \(fault.detail ?? FaultNames.words(fault.cause, fault.places, names)); "
-            + "\(times) in \(fault.digest.prefix(12)); "
-            + "first by \(fault.request)"
+        let what: String = fault.detail ?? FaultNames.words(fault.cause, fault.places, names)
+        let version: Substring = fault.digest.prefix(12)
+        let released: String = "fault \(what); \(times) in \(version); first by \(fault.request)"
+        let plain: String =
+            "failed \(times) in version \(version): \(what) (first request: \(fault.request))"
+        return look.json ? released : Terminal.words(plain, piped: released)
     }
 }
 
@@ -501,7 +514,11 @@ struct DeployerVerb: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.addDeployer(key: text, name: name)
             }
-            options.say(done, "\(text) may deploy")
+            options.say(
+                done,
+                "the deployer key \(text) may now sign functions",
+                piped: "\(text) may deploy"
+            )
             // Both halves of a key are 64 digits, and nobody could deploy with the wrong one.
             if isPublic {
                 note(
