@@ -100,7 +100,9 @@ def test_remove_and_add_return_once_the_change_is_complete(three):
         eventually(lambda: not listing(three)["joint"], "the end of the change")
 
 
+@pytest.mark.alone
 def test_a_change_does_not_wait_for_a_voter_that_is_down(five):
+    """It runs alone, because a busy machine could use up the command's five seconds."""
     five.nodes[4].kill()
     restart_empty(five, peers=(five.nodes[0], five.nodes[2], five.nodes[3]))
 
