@@ -94,7 +94,7 @@ def test_a_list_may_say_it(three, tmp_path):
     _, cursor = changes(three.nodes[1], three.api_key, "$")
     flags = ("--cluster", three.file, "--stream", "marketing", "--ref-column")
     done = quell("import", file, *flags, "kundennummer")
-    assert done.returncode == 0 and f"{file}:9: 1 suppressed" in done.stderr, done
+    assert done.returncode == 0 and f"{file}:9: 1 row suppressed" in done.stderr, done
     found = names(three, three.nodes[1], cursor, people)
     digests = api.ok("POST", "/v1/people", {"addresses": people})["people"]
     assert [found[digest] for digest in digests] == [
