@@ -69,7 +69,7 @@ def test_a_rename_is_refused_and_can_be_reverted(one, streams, deleted):
     assert "--unrelated" in done.stderr and "`title`" in done.stderr
     done = shop.apply(renamed, "--prune", "--dry-run", "--json")
     assert json.loads(done.stdout)["changes"][-1]["opt_outs"] == 2 and "--unrelated" in done.stderr
-    assert "do not apply" in shop.apply(renamed, "--dry-run").stderr
+    assert "will not carry over" in shop.apply(renamed, "--dry-run").stderr
     assert shop.exported() == before
 
     shop.apply(renamed, "--prune", "--yes", "--unrelated")
