@@ -119,21 +119,30 @@ def empty_queues() -> dict[str, int]:
     return counts
 
 
-@app.task(bind=True)
-def work(task: Any, order: dict[str, Any]) -> None:
-    """Runs one order, and writes its result to a file."""
+def attempt(order: dict[str, Any], is_last: bool) -> dict[str, Any] | None:
+    """The order's result, or None if it has failed and has a retry left."""
     result = {}
     with override_settings(**order["settings"]):
         try:
             result["returned"] = globals()[order["function"]](**order["arguments"])
         except Exception as error:
-            if task.request.retries < order["retries"]:
-                raise task.retry(countdown=0)
+            if not is_last:
+                return None
             result["raised"] = type(error).__name__
         try:
             result.update(empty_queues())
         except Exception as error:
             result["crashed"] = repr(error)
+    return result
+
+
+@app.task(bind=True)
+def work(task: Any, order: dict[str, Any]) -> None:
+    """Runs one order, and writes its result to a file."""
+    result = attempt(order, is_last=task.request.retries >= order["retries"])
+    if result is None:
+        # The retry can start at once, so the settings, which all greenlets share, must be restored.
+        raise task.retry(countdown=0)
     Path("result.new").write_text(json.dumps(result))
     Path("result.new").rename("result")
 
