@@ -187,8 +187,8 @@ package struct RecordRoutes {
             do { return try tenant.ring.openConsent(text.span, of: key) } catch {
                 throw Refused(
                     .badRequest,
-                    "An ID in `observed` does not belong to this address, scope and reason; fetch "
-                        + "the IDs again."
+                    "An ID in `observed` does not belong to this address, scope and reason; pass "
+                        + "the stream, topic and reason of its suppression, or fetch the IDs again."
                 )
             }
         }

@@ -5,7 +5,9 @@ import CommandSupport
 
 extension ListDecisions {
     /// One indented line for each value; `verb` says what happens to an opt-out.
-    func lines(verb: String = "suppressed") -> [String] {
+    ///
+    /// `takesAll` says that --all has made every row an opt-out.
+    func lines(verb: String = "suppressed", takesAll: Bool = false) -> [String] {
         all.map { decision in
             let quoted: String = "`\(decision.value ?? "")`"
             let plain: String? = ["(a date)": "filled in", "(empty)": "empty"][decision.value ?? ""]
@@ -17,7 +19,11 @@ extension ListDecisions {
             let line: String = "  \(rows) \(decision.isSuppressed ? verb : "skipped"): \(cause)"
             let optOuts: String = decision.count == 1 ? "an opt-out" : "opt-outs"
             let meaning: String = decision.isSuppressed ? "read as \(optOuts)" : "skipped"
-            let why: String = decision.column == nil ? "the file has no status column" : cause
+            var why: String =
+                all.count == 1 && decision.column == nil ? "the file has no status column" : cause
+            if takesAll, decision.isSuppressed {
+                why = "you passed --all" + (decision.column == nil ? "" : " (\(cause))")
+            }
             return Terminal.words("  \(rows) \(meaning), because \(why)", piped: line)
         }
     }

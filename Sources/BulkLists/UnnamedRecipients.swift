@@ -28,7 +28,9 @@ package struct UnnamedRecipients {
         var text: String = "\(unnamedCount) of \(all) \(verb) no address"
         if erasedCount > 0 { text += " (\(erasedCount) erased)" }
         if unnamedCount > erasedCount { text += "; `quell addresses fill FILE` adds missing ones" }
-        if erasedCount > 0 { text += "; after a move to other keys, repeat the erasures there" }
+        if erasedCount > 0 {
+            text += "; if you import this into a new cluster, erase the erased recipients there too"
+        }
         note(text)
     }
 }

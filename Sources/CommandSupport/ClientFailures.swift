@@ -11,7 +11,7 @@ extension Failure {
         case .notPermitted(let why): self.init(.notPermitted, why)
         case .malformedAnswer(let why): self.init(.internal, why)
         case .refused(let status, _, let why)
-        where [400, 404, 409].contains(status) && !why.isEmpty:
+        where [400, 404, 409, 422].contains(status) && !why.isEmpty:
             self.init(.usage, why)
         case .refused(let status, _, _):
             self.init(status >= 500 || status == 429 ? .unreachable : .usage, error.description)

@@ -78,6 +78,11 @@ package struct Table {
         return "\(text.prefix(10)) \(text.dropFirst(11).prefix(8)) UTC"
     }
 
+    /// A sentence with each RFC 3339 time in the form of `time`.
+    package static func times(in text: String) -> String {
+        text.replacing(#/\d{4}-\d\d-\d\dT[\d:.]+Z/#) { time(String($0.0)) }
+    }
+
     private static func shown(_ cell: String) -> String {
         cell.isEmpty ? "-" : Terminal.escaped(Terminal.column(cell))
     }

@@ -20,6 +20,9 @@ package enum Terminal {
     /// Standard output is a terminal, so a person reads it.
     package static let isInteractive: Bool = isatty(STDOUT_FILENO) == 1
 
+    /// Standard error is a terminal, so a person reads notes even if the output is redirected.
+    package static let showsNotes: Bool = isatty(STDERR_FILENO) == 1
+
     /// `text` at a terminal; in a pipe, the released wording that scripts may read.
     package static func words(_ text: String, piped: String) -> String {
         isInteractive ? text : piped

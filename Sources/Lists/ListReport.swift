@@ -64,7 +64,11 @@ extension ListStates {
             }
             let missing: Int = rowsCount - column.findings.cellsCount
             if missing > 0 { values.append("no value in \(rows(missing))") }
+            let unknown: [String] = column.counts { $0.state.verdict == .unknown ? $0.count : 0 }
+                .map { "`\($0.label)`" }
+            let isPartlyKnown: Bool = (1..<max(1, values.count)).contains(unknown.count)
             return "`\(column.name)` has \(values.joined(separator: ", "))"
+                + (isPartlyKnown ? " (not recognized: \(unknown.joined(separator: ", ")))" : "")
         }
         let among: String = isWhole ? "" : "among the first \(rows(rowsCount)), "
         let condition: String = options.spelled("where", "\(open[0].name)=VALUE")

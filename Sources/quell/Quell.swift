@@ -94,6 +94,10 @@ import NodeConfig
             }
             if let complaint = tree.complaint { end(code.rawValue, "quell: \(complaint)") }
             let message: String = fullMessage(for: error)
+            // The parser would suggest an option of similar length, such as --all.
+            if message.contains("Unknown option '--yes'") {
+                end(code.rawValue, "quell: this command has no option --yes; leave it out")
+            }
             if let typo = tree.mistypedOption(notNamedIn: message) { note("quell: \(typo)") }
             end(code.rawValue, message)
         }

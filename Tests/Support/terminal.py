@@ -6,7 +6,7 @@ import pty
 import re
 import subprocess
 
-from cluster import BINARY, background
+from cluster import BINARY, background, quell
 
 
 def at_terminal(*arguments, cwd="/", env=None):
@@ -24,6 +24,18 @@ def at_terminal(*arguments, cwd="/", env=None):
                 shown += part
         os.close(screen)
         return process.wait(), visible(shown.decode())
+
+
+def commands(cluster):
+    """Two functions that run a command: for its piped output, and for what a terminal shows."""
+    def piped(command):
+        done = quell(*command.split(), "--cluster", cluster.file, cwd=cluster.dir)
+        done.check_returncode()
+        return done.stdout
+
+    def shown(command):
+        return at_terminal(*command.split(), "--cluster", cluster.file, cwd=cluster.dir)[1]
+    return piped, shown
 
 
 def visible(text):

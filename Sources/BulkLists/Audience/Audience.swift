@@ -153,7 +153,7 @@ final class AudienceAsker: Sendable {
 /// earlier run left is gone from the start. The list itself may be one of those: it stays until
 /// then, but for `may-send.txt`, which somebody would take for the answer.
 struct AudienceFiles {
-    private static let names = ["may-send.txt", "must-not.txt", "ask-again.txt"]
+    static let names = ["may-send.txt", "must-not.txt", "ask-again.txt"]
     private static let bufferBytes = 65_536
     /// Above people with several addresses; who is asked about again needs all of them.
     private static let header = "email,other emails\n"

@@ -86,7 +86,7 @@ package struct AudienceCheck {
         defer { sender.close() }
         let meter = Meter(
             totalBytes: Files.size(file),
-            isShown: isatty(2) == 1 && into != nil && !json
+            isShown: Terminal.showsNotes && into != nil && !json
         )
         var tally = AudienceTally()
         var fault: ListFault?
@@ -135,6 +135,10 @@ package struct AudienceCheck {
         if files != nil {
             try files?.finish()
             Terminal.write(json ? tally.json(decisions, meter.seconds) : tally.words(meter.seconds))
+        }
+        if let into, Terminal.isInteractive, !json {
+            let names: String = AudienceFiles.names.joined(separator: ", ")
+            Terminal.write("The addresses are in the directory \(into): \(names)")
         }
         for line in decisions.lines(verb: "denied by the list") {
             if files != nil, !json { Terminal.write(line) } else if !json { note(line) }

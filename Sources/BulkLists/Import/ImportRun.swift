@@ -68,7 +68,7 @@ package struct ImportRun {
         if options.restart { journal.remove() }
         earlier = journal.read()
         if earlier.rows > 0 { note("resuming after row \(earlier.rows)") }
-        meter = Meter(totalBytes: journal.fileBytes, isShown: isatty(2) == 1 && !options.json)
+        meter = Meter(totalBytes: journal.fileBytes, isShown: Terminal.showsNotes && !options.json)
     }
 
     /// Imports the list and prints the summary.
@@ -260,7 +260,8 @@ package struct ImportRun {
         let before = earlier.rows > 0 ? "; earlier runs: \(words(earlier))" : ""
         let id = journal.id.map { "; import ID \($0)" } ?? ""
         Terminal.write("\(words(now)), in \(time) s (\(rate) rows/s)\(before)\(id)")
-        if options.undo == nil { for line in decisions.lines() { Terminal.write(line) } }
+        guard options.undo == nil else { return }
+        for line in decisions.lines(takesAll: options.choices.takesAll) { Terminal.write(line) }
     }
 }
 
@@ -283,7 +284,7 @@ extension ImportProgress {
         func say(_ what: LeftOut, _ outcome: String, _ why: String, noun: String = "row") {
             guard what.count > 0 else { return }
             let rows: String = Terminal.count(what.count, noun)
-            let start: String = what.count == 1 ? "" : ", starting at this line"
+            let start: String = what.count == 1 ? "" : ", the first at this line"
             note("\(file):\(what.line): \(rows) \(outcome)\(start): \(why)")
         }
         say(skipped, "skipped", "the row shows no opt-out, or its suppression has ended")

@@ -31,7 +31,7 @@ package struct ImportSurvey {
             digests += piece.exportedCount
         }
         if repeated > 0 {
-            note("\(Terminal.count(repeated, "row")) not counted for repeating an earlier row")
+            note("\(Terminal.count(repeated, "row repeats", "rows repeat")) an earlier row")
         }
         if digests > 0 {
             note(
@@ -71,7 +71,12 @@ package struct ImportSurvey {
         let decisions = reader.decisions
         decisions.warn(file: file)
         if options.json { return Terminal.write(line(found, reasons, reading, decisions)) }
-        Terminal.write(reading.words)
+        let plain: String = reading.words.replacing("; address", with: "\ncolumns: address")
+            .replacing("columns named in", with: "header in")
+            .replacing("no line that names columns", with: "no header")
+            .replacing(", created_at from ", with: ", opt-out date from ")
+            .replacing(", until from ", with: ", expiry from ")
+        Terminal.write(Terminal.words("format: \(plain)", piped: reading.words))
         if let sample = reader.sample {
             Terminal.write("first address\(Terminal.words(" (masked)", piped: "")): \(sample)")
         }
@@ -83,7 +88,9 @@ package struct ImportSurvey {
             "\(people) would be suppressed\(parts.isEmpty ? "" : ": " + parts); "
                 + "\(rejected) rejected, \(found.skipped.count) skipped"
         )
-        for line in decisions.lines(verb: "to suppress") { Terminal.write(line) }
+        for line in decisions.lines(verb: "to suppress", takesAll: options.choices.takesAll) {
+            Terminal.write(line)
+        }
         Terminal.write(Terminal.words("Nothing was changed (dry run).", piped: "nothing was sent"))
     }
 

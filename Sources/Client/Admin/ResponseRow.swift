@@ -26,6 +26,11 @@ public struct ResponseRow: Sendable {
     /// The strings of a member that is a list.
     public func texts(_ name: String) -> [String] { value[name]?.array?.compactMap(\.string) ?? [] }
 
+    /// The objects of a member that is a list.
+    package func rows(_ name: String) -> [ResponseRow] {
+        value[name]?.array?.compactMap(ResponseRow.init) ?? []
+    }
+
     /// Whether a member is true.
     public func flag(_ name: String) -> Bool { value[name]?.bool == true }
 }

@@ -125,7 +125,7 @@ public struct SentAudit {
         }
         for nth in messages.indices where !isNamed[nth] {
             invalidCount += 1
-            doubts[nth] = "it names no address"
+            doubts[nth] = "it has no valid address"
         }
         entries.sort { $0.person < $1.person }
     }

@@ -152,7 +152,7 @@ public struct SentLog: Sendable {
             }
             guard let columns = columns(named: cells) else { continue }
             layout = (columns, separator)
-            timeName = LogTable.letters(of: cells[columns.time])
+            timeName = String(decoding: cells[columns.time], as: UTF8.self)
             return table.separate(by: separator)
         }
         if rowsCount > SentLog.titleLinesCount { throw nameless }
@@ -200,7 +200,7 @@ public struct SentLog: Sendable {
         guard let columns = known.columns else {
             return fault(line, "it lacks a member `address` or `sent`")
         }
-        timeName = timeName ?? LogTable.letters(of: Array(names[columns.time].utf8))
+        timeName = timeName ?? names[columns.time]
         read(members.map { Array(SentLog.text(of: $0.value).utf8) }, columns, line, body)
     }
 
@@ -227,15 +227,15 @@ public struct SentLog: Sendable {
         let addresses: [String] = (found + more).flatMap { $0 ?? [] }.map {
             String(decoding: $0, as: UTF8.self)
         }
-        guard !addresses.isEmpty else { return fault(line, "it names no address") }
+        guard !addresses.isEmpty else { return fault(line, "it has no valid address") }
         let joined: ClosedRange<UInt64>? = columns.clock.flatMap { at in
             cell(at).isEmpty ? nil : times.read(cell(columns.time) + [0x20] + cell(at))
         }
         guard let millis = joined ?? times.read(cell(columns.time)) else {
-            return fault(line, "its time is no date, and no count of seconds since 1970")
+            return fault(line, "its send time is neither a date nor a Unix time")
         }
         if found.contains(nil) {
-            fault(line, "one of its addresses is none")
+            fault(line, "one of its addresses is not valid")
         } else if cells.dropFirst(columns.count).contains(where: { !$0.isEmpty }) {
             fault(line, "it has more cells than there are columns")
         }

@@ -11,6 +11,8 @@ public struct Statement: Sendable {
     public let node: String
     /// When, RFC 3339.
     public let at: String
+    /// All fields by name.
+    package let fields: ResponseRow
 
     /// Reads what a signature covers; nil for what no node writes.
     public init?(_ bytes: [UInt8]) {
@@ -22,9 +24,10 @@ public struct Statement: Sendable {
         let json: JSONValue
         do { json = try JSONValue(parsing: bytes, limits: limits) } catch { return nil }
         guard let kind = json["kind"]?.string, let node = json["node"]?.string,
-            let at = json["at"]?.string
+            let at = json["at"]?.string, let fields = ResponseRow(json)
         else { return nil }
         self.json = json
+        self.fields = fields
         self.kind = kind
         self.node = node
         self.at = at

@@ -37,8 +37,11 @@ struct BackupCheck {
         }
         guard let last = faults.popLast() else { return }
         for fault in faults { note("quell: \(fault)") }
-        let rest = links.isEmpty ? "" : "; the other backups are complete until \(chains.wholeText)"
-        throw Failure(.no, last + rest)
+        let rest: String =
+            links.contains { $0.head.parent == nil }
+            ? "; the other backups are complete until \(chains.wholeText)"
+            : "; increments alone cannot be restored"
+        throw Failure(.no, last + (links.isEmpty ? "" : rest))
     }
 
     /// The files to read, the oldest first, and what is wrong already.
@@ -61,6 +64,8 @@ struct BackupCheck {
 }
 
 extension BackupHead {
+    private static let usualLagMillis: UInt64 = 120_000
+
     /// The JSON fields that describe its file.
     func members(_ path: String) -> [(String, JSONText.Value)] {
         [
@@ -73,11 +78,12 @@ extension BackupHead {
     func line(_ path: String, state: String) -> String {
         let isFull: Bool = parent == nil
         let records: String = Terminal.count(marksCount, isFull ? "record" : "changed record")
+        // The time of completeness is usually a minute early, to allow for the nodes' clocks.
+        let lag: String = "\nIt may lack writes made after \(Table.time(wholeText))."
         return Terminal.words(
             "\(path.replacing("//", with: "/")) \(state): \(isFull ? "full" : "incremental") "
-                + "backup, \(records), made at \(Table.time(madeText))\n"
-                + "It has at least every write up to \(Table.time(wholeText)). "
-                + "(That time is a minute early on purpose, in case the nodes' clocks differ.)",
+                + "backup, \(records), made at \(Table.time(madeText))"
+                + (wholeMillis + BackupHead.usualLagMillis < madeMillis ? lag : ""),
             piped: "\(path)\twhole until \(wholeText)\t\(marksCount) marks"
                 + (isFull ? "" : " changed")
         )

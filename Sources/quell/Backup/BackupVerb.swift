@@ -204,7 +204,7 @@ struct Backup: ParsableCommand {
         var head: BackupHead?
         var (number, count) = (0, 0)
         // For a person alone: a timer's mail wants the one line at the end.
-        let isWatched = isatty(STDERR_FILENO) == 1
+        let isWatched = Terminal.showsNotes
         defer { if isWatched { FileHandle.standardError.write(Data("\r\u{1B}[K".utf8)) } }
         while true {
             let bytes: [UInt8]

@@ -21,7 +21,8 @@ struct ForcedRecovery {
                 let listed = lost.names.joined(separator: ",")
                 throw Failure(
                     .passing,
-                    "\(listed): not offline for long enough; try again in \(lost.waitSeconds) s"
+                    "\(listed): not offline for long enough; try again in \(lost.waitSeconds) s. "
+                        + "A voter that returned earlier would still vote, and split the cluster."
                 )
             }
             say(lost)

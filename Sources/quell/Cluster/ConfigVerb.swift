@@ -63,7 +63,11 @@ struct ConfigCheck: ParsableCommand {
             for line in warnings { note("warning: \(line)") }
             print("\(path) is valid")
             var table: Table = Table(["Listener", "Address", "Encryption"])
-            for row in rows { table.add([row.name, row.address, row.encryption]) }
+            let words: [String: String] = ["resp": "resp (Redis protocol)", "plain": "none"]
+            for row in rows {
+                let cells: [String] = [row.name, row.address, row.encryption]
+                table.add(cells.map { words[$0] ?? $0 }, piped: cells.joined(separator: "\t"))
+            }
             return table.write()
         }
         let listeners: [String] = rows.map {

@@ -217,14 +217,15 @@ struct ContextList: ParsableCommand {
         Target.noteOverride(of: file)
         if json { return print(file.json) }
         var table: Table = Table(
-            ["Context", "Current", "Nodes"],
+            ["Context", "Current", "Public listeners", "Admin listeners"],
             empty: "No contexts. Save a cluster as one with `quell context add`."
         )
         for (name, context) in file.contexts.sorted(by: { $0.key < $1.key }) {
             let nodes: String = (context.nodes + context.adminNodes).joined(separator: ",")
             let isCurrent: Bool = name == file.current
             table.add(
-                [name, isCurrent ? "*" : "", nodes],
+                [name, isCurrent ? "*" : ""]
+                    + [context.nodes, context.adminNodes].map { $0.joined(separator: ",") },
                 piped: "\(isCurrent ? "*" : " ") \(name)\t\(nodes)"
             )
         }

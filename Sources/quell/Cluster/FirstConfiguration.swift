@@ -101,26 +101,34 @@ struct FirstConfiguration: ParsableArguments {
         guard unsafe chmod(place, 0o644) == 0 else {
             throw Failure(.configuration, "\(place): its mode cannot be set; check the directory")
         }
-        print("\(place)  is this node's configuration; \(keys) has its keys")
+        print(
+            "This node's configuration is in \(place), and its keys are in \(keys).\nNext:",
+            piped: "\(place)  is this node's configuration; \(keys) has its keys"
+        )
         if FileManager.default.fileExists(atPath: keys + "/recovery.key") {
-            print("\(keys)/recovery.key opens backups; move it away from every node, now")
+            print(
+                "- Move \(keys)/recovery.key to a safe place off the nodes. It decrypts backups.",
+                piped: "\(keys)/recovery.key opens backups; move it away from every node, now"
+            )
         }
         for other in hosts where other.name != own && own == hosts.first?.name {
             let name = other.name
             print(
-                "copy \(keys)/cluster.key to \(name), and run the same command there with "
+                "- Copy \(keys)/cluster.key to \(name), and run the same command there with "
                     + "--name \(name)",
                 piped: "copy \(keys)/cluster.key to \(name), then the same with --name \(name)"
             )
         }
         if publicURL == nil {
             print(
-                "set public_url in \(place) before this node creates unsubscribe links",
+                "- Set public_url in the configuration. Unsubscribe links start with that URL.",
                 piped: "set public_url there before this node makes links for mail"
             )
         }
         let hasUnit = isPackage && FileManager.default.fileExists(atPath: "/run/systemd/system")
-        print(hasUnit ? "systemctl enable --now quell" : "quell serve --config \(place)")
+        let start: String =
+            hasUnit ? "systemctl enable --now quell" : "quell serve --config \(place)"
+        print("- Start the node: \(start)", piped: start)
     }
 
     private var defaultPath: String {

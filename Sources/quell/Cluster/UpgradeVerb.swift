@@ -69,7 +69,11 @@ struct UpgradeVerb: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.finalizeUpgrade()
             }
-            options.say(done, "finalized: every node writes the new format now")
+            options.say(
+                done,
+                "The upgrade is finalized: every node writes this release's data format.",
+                piped: "finalized: every node writes the new format now"
+            )
         }
     }
 }

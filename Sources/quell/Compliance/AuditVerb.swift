@@ -154,9 +154,7 @@ struct Audit: ParsableCommand {
             let history = try nodes.history(of: address)
             audit.judge(messages, by: history, isWhole: nodes.unreached.isEmpty)
         }
-        for finding in audit.findings.sorted(by: { $0.message.line < $1.message.line }) {
-            write(finding)
-        }
+        write(audit.findings.sorted { $0.message.line < $1.message.line })
         total.messages += audit.count
         total.findings += audit.findings.count
         total.invalid += audit.invalidCount
@@ -166,27 +164,39 @@ struct Audit: ParsableCommand {
         }
     }
 
-    private func write(_ finding: AuditFinding) {
-        let message = finding.message
-        guard json else {
-            let why = "\(finding.reason) since \(finding.since)"
-            print(
-                "line \(message.line): sent \(message.times), although suppressed "
-                    + "(\(finding.reason)) since \(Table.time(finding.since))",
-                piped: "line \(message.line)\tsent \(message.times)\t\(why)"
-            )
-            return
-        }
-        print(
-            JSONText.object([
+    private func write(_ findings: [AuditFinding]) {
+        var table: Table = Table(["Line", "Recipient", "Sent", "Suppressed since", "Reason"])
+        for finding in findings {
+            let message: SentMessage = finding.message
+            let members: [(String, JSONText.Value)] = [
                 ("line", .number(Int64(message.line))), ("sent", .text(message.time)),
                 ("reason", .text(finding.reason)), ("since", .text(finding.since)),
-            ])
-        )
+            ]
+            guard !json else {
+                print(JSONText.object(members))
+                continue
+            }
+            let cells: [String] = [
+                "\(message.line)", message.addresses.joined(separator: ", "),
+                Terminal.isInteractive ? Table.times(in: message.times) : "",
+                Table.time(finding.since), finding.reason,
+            ]
+            let why: String = "\(finding.reason) since \(finding.since)"
+            table.add(cells, piped: "line \(message.line)\tsent \(message.times)\t\(why)")
+        }
+        if Terminal.isInteractive, !json, !findings.isEmpty {
+            print("These messages were sent although the recipient was suppressed:")
+        }
+        table.write()
+        if Terminal.isInteractive, !json,
+            findings.contains(where: { $0.message.millis.count > 1_000 })
+        {
+            print("SENT is a range if the log lacks the time of day or the time zone (--zone).")
+        }
     }
 
     private func end(_ log: SentLog, _ total: Total, _ nodes: EveryNode) throws {
-        if let name = log.timeName, timeColumn == nil, name != "sent" {
+        if let name = log.timeName, timeColumn == nil, name.lowercased() != "sent" {
             note("send times are read from the column `\(name)`; change this with --time-column")
         }
         for fault in log.faults { note("line \(fault.line): \(fault.why)") }
@@ -228,8 +238,8 @@ struct Audit: ParsableCommand {
             if unjudged > 0 { print("\(unjudged) could not be judged") }
             if let wholeSince {
                 print(
-                    "Opt-outs that were removed before \(Table.time(wholeSince)) are not on "
-                        + "record, so violations of those cannot be found.",
+                    "Quell's history starts at \(Table.time(wholeSince)). The audit cannot see "
+                        + "a suppression that was removed before then.",
                     piped: "opt-outs that were lifted or repeated are known since \(wholeSince)"
                 )
             }

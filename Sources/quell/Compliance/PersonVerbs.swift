@@ -206,7 +206,7 @@ extension PersonReport {
     /// Prints it for people.
     func write() {
         print("Data stored about \(recipient)", piped: heading)
-        for line in dates { print("  signed by \(line)", piped: "\t" + line) }
+        for line in dates { print("  signed by \(Table.times(in: line))", piped: "\t" + line) }
         print("\nSuppression records:", piped: marks.isEmpty ? "marks: none" : "marks:")
         var table: Table = Table(
             ["Mail", "Reason", "State", "Since", "Until", "External ID"],
@@ -216,10 +216,14 @@ extension PersonReport {
             let isException: Bool = record["reason"] == "exception"
             let isInEffect: Bool =
                 isException ? record.flag("active") : record["suppressed"] != "false"
-            let state: String = isInEffect ? "in effect" : "no longer in effect"
+            let state: String = RecordWords.state(
+                reason: record.text("reason"),
+                isInEffect: isInEffect,
+                expires: record["until"] != nil
+            )
             let cells: [String] = [
                 RecordWords.mail(record["stream"], record["topic"]), record.text("reason"),
-                record["reason"] == "consent" ? "recorded" : state, Table.time(record["since"]),
+                state, Table.time(record["since"]),
                 Table.time(record["until"]), record.text("ref"),
             ]
             table.add(cells, piped: "\t" + line)
@@ -241,7 +245,9 @@ extension PersonReport {
         if erased.isEmpty {
             print(answer)
             for line in history.gaps {
-                let text: String = line.replacing("other mark", with: "other suppression")
+                let text: String = Table.times(in: line)
+                    .replacing("other mark", with: "other suppression")
+                    .replacing("its list came", with: "the list with it was imported")
                 print("  " + text.replacing("\t", with: " "), piped: "\t" + line)
             }
             HistoryReport.writeExtent(of: history)
@@ -297,6 +303,12 @@ extension PersonReport {
         let ended = stops.filter { !$0.stands }
         guard !ended.isEmpty else { return start + "; none\(known) was \(RecordWords.removed)" }
         let how: String = "\(RecordWords.removed) or \(RecordWords.expired)"
-        return start + "; \(ended.count) of \(stops.count) were \(how):"
+        let all: String = Terminal.count(stops.count, "suppression")
+        return start
+            + Terminal.words(
+                ". Of \(all) in the history, \(ended.count) no longer "
+                    + "\(ended.count == 1 ? "applies" : "apply"):",
+                piped: "; \(ended.count) of \(stops.count) were \(how):"
+            )
     }
 }

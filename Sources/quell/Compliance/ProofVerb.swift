@@ -36,7 +36,17 @@ struct ProofVerb: ParsableCommand {
             let (proof, keys) = try target.publicDoors().call { client throws(ClientError) in
                 (try client.proof(), try client.proofKeys())
             }
-            guard json else { return print(head ? proof.statement : keys.joined(separator: ",")) }
+            guard json else {
+                print(head ? proof.statement : keys.joined(separator: ","))
+                guard Terminal.isInteractive else { return }
+                return note(
+                    head
+                        ? "This signed statement names the newest ledger checkpoint; check it "
+                            + "with `quell verify`."
+                        : "This is public. Pass it to `quell verify FILE --key` to verify the "
+                            + "cluster's signed receipts and reports."
+                )
+            }
             let members: [(String, JSONText.Value)] = [
                 ("key", .text(proof.key)), ("keys", .texts(keys)),
                 ("statement", .text(proof.statement)),
@@ -80,7 +90,11 @@ struct ProofVerb: ParsableCommand {
                     Table.time(row["created"] ?? "with the cluster"),
                     piped: row["created"] ?? "first"
                 )
-                table.add([row.text("id"), row.text("state"), row.text("public_key"), created])
+                let state: String =
+                    row["state"] == "verifying"
+                    ? Terminal.words("verifies earlier statements", piped: "verifying")
+                    : row.text("state")
+                table.add([row.text("id"), state, row.text("public_key"), created])
             }
         }
     }

@@ -4,6 +4,7 @@ import ArgumentParser
 import Client
 import CommandSupport
 import NodeConfig
+import Suppression
 
 struct RetentionVerb: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
@@ -64,9 +65,15 @@ struct RetentionVerb: ParsableCommand {
 
     private static func rule(_ text: String) throws(Failure) -> (reason: String, days: Int?) {
         let parts: [String] = text.split(separator: "=").map { String($0) }
+        guard let reason = parts.first, Reason(named: reason) != nil else {
+            throw Failure(.usage, "\(text): start with a reason, such as hard_bounce=90d")
+        }
         if parts.count == 2, parts[1] == "forever" { return (parts[0], nil) }
         guard parts.count == 2, let days = TimeSpan(parts[1])?.whole(.days) else {
-            throw Failure(.usage, "\(text): write soft_bounce=90d or soft_bounce=forever")
+            throw Failure(
+                .usage,
+                "\(text): write a number of days, such as \(reason)=90d, or \(reason)=forever"
+            )
         }
         return (parts[0], days)
     }

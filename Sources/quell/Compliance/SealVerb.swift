@@ -99,7 +99,9 @@ struct SealVerb: ParsableCommand {
             added = (number, head)
             if !json {
                 print(
-                    "added ledger checkpoint \(number) with the hash \(head)",
+                    "Added checkpoint \(number) to the ledger. Later runs report any entry "
+                        + "up to here that was altered or deleted.\n"
+                        + "The checkpoint's hash, which the nodes also store: \(head)",
                     piped: "seal \(number) has the head \(head), and the nodes are told"
                 )
             }
@@ -132,14 +134,20 @@ struct SealVerb: ParsableCommand {
             )
         }
         table.write()
-        let entries: String = Terminal.count(round.factsCount, "history entry", "history entries")
+        let entries: String = Terminal.count(round.factsCount, "entry", "entries")
+        let mismatches: Int = round.findingsCount + (isTold ? 0 : 1)
+        let verdict: String =
+            mismatches > 0
+            ? "Found \(Terminal.count(mismatches, "mismatch", "mismatches")) with the ledger."
+            : round.chain.heads.isEmpty
+                ? "The ledger `\(directory)` is new, so there is nothing to compare yet."
+                : "No tampering found: what was read matches the ledger `\(directory)`."
         print(
-            "read \(entries) (\(round.freshCount) not yet in the ledger, "
-                + "\(round.erasedCount) removed by GDPR erasures); mismatches with the ledger: "
-                + "\(round.findingsCount + (isTold ? 0 : 1))",
+            "\(verdict)\nThe history of suppressions, consents and admin actions has \(entries); "
+                + "one change can have several.\nNot yet in the ledger: \(round.freshCount). "
+                + "Deleted by GDPR erasures since the last checkpoint: \(round.erasedCount).",
             piped: "\(round.factsCount) facts, \(round.freshCount) of them new, "
-                + "\(round.erasedCount) erased; findings: "
-                + "\(round.findingsCount + (isTold ? 0 : 1))"
+                + "\(round.erasedCount) erased; findings: \(mismatches)"
         )
         if round.expiredCount > 0 {
             print(

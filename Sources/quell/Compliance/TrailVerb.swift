@@ -24,10 +24,8 @@ struct TrailVerb: ParsableCommand {
         }
         // A restored or new node lacks the retired admins' settings, and cannot flag their repeats.
         var firstAuthors: [String: String] = [:]
-        var table: Table = Table(
-            ["Time", "By", "Action", "Subject", "Details"],
-            empty: "The audit log is empty."
-        )
+        var settings: Set<String> = []
+        var table: Table = Table(["Time", "By", "Change"], empty: "The audit log is empty.")
         for var act in acts.values.sorted(by: { ($0.at ?? "", $0.id) < ($1.at ?? "", $1.id) }) {
             if act.at != nil, !act.isSignedAgain, let author = act.author {
                 act.isSignedAgain = firstAuthors[act.content, default: author] != author
@@ -37,7 +35,7 @@ struct TrailVerb: ParsableCommand {
                 print(act.json)
                 continue
             }
-            table.add(TrailVerb.cells(of: act), piped: act.line)
+            table.add(TrailVerb.cells(of: act, after: &settings), piped: act.line)
         }
         if !options.json { table.write() }
         guard nodes.unreached.isEmpty else {
@@ -50,29 +48,30 @@ struct TrailVerb: ParsableCommand {
         }
     }
 
-    /// An entry for a terminal, without the hashes that identify its setting in a pipe.
-    private static func cells(of act: ActRow) -> [String] {
+    /// An entry for a terminal; `settings` collects those of the earlier entries.
+    private static func cells(of act: ActRow, after settings: inout Set<String>) -> [String] {
         // The line has escaped any tab within a column.
-        var cells: [String] = act.line.split(separator: "\t", omittingEmptySubsequences: false)
+        let columns: [String] = act.line.split(separator: "\t", omittingEmptySubsequences: false)
             .map(String.init)
-        cells[0] = Table.time(act.at ?? "unknown")
-        if cells[1] == "-" { cells[1] = "the cluster" }
-        if cells[1].hasPrefix("admin ") { cells[1] = "admin key `\(cells[1].dropFirst(6))`" }
-        if cells[2] == "ended" { cells[2] = "removed" }
-        // Where no details name the item, its ID is all that identifies it.
-        let path: [Substring] = cells[3].split(separator: "/").filter {
-            cells[4].isEmpty || $0.wholeMatch(of: #/[0-9a-f]{8,}/#) == nil
+        // An undo names its API key in its description. The recovery key has no name.
+        let undoer: String? = columns[4].firstMatch(of: #/"key":"(.*?)"/#).map { "key \($0.1)" }
+        let author: String = (columns[3] == "undo" ? undoer ?? "-" : columns[1]).replacing(
+            #/^admin (.*)/#
+        ) { "admin key `\($0.1)`" }
+        .replacing(#/^key /#, with: "API key ")
+        .replacing(#/^[0-9a-f]{64}$/#) {
+            (columns[3].hasPrefix("signers/") ? "recovery key " : "key ") + $0.0.prefix(12)
         }
-        cells[3] = path.joined(separator: " ")
-        cells[4] = cells[4].replacing(#/[0-9a-f]{64,}/#) { $0.0.prefix(12) }
-        switch cells[3] {
-        case "backup": cells[2] = "created"
-        case "action": (cells[2], cells[3]) = ("ran", "command")
-        case "erase", "resubscribe", "undo": (cells[2], cells[3]) = (cells[3], "recipients")
-        case "admin", "deployer", "recovery": cells[3] += " key"
-        case "token-key": cells[3] = "link key"
-        default: break
-        }
-        return cells
+        let sentence: AuditLogSentence = AuditLogSentence(
+            setting: columns[3],
+            description: columns[4],
+            isRemoval: columns[2] == "ended",
+            isRepeated: !settings.insert(columns[3]).inserted
+        )
+        let subject: String = columns[4].isEmpty ? columns[3] : columns[4]
+        return [
+            Table.time(act.at ?? "unknown"), author == "-" ? "" : author,
+            act.isSignedAgain ? "signed again, without a change: \(subject)" : sentence.text,
+        ]
     }
 }

@@ -63,11 +63,12 @@ struct Verify: ParsableCommand {
             for one in statements { print(one.text) }
         } else {
             for one in statements where one.kind != "report" {
-                for line in one.lines { print(line) }
+                for line in Terminal.isInteractive ? one.plainLines : one.lines { print(line) }
             }
             for report in reports { report.write() }
             print(
-                "Valid: every statement (\(statements.count)) is signed by this key.",
+                "Valid: \(Terminal.count(statements.count, "statement is", "statements are")) "
+                    + "signed by this key and unchanged.",
                 piped: "signed by this key: \(statements.count) of \(statements.count)"
             )
         }

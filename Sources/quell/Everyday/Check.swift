@@ -168,7 +168,9 @@ struct Check: ParsableCommand {
                 let times: [String] = [Table.time(result.since), Table.time(result.notBefore)]
                 let rule: [String] = [result.rule ?? "", result.ruleReason ?? ""]
                 let reason: String = result.reason ?? (result.rule == nil ? "" : "a deployed rule")
-                let decision: [String] = [result.word, address, reason]
+                let decision: [String] = [
+                    result.word, address, reason == "list" ? "opted out in this file" : reason,
+                ]
                 table.add(decision + times + rule)
             }
             return table.write()

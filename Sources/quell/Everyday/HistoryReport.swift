@@ -61,7 +61,11 @@ struct HistoryReport {
             )
         }
         if history.lines.contains(where: { $0.source == "import" }) {
-            print("an imported row shows the date from its list; it took effect at the import")
+            print(
+                "An imported suppression may show the date from its file. It took effect when "
+                    + "the file was imported.",
+                piped: "an imported row shows the date from its list; it took effect at the import"
+            )
         }
         if history.isTruncated { print("the history has reached its limit, and may lack changes") }
         if let since = history.wholeSince {
@@ -111,10 +115,11 @@ struct HistoryReport {
             let evidence = line.evidence ?? ""
             let removes: Bool = !["consent", "exception"].contains(line.reason)
             let event: String = removes ? "lifted" : "agreed"
+            let undo: String? = RecordWords.undo(in: evidence)
             return row(
-                removes ? "resubscribed" : "consented",
+                undo != nil ? "undone" : removes ? "resubscribed" : "consented",
                 state: "",
-                remark: line.evidence.map { "evidence: \($0)" },
+                remark: undo ?? line.evidence.map { "evidence: \($0)" },
                 piped: "\(time)\t\(event)\t\(place)\t\(line.reason)\t\(evidence)\t\(nodes)"
                     + authors
             )

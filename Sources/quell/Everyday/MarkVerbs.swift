@@ -56,7 +56,14 @@ struct Suppress: ParsableCommand {
     @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
 
-    func validate() throws { try scope.requireStream(for: given) }
+    func validate() throws {
+        try scope.requireStream(for: given)
+        guard until?.first?.isNumber == false else { return }
+        throw ValidationError(
+            "--until must be a duration such as 30d, a date such as 2030-01-31, or a time such as "
+                + "2030-01-31T12:00:00Z."
+        )
+    }
 
     func run() throws {
         let doors = try target.publicDoors()
@@ -105,23 +112,21 @@ struct Suppress: ParsableCommand {
             }
             let place = "\(scope.stream):\(scope.topic)"
             let end = done.until.map { " until \($0)" } ?? ""
-            let mail: String = RecordWords.mail(scope.stream, scope.topic)
+            let mail: String = RecordWords.mail(scope.stream, scope.topic, reason: reason)
             let expiry: String = done.until.map { " until \(Table.time($0))" } ?? ""
             let durability: String =
                 done.durability == "quorum" ? "" : " (durability: \(done.durability))"
-            let line: String = Terminal.words(
-                "suppressed \(address.name) for \(mail)\(expiry)\(durability)",
-                piped: "suppressed \(address.name) in \(place)\(end) (\(done.durability))"
-            )
+            let plain: String = "suppressed \(address.name) for \(mail)\(expiry)\(durability)"
+            let piped: String = "suppressed \(address.name) in \(place)\(end) (\(done.durability))"
             if receipt {
-                note(line)
+                note(Terminal.showsNotes ? plain : piped)
                 guard let signed = done.receipt else {
                     unsignedCount += 1
                     continue
                 }
                 print(signed)
             } else {
-                print(line)
+                print(plain, piped: piped)
             }
             if let why = done.note, notes.insert(why).inserted { note(why) }
         }
@@ -189,13 +194,11 @@ struct Show: ParsableCommand {
             "Mail", "Reason", "State", "Since", "Until", "Source", "Domain", "External ID",
         ])
         for mark in marks {
-            let past: String = mark.until == nil ? RecordWords.removed : RecordWords.expired
-            let state: String =
-                switch mark.reason {
-                case "consent": "recorded"
-                case "exception": mark.isActive == true ? "in effect" : "ended"
-                default: mark.isSuppressed ? "suppressed" : past
-                }
+            let state: String = RecordWords.state(
+                reason: mark.reason,
+                isInEffect: mark.reason == "exception" ? mark.isActive == true : mark.isSuppressed,
+                expires: mark.until != nil
+            )
             let place = "\(mark.stream ?? "?"):\(mark.topic ?? "?")"
             let since = mark.since.map { " since \($0)" } ?? ""
             let until = mark.until.map { mark.isSuppressed ? " until \($0)" : " \($0)" } ?? ""
@@ -215,8 +218,11 @@ struct Show: ParsableCommand {
             }
             for consent in mark.consents {
                 let since = consent.at.map { " \($0)" } ?? ""
+                let time: String = Table.time(consent.at)
+                let undo: String? = RecordWords.undo(in: consent.evidence)
                 table.add(
-                    remark: "consent \(Table.time(consent.at)): \(consent.evidence)",
+                    remark: undo.map { "\(time): an operator \($0)" }
+                        ?? "consent \(time): \(consent.evidence)",
                     piped: "\tconsent\(since) \(consent.evidence)"
                 )
             }
@@ -299,7 +305,10 @@ struct Consent: ParsableCommand {
             }
             let stops: [RemainingStop] = RemainingStop.all(in: text)
             if !json, left.isEmpty, !stops.isEmpty {
-                print("other suppressions still stop mail; to remove one, use")
+                print(
+                    Consent.others,
+                    piped: "other suppressions still stop mail; to remove one, use"
+                )
                 for one in stops { write(one.stream, one.topic, one.reason, domain: one.domain) }
             }
             // With only narrower records left, the consent has had its effect.
@@ -323,8 +332,7 @@ struct Consent: ParsableCommand {
                 try writeOthers(address, doors)
             } else {
                 print(
-                    "Nothing was removed yet. Each ID below is one suppression; to remove it, "
-                        + "repeat the command with:",
+                    request(toConfirm: ids.count, of: address),
                     piped: "nothing was removed; pass the IDs that the recipient agreed to remove:"
                 )
                 for id in ids { print("  --observed \(id)") }
@@ -335,6 +343,18 @@ struct Consent: ParsableCommand {
 }
 
 extension Consent {
+    private static let others: String =
+        "The address has other suppressions. To remove one, repeat the command with:"
+
+    /// Names the suppressions that a first run has found, and explains the second run.
+    private func request(toConfirm count: Int, of address: GivenAddress) -> String {
+        let found: String = Terminal.count(count, "suppression")
+        let mail: String = RecordWords.mail(scope.stream, scope.topic, reason: reason)
+        let ids: String = count == 1 ? "its ID" : "their IDs"
+        return "Nothing was removed yet. \(address.name) has \(found) (\(reason)) for \(mail).\n"
+            + "To confirm, repeat the command with \(ids), so that no newer opt-out is removed:"
+    }
+
     /// What stands elsewhere, or for another reason: the person still gets no mail for it.
     private func writeOthers(_ address: GivenAddress, _ doors: Endpoints) throws {
         let marks: [ShownMark]
@@ -349,7 +369,7 @@ extension Consent {
             return print("to see other suppressions, run `quell show` with the scope suppress")
         }
         if marks.isEmpty { return print("there is no other suppression to remove") }
-        print("other suppressions stop mail; to remove one, use")
+        print(Consent.others, piped: "other suppressions stop mail; to remove one, use")
         for mark in marks {
             write(mark.stream ?? "?", mark.topic ?? "?", mark.reason, domain: mark.domain)
         }

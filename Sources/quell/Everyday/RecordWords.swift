@@ -1,10 +1,38 @@
 // The words for suppression records that `show`, `report` and `suppress` share.
 
 import CommandSupport
+import Suppression
 
 enum RecordWords {
     static var removed: String { Terminal.words("removed", piped: "lifted") }
     static var expired: String { Terminal.words("expired", piped: "ended") }
+
+    /// The state of a record with this reason.
+    static func state(reason: String, isInEffect: Bool, expires: Bool) -> String {
+        switch reason {
+        case "consent": "recorded"
+        case "exception": isInEffect ? "in effect" : "ended"
+        default: isInEffect ? "suppressed" : expires ? expired : removed
+        }
+    }
+
+    /// The mail that a record of this reason covers; some reasons ignore the stream and the topic.
+    static func mail(_ stream: String, _ topic: String, reason name: String?) -> String {
+        let narrow: Scope = Scope(stream: StreamID(raw: 1), topic: .any)
+        guard let name, let reason = Reason(named: name), reason.widened(narrow) != narrow else {
+            return mail(stream, topic)
+        }
+        return reason.blocks(.transactional) ? "all mail" : "every marketing stream"
+    }
+
+    /// What happened, if this evidence is that of an undo and not of a recipient's consent.
+    static func undo(in evidence: String) -> String? {
+        if let id = evidence.firstMatch(of: #/"method":"import taken back","import":"(.*?)"/#) {
+            return "undid the import \(id.1)"
+        }
+        return evidence.firstMatch(of: #/"method":"undo","operation":"(.*?)"/#)
+            .map { "ran `quell undo` (operation \($0.1))" }
+    }
 
     /// The mail that a stream and a topic select; nil is a name that the node does not know.
     static func mail(_ stream: String?, _ topic: String?) -> String {

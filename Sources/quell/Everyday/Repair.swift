@@ -41,7 +41,7 @@ struct Repair: ParsableCommand {
 
     func run() throws {
         let doors = try target.adminDoors()
-        let meter = RepairMeter(isShown: isatty(2) == 1 && !json)
+        let meter = RepairMeter(isShown: Terminal.showsNotes && !json)
         defer { meter.end() }
         let (peer, isDry, isDeep) = (peer, dryRun, deep)
         var last = "no node address is configured"
@@ -54,11 +54,12 @@ struct Repair: ParsableCommand {
                 )
                 _ = try client.complaint("/livez")
                 meter.watch(address, doors.key)
-                let joiners: [String] = ((try? client.status())?.findings ?? [])
+                let status: NodeStatus? = try? client.status()
+                let joiners: [String] = (status?.findings ?? [])
                     .filter { $0.cause == "joining" }.compactMap(\.node)
                 let outcome = try client.repair(peer: peer, isDry: isDry, isDeep: isDeep)
                 meter.end()
-                return report(outcome, joiners: joiners)
+                return report(outcome, of: status?.name ?? address, joiners: joiners)
             } catch {
                 guard case .unreachable(let why) = error else { throw Failure(error) }
                 last = why
@@ -67,7 +68,7 @@ struct Repair: ParsableCommand {
         throw Failure(.unreachable, "\(last); is the node running?")
     }
 
-    private func report(_ outcome: RepairOutcome, joiners: [String]) {
+    private func report(_ outcome: RepairOutcome, of node: String, joiners: [String]) {
         if json {
             print(outcome.json)
         } else {
@@ -112,7 +113,7 @@ struct Repair: ParsableCommand {
             if outcome.peers.isEmpty {
                 print("this node has no peers; there is nothing to compare")
             }
-            print(verdict(outcome, joiners: joiners))
+            print(verdict(outcome, of: node, joiners: joiners))
         }
         if outcome.peers.contains(where: { $0.failure != nil }) { finish(.unknown) }
         let isWell = outcome.damagedCount ?? 0 == 0 && outcome.isMemoryEqual ?? true
@@ -127,8 +128,12 @@ struct Repair: ParsableCommand {
         return "\t\(count)\(conflicts)"
     }
 
-    private func verdict(_ outcome: RepairOutcome, joiners: [String]) -> String {
-        if outcome.isEqual, !outcome.isDamaged { return "all equal" }
+    private func verdict(_ outcome: RepairOutcome, of node: String, joiners: [String]) -> String {
+        if outcome.isEqual, !outcome.isDamaged {
+            guard Terminal.isInteractive, !outcome.peers.isEmpty else { return "all equal" }
+            return "\(node) has the same data as "
+                + outcome.peers.map(\.peer).joined(separator: ", ")
+        }
         let differing: [String] = outcome.peers.filter { (row: RepairRow) -> Bool in
             let count: Int64 = row.differences + row.settingDifferences + row.missingArtifacts
             return row.failure != nil || row.isUntrusted || count > 0 || !history(row).isEmpty

@@ -108,7 +108,7 @@ struct Status: ParsableCommand {
             let role: String = node.isCache ? "cache" : node.role == "edge" ? "replica" : node.role
             let records: String = node.isCache ? "" : node.marksCount.map { "\($0)" } ?? ""
             var lags: [String] = node.presentPeers.filter { ($0.behind ?? 0) > 0 }
-                .map { "writes on the way to \($0.name): \($0.behind ?? 0)" }
+                .map { "writes not yet on \($0.name): \($0.behind ?? 0)" }
             if let owed = node.owed, owed > 0 { lags.append("\(owed) not yet durable") }
             let lag: String = lags.isEmpty ? "up to date" : lags.joined(separator: ", ")
             table.add([node.name, state, role, node.zone, records, lag])
@@ -123,11 +123,21 @@ struct Status: ParsableCommand {
         }
         table.write()
         print("")
-        let rows: [HealthRow] = seen.findings.filter { $0.kind != "advice" }
+        // For some seconds after a node stops, its peers blame the network or a missing report.
+        let reached: Set<Substring> = Set(seen.nodes.map { Substring($0.name) })
+        let rows: [HealthRow] = seen.findings.filter { (row: HealthRow) -> Bool in
+            let named: Int = row.problem.split(separator: " ").count(where: reached.contains)
+            let isAboutAbsentNode: Bool =
+                row.cause == "voters_apart" && named < 2 || row.cause == "no_report" && named < 1
+            return row.kind != "advice" && (seen.isReached || !isAboutAbsentNode)
+        }
         let missed: [Finding] = seen.missed.map { Finding.bad("not reached: \($0)") }
         Finding.show(missed + rows.map { Finding($0).adapted(to: target.devCluster) })
         if let line: String = comparison(seen) { print("Suppression records: \(line).") }
         if let text: String = seen.toleranceText { print(text) }
+        if rows.contains(where: { $0.problem.hasPrefix("no majority") }) {
+            print("Without a majority, checks soon return `unknown`, and senders must wait.")
+        }
     }
 
     private func comparison(_ seen: Survey) -> String? {

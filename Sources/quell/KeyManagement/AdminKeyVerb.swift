@@ -51,6 +51,9 @@ struct AdminKeyVerb: ParsableCommand {
             }
             let json = done.json.dropLast() + ",\"key\":\"\(made.text)\"}"
             print(options.register.json ? String(json) : made.text)
+            if Terminal.showsNotes {
+                note("Store the admin key `\(name)` now; Quell cannot show it again.")
+            }
             note(signed.words)
         }
     }
@@ -76,15 +79,27 @@ struct AdminKeyVerb: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "List the current settings that an admin key has signed."
         )
-        @Argument(help: "ID of the key, from `quell admin-key list`.")
+        @Argument(help: "ID or name of the key, from `quell admin-key list`.")
         var id: String
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
+            let id: String = try options.adminKeyID(id)
             let keys = try options.call { client throws(ClientError) in
                 try client.adminKeys(id: id)
             }
-            for line in options.json ? [keys.listing.json] : keys.signed { print(line) }
+            if options.json { return print(keys.listing.json) }
+            if Terminal.isInteractive {
+                print(
+                    "This key has signed \(Terminal.count(keys.signed.count, "current setting")):"
+                )
+            }
+            for line in keys.signed {
+                let plain: String = line.replacing(#/\/[0-9a-f]{16,}/#, with: "")
+                    .replacing(#/^token-key\//#, with: "link key ")
+                    .replacing(#/, ended$/#, with: " (removed)")
+                print("  " + plain, piped: line)
+            }
         }
     }
 
@@ -93,7 +108,7 @@ struct AdminKeyVerb: ParsableCommand {
             commandName: "rm",
             abstract: "Revoke an admin key permanently; your key re-signs its settings."
         )
-        @Argument(help: "ID of the key, from `quell admin-key list`.")
+        @Argument(help: "ID or name of the key, from `quell admin-key list`.")
         var id: String
         @OptionGroup var options: RosterOptions
         @OptionGroup var confirmation: Confirmation
@@ -103,6 +118,7 @@ struct AdminKeyVerb: ParsableCommand {
                 "This will permanently revoke the admin key \(id).",
                 on: options.register.target
             )
+            let id: String = try options.register.adminKeyID(id)
             let signed = try options.sign { $0.retire(id: id) }
             let done = try options.register.call { client throws(ClientError) in
                 try client.retireAdminKey(
@@ -141,12 +157,26 @@ struct RosterOptions: ParsableArguments {
             )
         }
         change(&word)
-        let words = "valid admin keys: " + word.ids.joined(separator: " ")
+        let words = "IDs of the valid admin keys: " + word.ids.joined(separator: " ")
         return (keys.generation, word.signature(by: key), words)
     }
 }
 
 extension RegisterOptions {
+    /// The ID of the only valid admin key with this name; an ID or other text is returned as it is.
+    fileprivate func adminKeyID(_ text: String) throws(Failure) -> String {
+        let rows: [ResponseRow] = try call { client throws(ClientError) in try client.adminKeys() }
+            .listing.rows
+        let named: [ResponseRow] = rows.filter { $0["name"] == text && !$0.flag("retired") }
+        guard !rows.contains(where: { $0["id"] == text }), let first = named.first else {
+            return text
+        }
+        guard named.count == 1 else {
+            throw Failure(.usage, "several admin keys are named `\(text)`; pass an ID")
+        }
+        return first.text("id")
+    }
+
     /// Says what became of a key.
     func say(_ changed: KeyChange, _ line: String, piped: String? = nil) {
         print(json ? changed.json : Terminal.words(line, piped: piped ?? line))

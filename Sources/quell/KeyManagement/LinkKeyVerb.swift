@@ -49,13 +49,17 @@ struct LinkKeyVerb: ParsableCommand {
         func run() throws {
             let tenant = try options.name()
             let rows = try options.register.rows("link_keys", at: "/v1/link-keys", tenant: tenant)
+            let newest: String? = rows.rows.filter { !$0.flag("retired") }
+                .map { $0.text("created") }.max()
             options.register.list(rows, ["ID", "Created", "State"], empty: "No link keys.") {
                 row,
                 table in
                 table.add(
                     [row.text("id"), row.text("created")],
                     ended: "retired",
-                    if: row.flag("retired")
+                    if: row.flag("retired"),
+                    otherwise: row["created"] == newest
+                        ? "used for new links" : "its earlier links still work"
                 )
             }
         }

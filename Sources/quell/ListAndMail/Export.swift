@@ -77,7 +77,9 @@ struct Export: ParsableCommand {
     func run() throws {
         guard let addresses else {
             var unnamed: UnnamedRecipients? = included.contains("addresses") ? .init() : nil
+            var count: Int = 0
             try read { lines in
+                count += lines.count { $0 == 0x0A }
                 FileHandle.standardOutput.write(Data(Terminal.escaped(lines: lines)))
                 guard unnamed != nil else { return }
                 for line in lines.split(separator: 0x0A) {
@@ -86,11 +88,11 @@ struct Export: ParsableCommand {
                 }
             }
             unnamed?.report()
-            if Terminal.isInteractive, unnamed == nil {
+            if Terminal.showsNotes, unnamed == nil {
                 note(
-                    "Each line is one suppression. `recipient` is a hash of the address, and "
-                        + "`pepper` names the hashing key (it is no secret).\nTo get addresses, "
-                        + "pass your own list: quell export --addresses FILE"
+                    "Exported \(Terminal.count(count, "suppression record")). `recipient` is a "
+                        + "hash of the address; `pepper` identifies the hashing key.\n"
+                        + "To export addresses, pass your own list with --addresses."
                 )
             }
             return

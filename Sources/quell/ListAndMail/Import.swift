@@ -103,6 +103,7 @@ struct Import: ParsableCommand {
     @Option(name: .long, help: "With --service: file with the provider's API key, as @FILE.")
     var secret: String?
     @OptionGroup var target: Target
+    @OptionGroup var confirmation: Confirmation
     @Flag(name: .long, help: "Print the summary as JSON.")
     var json = false
 
@@ -116,6 +117,18 @@ struct Import: ParsableCommand {
     }
 
     mutating func run() throws {
+        if let undo, path == nil, ImportUndoByID(self) == nil {
+            throw ValidationError(
+                "--undo \(undo): pass an import ID (16 hex digits), or a time and the file."
+            )
+        }
+        if let undo, !dryRun {
+            try confirmation.require(
+                "This will remove the suppressions that the import \(undo) added.",
+                on: target,
+                isAdmin: false
+            )
+        }
         if let undo = ImportUndoByID(self) { return try undo.run() }
         guard path != nil else { throw ValidationError("Missing expected argument '<file>'") }
         let list: ListFile =

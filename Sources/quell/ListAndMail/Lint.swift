@@ -47,7 +47,11 @@ struct Lint: ParsableCommand {
                 piped: "nothing stands against a button, if the signature holds"
             )
         } else {
-            for finding in findings { print("\(finding.field) \(finding.text)") }
+            for finding in findings {
+                let line: String = "\(finding.field) \(finding.text)"
+                let command: String = "set a URL with `quell tenant domains TENANT --public-url`"
+                print(line.replacing("set public_url", with: command), piped: line)
+            }
         }
         if !findings.isEmpty { finish(.no) }
     }

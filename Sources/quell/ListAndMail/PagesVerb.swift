@@ -68,11 +68,8 @@ struct PagesVerb: ParsableCommand {
             let pages = try options.register.call { client throws(ClientError) in
                 try client.pages(tenant: tenant)
             }
-            guard pages == "{}", !options.register.json else { return print(pages) }
-            return print(
-                "\(tenant) uses the default unsubscribe pages; see `quell pages --help`",
-                piped: pages
-            )
+            guard Terminal.isInteractive, !options.register.json else { return print(pages) }
+            return PagesVerb.show(pages, of: tenant)
         }
         let done = try options.register.call { client throws(ClientError) in
             try client.setPages(tenant: tenant, texts: texts, words: phrases)
@@ -85,6 +82,22 @@ struct PagesVerb: ParsableCommand {
         for key in PagesVerb.strangers(in: phrases ?? []) {
             note("\(JSONText.quoted(key)) is on no unsubscribe page; see `quell pages --sentences`")
         }
+    }
+
+    /// Prints the JSON of a tenant's page settings as a table.
+    private static func show(_ pages: String, of tenant: String) {
+        let settings = try? JSONSerialization.jsonObject(with: Data(pages.utf8)) as? [String: Any]
+        var table: Table = Table(
+            ["Setting", "Value"],
+            empty: "\(tenant) uses the default unsubscribe pages; see `quell pages --help`"
+        )
+        for (name, value) in (settings ?? [:]).sorted(by: { $0.key < $1.key }) {
+            let languages: [String]? = (value as? [String: Any])?.keys.sorted()
+            let text: String =
+                languages.map { "own sentences in " + $0.joined(separator: ", ") } ?? "\(value)"
+            table.add([name, name == "logo" ? "an image (--json prints it)" : text])
+        }
+        table.write()
     }
 
     /// Keys that no sentence has; the page of a deployed function may, so they are not refused.

@@ -103,13 +103,19 @@ struct StatsVerb: ParsableCommand {
         let usual: String = observed ? "rule,topic,outcome" : "day,reason"
         var asked: [String] = (by ?? usual).split { $0 == "," || $0 == " " }.map(String.init)
         if asked.contains("topic") { asked.append("stream") }
-        let totals: [String] = observed ? ["recipients"] : ["suppressed", "allowed"]
+        let isTable: Bool = Terminal.isInteractive && !csv
+        let showsAllowed: Bool = !isTable || counts.rows.contains { $0["allowed"] != "0" }
+        let totals: [String] =
+            observed ? ["recipients"] : ["suppressed"] + (showsAllowed ? ["allowed"] : [])
         write(counts.rows, StatsVerb.dimensions.filter(asked.contains) + totals)
-        guard Terminal.isInteractive, !csv, !observed, !counts.rows.isEmpty else { return }
+        guard isTable, !observed, !counts.rows.isEmpty else { return }
         let start: String = from.map { "From \(time($0))" } ?? "The 30 days"
         print("\n\(start) up to \(to.map(time) ?? "today"), in UTC.")
         print("SUPPRESSED counts new suppressions, except imports and Redis protocol writes.")
-        print("ALLOWED counts allowed messages, but only if the check named a campaign (--tag).")
+        guard showsAllowed else { return }
+        print(
+            "ALLOWED counts checks with a campaign (--tag) that allowed mail; they have no reason."
+        )
     }
 
     private func listEvents(_ query: [(StaticString, String)], _ doors: Endpoints) throws {
@@ -133,7 +139,8 @@ struct StatsVerb: ParsableCommand {
             print(JSONText.object(members))
         } else {
             write(rows, StatsVerb.eventColumns)
-            note(wholeSince.map { "complete since \($0)" } ?? "events may be missing")
+            let start: String? = wholeSince.map { Terminal.words(Table.time($0), piped: $0) }
+            note(start.map { "the list is complete since \($0)" } ?? "events may be missing")
         }
         guard nodes.unreached.isEmpty else {
             note("not reached: \(nodes.unreached.joined(separator: ", ")); try again later")
@@ -143,7 +150,17 @@ struct StatsVerb: ParsableCommand {
 
     private func write(_ rows: [ResponseRow], _ columns: [String]) {
         guard csv || !Terminal.isInteractive else {
-            var table: Table = Table(columns, empty: "Nothing was recorded in this period.")
+            let columns: [String] = columns.filter { $0 != "id" }
+            let names: [String: String] = [
+                "at": "time", "person": "recipient hash", "counted": "counted in totals",
+            ]
+            let filters: [String?] = [stream, topic, reason, source, tag, provider]
+            let empty: String =
+                observed
+                ? "No sender has reported mail in observe mode in this period."
+                : "Nothing was recorded in this period"
+                    + (filters.contains { $0 != nil } ? " for these filters." : ".")
+            var table: Table = Table(columns.map { names[$0] ?? $0 }, empty: empty)
             for row in rows { table.add(columns.map { Table.time(row[$0]) }) }
             return table.write()
         }

@@ -68,19 +68,22 @@ struct UndoVerb: ParsableCommand {
         } else {
             let bounces: String = Terminal.outputCount(done.hardBounces, "hard bounce")
             let counts = "\(bounces) and \(done.onProbation) on probation"
+            let held: String = " and \(done.onProbation) on probation (held during a mass bounce)"
+            let found: String = bounces + (done.onProbation > 0 ? held : "")
             if isNone {
                 print(
-                    "no reported bounce of \(domain) from that time is still in effect",
+                    "Nothing to remove: no hard bounce of \(domain) that a webhook or bounce "
+                        + "message reported in that period is still in effect.",
                     piped: "no reported bounce of \(domain) stands from that time"
                 )
             } else if let operation = done.operation {
                 print(
-                    "removed \(counts), operation \(operation)",
+                    "removed \(found); the audit log lists this as operation \(operation)",
                     piped: "\(counts) are taken back, operation \(operation)"
                 )
             } else {
                 print(
-                    "\(counts) would be removed; pass --apply to remove them",
+                    "\(found) would be removed; pass --apply to remove them",
                     piped: "\(counts) would be taken back; nothing is changed without --apply"
                 )
             }
@@ -94,14 +97,13 @@ struct UndoVerb: ParsableCommand {
                 )
             }
             if done.kept > 0 {
-                let kept: String = Terminal.outputCount(
-                    done.kept,
-                    "hard bounce of that time stays, of any domain: it",
-                    "hard bounces of that time stay, of any domain: they"
-                )
                 print(
-                    "\(kept) came by the API or a list, or the address had bounced on an "
-                        + "earlier day"
+                    "Not removed: \(Terminal.count(done.kept, "hard bounce")) from that period, "
+                        + "counted over all domains.\nThis command leaves a bounce that was added "
+                        + "with `quell suppress`, the API or an import,\nor whose address had "
+                        + "bounced before. Use `quell consent --reason hard_bounce` for those.",
+                    piped: "\(done.kept) hard bounces of that time stay, of any domain: they came "
+                        + "by the API or a list, or the address had bounced on an earlier day"
                 )
             }
         }
@@ -116,7 +118,11 @@ struct UndoVerb: ParsableCommand {
         if json {
             print(done.json)
         } else if done.removed == 0 {
-            print("no page opt-out of \(tag) from that time can be removed")
+            print(
+                "Nothing to remove: the campaign \(tag) has no removable opt-out in that period.\n"
+                    + "This command only removes opt-outs that were made on an unsubscribe page.",
+                piped: "no page opt-out of \(tag) from that time can be removed"
+            )
         } else if let operation = done.operation {
             print("removed \(optOuts), operation \(operation)")
             note("`quell stats` still counts and lists removed opt-outs")

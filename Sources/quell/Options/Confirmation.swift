@@ -23,7 +23,7 @@ struct Confirmation: ParsableArguments {
     ) throws {
         // Not positive if the terminal has no job control for this process.
         let foreground: pid_t = tcgetpgrp(STDIN_FILENO)
-        guard !yes, isatty(STDIN_FILENO) == 1, isatty(STDERR_FILENO) == 1,
+        guard !yes, isatty(STDIN_FILENO) == 1, Terminal.showsNotes,
             foreground <= 0 || foreground == getpid()
         else { return }
         try Confirmation.ask([try effect()], on: target, isAdmin: isAdmin, typing: word)

@@ -84,6 +84,13 @@ struct Target: ParsableArguments {
     private func announced(isAdmin: Bool) throws(Failure) -> Endpoints {
         let (nodes, source) = try selected(isAdmin: isAdmin)
         guard cluster == nil, context == nil else { return nodes }
+        let key: String = isAdmin ? "QUELL_ADMIN_KEY" : "QUELL_API_KEY"
+        if source == Target.localPath, ProcessInfo.processInfo.environment[key] != nil {
+            Terminal.noteOnce(
+                "note: using the key in \(source), not \(key); to use that, also set "
+                    + (isAdmin ? "QUELL_ADMIN_URL" : "QUELL_URL")
+            )
+        }
         // A damaged file of contexts must not stop a command that does not use it.
         let file: ContextFile = (try? ContextFile.read()) ?? ContextFile()
         var sources: [String] = file.contexts.keys.sorted().map { "the context \($0)" }

@@ -52,10 +52,15 @@ struct RegisterOptions: ParsableArguments {
 
 extension Table {
     /// Adds a row with a last column for its state, which a pipe gets only once the item has ended.
-    mutating func add(_ cells: [String], ended word: String, if hasEnded: Bool) {
+    mutating func add(
+        _ cells: [String],
+        ended word: String,
+        if hasEnded: Bool,
+        otherwise state: String = "active"
+    ) {
         let piped: [String] = (cells + (hasEnded ? [word] : [])).map(Terminal.column)
         add(
-            cells.map { Table.time($0) } + [hasEnded ? word : "active"],
+            cells.map { Table.time($0) } + [hasEnded ? word : state],
             piped: piped.joined(separator: "\t")
         )
     }

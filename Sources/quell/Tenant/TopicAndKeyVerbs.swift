@@ -140,6 +140,12 @@ struct KeyVerb: ParsableCommand {
         func run() throws {
             let tenant = try options.name()
             let words = scopes.split(separator: ",").map(String.init)
+            if words == ["deploy"], functions == nil, !allTenants {
+                throw Failure(
+                    .usage,
+                    "the scope deploy needs --functions, such as --functions greet"
+                )
+            }
             let made = try options.register.call { client throws(ClientError) in
                 try client.addKey(
                     tenant: tenant,

@@ -20,7 +20,7 @@ COMMANDS = [
     "retention complaint=90d", "erase ada@example.com", "evict n9", "leave n9", "upgrade finalize",
     "fn rm greet", f"fn ban {ID}", "fn secret rm KEY", f"deployer rm {ID * 4}",
     f"admin-key rm {ID} --recovery-key absent", f"recovery-key rm {ID} --recovery-key absent",
-    f"cluster-key rm {ID}", "link-key rm 1", "link-secret rm 1"]
+    f"cluster-key rm {ID}", "link-key rm 1", "link-secret rm 1", f"import --undo {ID}"]
 
 
 @pytest.fixture(scope="module")
@@ -60,7 +60,7 @@ def test_no_changes_nothing(one, words):
     """The question has the cluster and the effect, and the manual lists the command."""
     code, shown = at_terminal(one, words, b"no\n")
     assert code == 1 and "This will " in shown and "nothing was changed" in shown, shown
-    listener = one.node.http if words.startswith("erase") else one.node.admin
+    listener = one.node.http if words.startswith(("erase", "import")) else one.node.admin
     assert f"Cluster: {one.file} (" in shown and listener in shown, shown
     assert Api(one.node).decision("ada@example.com") == "allow"
     page = (ROOT / "Docs" / "reference" / "command-line.md").read_text()

@@ -15,9 +15,10 @@ from terminal import at_terminal
 
 NEWS = "--stream marketing --topic news"
 SOON = f"{datetime.date.today() + datetime.timedelta(days=30)}T00:00:00Z"
+PERIOD = f"--from {datetime.date.today() - datetime.timedelta(days=1)} --to {SOON}"
 # Each command, and some of what a terminal shows, with ` | ` between columns.
 EVERYDAY = [
-    ("status", "n1"), ("members", "n1"), ("voters list", "n1"), ("repair", ""),
+    ("status", "n1"), ("members", "n1"), ("voters list", "n1"), ("repair", "nothing to compare"),
     ("upgrade status", "NODE | NEWEST SUPPORTED FORMAT"),
     ("stats", "Nothing was recorded"),
     (f"check ada@example.com {NEWS}", "DECISION | ADDRESS\nallow | ada@example.com"),
@@ -30,8 +31,8 @@ EVERYDAY = [
     (f"consent ada@example.com {NEWS} --method phone", "--observed"),
     (f"consent ada@example.com {NEWS} --method phone --observed ID", "removed 1 suppression"),
     ("show ada@example.com --history", "resubscribed | marketing:news"),
-    ("report ada@example.com", "unsubscribe | no longer in effect"),
-    ("erase bob@example.com", "all mail | erasure | in effect"),
+    ("report ada@example.com", "unsubscribe | removed"),
+    ("erase bob@example.com", "all mail | erasure | suppressed"),
     (f"import list.csv {NEWS} --dry-run", "Nothing was changed"),
     (f"import list.csv {NEWS}", "2 newly suppressed, 0 already suppressed"),
     ("check ada@example.com --stream marketting", "quell: Unknown stream `marketting`;"),
@@ -53,7 +54,14 @@ EVERYDAY = [
     ("backup --to b.qbk", "b.qbk was written: full backup, "),
     ("backup --check b.qbk", "b.qbk is intact: full backup, "),
     ("recover", "needs no recovery"), ("pages --tenant demo", "uses the default unsubscribe pages"),
-    ("fn secret list", "demo has no secrets"), ("fn rollback check", "built-in")]
+    ("fn secret list", "demo has no secrets"), ("fn rollback check", "built-in"),
+    (f"check --file list.csv {NEWS} --into out", "directory out: may-send.txt, must-not.txt"),
+    ("suppress eve@example.com --stream * --reason hard_bounce", "for all mail"),
+    (f"consent eve@example.com {NEWS} --method phone", "The address has other suppressions."),
+    (f"undo --reason hard_bounce --domain example.com {PERIOD}", "Not removed: 1 hard bounce "),
+    (f"undo --tag sale {PERIOD}", "only removes opt-outs that were made on an unsubscribe page"),
+    (f"audit --sent sent.csv {NEWS}", "REASON\n2 | cy@example.com | "),
+    ("proof", "Pass it to `quell verify FILE --key`")]
 PRIVATE_WORDS = r"\b(marks?|lifted|stands|owed|seated|is there|is ended|Not Found)\b|\t"
 VARIES = [
     (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d", "TIME"), (r"TIME\.\d{3}", "TIME.MS"),
@@ -64,6 +72,7 @@ VARIES = [
 def play(cluster, run):
     """Yields the exit code and the output of each everyday command."""
     (cluster.dir / "list.csv").write_text("email\ncy@example.com\ndee@example.com\n")
+    (cluster.dir / "sent.csv").write_text(f"email,sent_at\ncy@example.com,{SOON}\n")
     quell("tenant", "add", "other", "--cluster", cluster.file).check_returncode()
     text = ""
     for command, _ in EVERYDAY:
@@ -203,7 +212,8 @@ def test_one_of_a_kind_is_singular(fresh, tmp_path):
 
 
 @pytest.mark.parametrize("count, note", [
-    (1, "list.csv:3: 1 row skipped: "), (2, "list.csv:3: 2 rows skipped, starting at this line: ")])
+    (1, "list.csv:3: 1 row skipped: "),
+    (2, "list.csv:3: 2 rows skipped, the first at this line: ")])
 def test_an_import_names_the_first_skipped_row(tmp_path, count, note):
     rows = "".join(f"r{n}@example.com,subscribed\n" for n in range(count))
     (tmp_path / "list.csv").write_text("email,status\nada@example.com,unsubscribed\n" + rows)
@@ -244,8 +254,8 @@ def test_the_audit_log_has_no_hashes_at_a_terminal(fresh, tmp_path):
     target = ("--cluster", cluster.file)
     eventually(lambda: "\tbackup\t" in quell("trail", *target).stdout, "the backup's entry")
     _, shown = at_terminal("trail", *target)
-    assert re.search(r"admin key `first` +created +backup", shown), shown
-    assert re.search(r"set +topic +topic news of demo", shown)
+    assert re.search(r"admin key `first` +made a backup", shown), shown
+    assert "added the topic news of demo" in shown
     assert not re.search(r"[0-9a-f]{16}", shown), shown
 
 
@@ -264,7 +274,7 @@ def test_fn_status_explains_a_superseded_version(fresh):
         quell(*command.split(), *cluster).check_returncode()
     _, shown = at_terminal("fn", "status", "check", *cluster)
     assert "UTC, signed with the deployer key `first`" in shown
-    assert re.search(r"n1 +kept \(not in use\)", shown)
+    assert re.search(r"n1 +not in use", shown)
     piped = quell("fn", "status", "check", *cluster).stdout
     assert " by first" in piped and "  n1\tready\n" in piped
 
@@ -281,7 +291,9 @@ def test_stats_explains_its_period_and_columns(fresh):
                           (f"--from {start}", f"From {start} up to today")]:
         _, shown = at_terminal("stats", *flags.split(), *cluster)
         assert f"\n\n{period}, in UTC.\nSUPPRESSED counts " in shown
-        assert "\nALLOWED counts " in shown
+        assert "ALLOWED" not in shown
+    quell(*f"check bob@example.com {NEWS} --tag sale".split(), *cluster).check_returncode()
+    eventually(lambda: "\nALLOWED counts " in at_terminal("stats", *cluster)[1], "the allow")
     assert "UTC" not in quell("stats", *cluster).stdout + at_terminal("stats", "--csv", *cluster)[1]
 
 

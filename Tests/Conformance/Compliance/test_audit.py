@@ -156,7 +156,8 @@ def test_nothing_doubtful_passes(cluster, tmp_path):
     flags = ("audit", "--sent", "-", "--stream", "marketing", "--cluster", cluster.file)
     done = quell(*flags, stdin=text)
     assert done.returncode == 2 and "4 could not be judged" in done.stdout, done
-    for said in ("2: it names no address", "3: its time is no date", "4: its time is not exact",
+    for said in ("2: it has no valid address", "3: its send time is neither",
+                 "4: its time is not exact",
                  '5: no node knows the stream and topic "marketing:summer sale"'):
         assert f"line {said}" in done.stderr
     assert "line 4\t" in quell(*flags, "--zone", "UTC", stdin=text).stdout

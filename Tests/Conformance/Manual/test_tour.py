@@ -32,8 +32,8 @@ TOKEN = r"[A-Za-z0-9_-]{60,}"
 VARIES = [
     (r"(?<=\S) {2,}", "\t"), (r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC", "TIME"), (TOKEN, "TOKEN"),
     (r"\b[0-9a-f]{16}\b", "ID"), (r"\(pid \d+\)", "(pid N)"),
-    (r"(on the way to \w+): \d+", r"\1: N"),
-    (r"\b[0-9a-f]{12}\b", "VERSION"), (r"\d+ ms", "N ms"), (r"[\d.]+ us\t", "N us\t"),
+    (r"(not yet on \w+): \d+", r"\1: N"),
+    (r"\b[0-9a-f]{12}\b", "VERSION"), (r"\d+ ms", "N ms"), (r"[\d.]+ µs\t", "N µs\t"),
     (r"\d+ bytes of JavaScript", "N bytes of JavaScript"), (r"built in [\d.]+ s", "built in N s"),
     (r"[\d.]+( of 2048)? KiB", r"N\1 KiB"),
     (r"[\d.]+ s \(\d+ rows/s\)", "N s (N rows/s)")]

@@ -341,8 +341,12 @@ extension BuiltFunction {
             let peak: [String] =
                 report.peakBytes.map { ["\(BuiltFunction.kibibytes($0)) KiB"] } ?? []
             let costs: [String] = [time, "\(report.responseBytes) bytes"] + peak
+            // A unit test has no response.
+            let shown: [String] = costs.map {
+                $0 == "0 bytes" ? "" : $0.replacing(" us", with: " µs")
+            }
             table.add(
-                [report.name, failure == nil ? "passed" : "FAILED"] + costs,
+                [report.name, failure == nil ? "passed" : "FAILED"] + shown,
                 piped: ([report.name, outcome] + costs).joined(separator: "\t")
             )
             for line in (failure ?? "").split(separator: "\n") {
@@ -350,6 +354,10 @@ extension BuiltFunction {
             }
         }
         table.write()
+        let failedCount: Int = reports.count { problem($0) != nil }
+        if Terminal.isInteractive, failedCount > 0 {
+            print("\(failedCount) of \(Terminal.count(reports.count, "test")) FAILED")
+        }
         let took = String(format: "%.1f s", seconds)
         let peak = reports.compactMap(\.peakBytes).max().map {
             "peak \(BuiltFunction.kibibytes($0)) of "

@@ -102,8 +102,11 @@ struct Deployment {
                 let isRemoved: Bool = activated.digest == nil && place.state == "active"
                 table.add([
                     place.node,
-                    isRemoved ? Terminal.words("updated", piped: "active") : place.state,
+                    isRemoved ? Terminal.words("deactivated", piped: "active") : place.state,
                 ])
+                if place.state == "unreachable" {
+                    table.add(remark: "This node gets the change when it returns.", piped: nil)
+                }
             }
             table.write()
             let first =
@@ -114,8 +117,11 @@ struct Deployment {
                 ", \(trial.kind) \(trial.digest.prefix(12)) for \(trial.percent) %"
             }
             let share: String? = activated.trial.map { trial in
-                "; \(trial.percent)% of recipients go to the \(trial.kind) version "
-                    + trial.digest.prefix(12)
+                trial.kind == "shadow"
+                    ? "; version \(trial.digest.prefix(12)) also runs on \(trial.percent)% of the "
+                        + "requests as a shadow, whose results are discarded"
+                    : "; \(trial.percent)% of recipients go to the \(trial.kind) version "
+                        + trial.digest.prefix(12)
             }
             let version: String = digest == first ? "its built-in version" : "version \(digest)"
             let state: String =
@@ -268,7 +274,12 @@ struct FnPublish: ParsableCommand {
         let done = try options.target.adminDoors().call { client throws(ClientError) in
             try client.publishFunction(packed.bytes)
         }
-        print(folder.json ? done.json : "\(done.name) \(done.digest) is published")
+        if folder.json { return print(done.json) }
+        print(
+            "published version \(done.digest.prefix(12)) of \(done.name) without activating it\n"
+                + "To activate it, repeat the command with `deploy` in place of `publish`.",
+            piped: "\(done.name) \(done.digest) is published"
+        )
     }
 }
 

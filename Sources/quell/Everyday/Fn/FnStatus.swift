@@ -111,13 +111,18 @@ struct FnVersions: ParsableCommand {
         )
         for row in rows {
             let published: String = Terminal.words(Table.time(row.published), piped: row.published)
+            let state: String = state(row, listing)
             let words = [
-                row.name, String(row.digest.prefix(12)), state(row, listing), row.version,
+                row.name, String(row.digest.prefix(12)),
+                state == "kept" ? Terminal.words("not in use", piped: state) : state, row.version,
                 published, row.signers.joined(separator: ", "), FnVersions.line(row.message),
             ]
             table.add(words)
         }
         table.write()
+        if Terminal.isInteractive, !rows.isEmpty {
+            print("VERSION is a hash of the function. LABEL is `version` in its function.yaml.")
+        }
     }
 
     /// What becomes of it, as the registers say.
@@ -144,7 +149,12 @@ struct FnStatus: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
         abstract: "Show the state of each version on each node, including errors.",
-        discussion: "EXAMPLE\n  quell fn status greet"
+        discussion: """
+            The counts omit calls on cache nodes and in `quell forward`.
+
+            EXAMPLE
+              quell fn status greet
+            """
     )
     @Argument(help: "Name of a function. (default: all)")
     var name: String?
@@ -165,9 +175,6 @@ struct FnStatus: ParsableCommand {
             )
         }
         table.write()
-        if Terminal.isInteractive, listing.functions.contains(where: { $0.isCounted }) {
-            print("Counts omit calls on cache nodes and in `quell forward`.")
-        }
         for row in listing.activations where name ?? row.name == row.name { show(row, listing) }
         for row in listing.versions where name ?? row.name == row.name {
             let signed = row.signers.isEmpty ? "" : " by \(row.signers.joined(separator: ", "))"
@@ -226,7 +233,7 @@ extension FnStatus {
     }
 
     private func add(_ place: VersionPlace, as name: String, to table: inout Table) {
-        let state: String = place.state == "ready" ? "kept (not in use)" : place.state
+        let state: String = place.state == "ready" ? "not in use" : place.state
         table.add(
             [name, state, place.why ?? ""],
             piped: "  \(name)\t\(place.state)\(place.why.map { "\t\($0)" } ?? "")"
@@ -256,11 +263,19 @@ extension FnStatus {
         }
         for report in row.reports {
             var words = ["\(report.failed) of \(Terminal.outputCount(report.calls, "call")) failed"]
-            if report.isBroken { words.append("broken: \(report.cause ?? "no word")") }
+            if report.isBroken {
+                let cause: String = report.cause ?? "no word"
+                let plain: String = cause == "trap" ? "it throws or crashes" : cause
+                words.append(Terminal.words("BROKEN (\(plain))", piped: "broken: \(cause)"))
+            }
             if row.trial?.kind == "shadow", report.digest == row.trial?.digest {
-                words.append("\(report.compared) compared")
+                let compared: String = "\(report.compared) compared"
+                words.append(compared + Terminal.words(" with the active version", piped: ""))
                 words.append(Terminal.outputCount(report.differing, "differs", "differ"))
-                words.append("\(report.loosened) would allow more")
+                if report.loosened > 0 || !Terminal.isInteractive {
+                    let more: String = Terminal.words("mail that it denies", piped: "more")
+                    words.append("\(report.loosened) would allow \(more)")
+                }
             }
             result(report.node, report.digest, words.joined(separator: ", "))
         }
@@ -278,6 +293,13 @@ extension FnStatus {
             print("\nCalls of \(row.name) on each node since the last deploy or rollback:")
         }
         table.write()
+        if Terminal.isInteractive, row.reports.contains(where: \.isBroken) {
+            print(
+                "After repeated failures, a node skips a version for a while and uses its "
+                    + "fallback, such as the previous version.\n"
+                    + "Next: run `quell fn logs \(row.name)`."
+            )
+        }
     }
 }
 
@@ -349,9 +371,18 @@ struct FnLogs: ParsableCommand {
                     empty: "\(name) has no recent log lines."
                 )
                 for line in all {
-                    table.add([line.node, Table.time(line.at), line.text], piped: text(line))
+                    // `note` is the level of `console.log`.
+                    let message: String = String(line.text.trimmingPrefix("note "))
+                    table.add([line.node, Table.time(line.at), message], piped: text(line))
                 }
                 table.write()
+                if Terminal.isInteractive, round.logs.values.contains(where: { !$0.faults.isEmpty })
+                {
+                    print(
+                        "Nodes keep no request or exception text, which may be personal data. To "
+                            + "see the exception, add a fixture and run `quell fn test`."
+                    )
+                }
             }
             return
         }
