@@ -19,12 +19,12 @@ extension ListDecisions {
             let line: String = "  \(rows) \(decision.isSuppressed ? verb : "skipped"): \(cause)"
             let optOuts: String = decision.count == 1 ? "an opt-out" : "opt-outs"
             let meaning: String = decision.isSuppressed ? "read as \(optOuts)" : "skipped"
-            var why: String =
+            let why: String =
                 all.count == 1 && decision.column == nil ? "the file has no status column" : cause
-            if takesAll, decision.isSuppressed {
-                why = "you passed --all" + (decision.column == nil ? "" : " (\(cause))")
-            }
-            return Terminal.words("  \(rows) \(meaning), because \(why)", piped: line)
+            let detail: String = decision.column == nil ? "" : " (\(cause))"
+            let end: String =
+                takesAll && decision.isSuppressed ? " under --all\(detail)" : ", because \(why)"
+            return Terminal.words("  \(rows) \(meaning)\(end)", piped: line)
         }
     }
 

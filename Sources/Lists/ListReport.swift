@@ -66,7 +66,7 @@ extension ListStates {
             if missing > 0 { values.append("no value in \(rows(missing))") }
             let unknown: [String] = column.counts { $0.state.verdict == .unknown ? $0.count : 0 }
                 .map { "`\($0.label)`" }
-            let isPartlyKnown: Bool = (1..<max(1, values.count)).contains(unknown.count)
+            let isPartlyKnown: Bool = !unknown.isEmpty && unknown.count < values.count
             return "`\(column.name)` has \(values.joined(separator: ", "))"
                 + (isPartlyKnown ? " (not recognized: \(unknown.joined(separator: ", ")))" : "")
         }

@@ -74,7 +74,7 @@ package struct ImportSurvey {
         let plain: String = reading.words.replacing("; address", with: "\ncolumns: address")
             .replacing("columns named in", with: "header in")
             .replacing("no line that names columns", with: "no header")
-            .replacing(", created_at from ", with: ", opt-out date from ")
+            .replacing(", created_at from ", with: ", date from ")
             .replacing(", until from ", with: ", expiry from ")
         Terminal.write(Terminal.words("format: \(plain)", piped: reading.words))
         if let sample = reader.sample {

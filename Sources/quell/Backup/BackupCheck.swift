@@ -64,6 +64,7 @@ struct BackupCheck {
 }
 
 extension BackupHead {
+    /// Twice the minute that a backup's guarantee leaves for differences between clocks.
     private static let usualLagMillis: UInt64 = 120_000
 
     /// The JSON fields that describe its file.
@@ -78,7 +79,6 @@ extension BackupHead {
     func line(_ path: String, state: String) -> String {
         let isFull: Bool = parent == nil
         let records: String = Terminal.count(marksCount, isFull ? "record" : "changed record")
-        // The time of completeness is usually a minute early, to allow for the nodes' clocks.
         let lag: String = "\nIt may lack writes made after \(Table.time(wholeText))."
         return Terminal.words(
             "\(path.replacing("//", with: "/")) \(state): \(isFull ? "full" : "incremental") "

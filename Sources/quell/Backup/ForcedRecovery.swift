@@ -22,7 +22,7 @@ struct ForcedRecovery {
                 throw Failure(
                     .passing,
                     "\(listed): not offline for long enough; try again in \(lost.waitSeconds) s. "
-                        + "A voter that returned earlier would still vote, and split the cluster."
+                        + "A voter that returned now would resume with the old set of voters."
                 )
             }
             say(lost)

@@ -56,8 +56,8 @@ struct AuditLogSentence {
         case "function" where subject == "serves built-in":
             return "deactivated the deployed function \(path.dropFirst())"
         case "function":
-            let version: Substring = subject.trimmingPrefix("serves ")
-            return "switched the function \(path.dropFirst()) to version \(version)"
+            let versions: Substring = subject.trimmingPrefix("serves ")
+            return "set the versions of the function \(path.dropFirst()): active \(versions)"
         // The log stores no value for these two, so it cannot tell the two changes apart.
         case "secret": return "set or deleted the \(subject)"
         case "prefix": return "allowed or removed the route prefix \(path)"

@@ -222,7 +222,8 @@ extension PersonReport {
                 expires: record["until"] != nil
             )
             let cells: [String] = [
-                RecordWords.mail(record["stream"], record["topic"]), record.text("reason"),
+                RecordWords.mail(record["stream"], record["topic"], reason: record["reason"]),
+                record.text("reason"),
                 state, Table.time(record["since"]),
                 Table.time(record["until"]), record.text("ref"),
             ]

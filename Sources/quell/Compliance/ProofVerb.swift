@@ -43,8 +43,8 @@ struct ProofVerb: ParsableCommand {
                     head
                         ? "This signed statement names the newest ledger checkpoint; check it "
                             + "with `quell verify`."
-                        : "This is public. Pass it to `quell verify FILE --key` to verify the "
-                            + "cluster's signed receipts and reports."
+                        : "This is the cluster's public key. Pass it to `quell verify FILE --key` "
+                            + "to verify signed receipts and reports."
                 )
             }
             let members: [(String, JSONText.Value)] = [

@@ -137,11 +137,17 @@ struct SealVerb: ParsableCommand {
         let entries: String = Terminal.count(round.factsCount, "entry", "entries")
         let mismatches: Int = round.findingsCount + (isTold ? 0 : 1)
         let verdict: String =
-            mismatches > 0
-            ? "Found \(Terminal.count(mismatches, "mismatch", "mismatches")) with the ledger."
-            : round.chain.heads.isEmpty
-                ? "The ledger `\(directory)` is new, so there is nothing to compare yet."
-                : "No tampering found: what was read matches the ledger `\(directory)`."
+            if mismatches > 0 {
+                "Found \(Terminal.count(mismatches, "mismatch", "mismatches")) with the ledger."
+            } else if !round.unread.isEmpty {
+                "The check is incomplete. The following covers only the nodes that were read."
+            } else if round.chain.heads.isEmpty {
+                "The ledger `\(directory)` is new, so there is nothing to compare yet."
+            } else if acceptedCount > 0 {
+                "Found no new mismatch with the ledger `\(directory)`."
+            } else {
+                "No tampering found: the history matches the ledger `\(directory)`."
+            }
         print(
             "\(verdict)\nThe history of suppressions, consents and admin actions has \(entries); "
                 + "one change can have several.\nNot yet in the ledger: \(round.freshCount). "

@@ -41,7 +41,8 @@ extension Statement {
             isInEffect: record["suppressed"] != "false",
             expires: record["until"] != nil
         )
-        return "  \(RecordWords.mail(record["stream"], record["topic"])): \(state) "
-            + "(\(record.text("reason")))\(details.joined())"
+        let reason: String = record.text("reason")
+        let mail: String = RecordWords.mail(record["stream"], record["topic"], reason: reason)
+        return "  \(mail): \(state) (\(reason))\(details.joined())"
     }
 }

@@ -100,7 +100,8 @@ struct HistoryReport {
         let authors = pipedNotes.isEmpty ? "" : "\t" + pipedNotes.joined(separator: ", ")
         func row(_ event: String, state: String, remark: String?, piped: String) {
             let cells: [String] = [
-                Table.time(line.at ?? "unknown"), event, RecordWords.mail(line.stream, line.topic),
+                Table.time(line.at ?? "unknown"), event,
+                RecordWords.mail(line.stream, line.topic, reason: line.reason),
                 line.reason, line.source ?? "", state, line.nodes.joined(separator: ","),
             ]
             table.add(cells, piped: (isAccessReport ? "\t" : "") + piped)

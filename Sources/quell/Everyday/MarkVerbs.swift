@@ -112,7 +112,11 @@ struct Suppress: ParsableCommand {
             }
             let place = "\(scope.stream):\(scope.topic)"
             let end = done.until.map { " until \($0)" } ?? ""
-            let mail: String = RecordWords.mail(scope.stream, scope.topic, reason: reason)
+            let mail: String = RecordWords.mail(
+                scope.stream,
+                scope.topic,
+                reason: reason ?? "unsubscribe"
+            )
             let expiry: String = done.until.map { " until \(Table.time($0))" } ?? ""
             let durability: String =
                 done.durability == "quorum" ? "" : " (durability: \(done.durability))"
@@ -205,7 +209,7 @@ struct Show: ParsableCommand {
             let source = mark.source.map { " by \($0)" } ?? ""
             let ref = (mark.domain.map { "domain \($0)" } ?? mark.ref).map { ", \($0)" } ?? ""
             let cells: [String?] = [
-                RecordWords.mail(mark.stream, mark.topic), mark.reason, state,
+                RecordWords.mail(mark.stream, mark.topic, reason: mark.reason), mark.reason, state,
                 Table.time(mark.since), Table.time(mark.until), mark.source, mark.domain,
                 mark.domain == nil ? mark.ref : nil,
             ]
@@ -291,7 +295,9 @@ struct Consent: ParsableCommand {
         }
         switch outcome {
         case .covered(let count, let left, let text):
-            let place = "\(scope.stream):\(scope.topic) (\(reason))"
+            let covered: String = RecordWords.mail(scope.stream, scope.topic, reason: reason)
+            let place: String =
+                Terminal.words(covered, piped: "\(scope.stream):\(scope.topic)") + " (\(reason))"
             if json {
                 print(text)
             } else if left.isEmpty, count == 0 {

@@ -16,19 +16,22 @@ enum RecordWords {
         }
     }
 
-    /// The mail that a record of this reason covers; some reasons ignore the stream and the topic.
-    static func mail(_ stream: String, _ topic: String, reason name: String?) -> String {
-        let narrow: Scope = Scope(stream: StreamID(raw: 1), topic: .any)
-        guard let name, let reason = Reason(named: name), reason.widened(narrow) != narrow else {
-            return mail(stream, topic)
-        }
+    /// The mail that a record of this reason stops.
+    ///
+    /// Some reasons ignore the stream and the topic, and some never stop transactional mail.
+    static func mail(_ stream: String?, _ topic: String?, reason name: String?) -> String {
+        let anyOneStream: Scope = Scope(stream: StreamID(raw: 1), topic: .any)
+        guard let name, let reason = Reason(named: name),
+            stream == "*" || reason.widened(anyOneStream) == .tenant
+        else { return mail(stream, topic) }
         return reason.blocks(.transactional) ? "all mail" : "every marketing stream"
     }
 
     /// What happened, if this evidence is that of an undo and not of a recipient's consent.
     static func undo(in evidence: String) -> String? {
         if let id = evidence.firstMatch(of: #/"method":"import taken back","import":"(.*?)"/#) {
-            return "undid the import \(id.1)"
+            return id.1.allSatisfy(\.isHexDigit)
+                ? "undid the import \(id.1)" : "undid a list's imports since \(id.1)"
         }
         return evidence.firstMatch(of: #/"method":"undo","operation":"(.*?)"/#)
             .map { "ran `quell undo` (operation \($0.1))" }

@@ -123,16 +123,17 @@ struct Status: ParsableCommand {
         }
         table.write()
         print("")
-        // For some seconds after a node stops, its peers blame the network or a missing report.
-        let reached: Set<Substring> = Set(seen.nodes.map { Substring($0.name) })
-        let rows: [HealthRow] = seen.findings.filter { (row: HealthRow) -> Bool in
-            let named: Int = row.problem.split(separator: " ").count(where: reached.contains)
-            let isAboutAbsentNode: Bool =
-                row.cause == "voters_apart" && named < 2 || row.cause == "no_report" && named < 1
-            return row.kind != "advice" && (seen.isReached || !isAboutAbsentNode)
+        let rows: [HealthRow] = seen.findings.filter { $0.kind != "advice" }
+        var findings: [Finding] = seen.missed.map { Finding.bad("not reached: \($0)") }
+        for row in rows {
+            var finding: Finding = Finding(row).adapted(to: target.devCluster)
+            // For some seconds, a stopped node looks like one that is cut off or does not report.
+            if !seen.isReached, row.cause == "voters_apart" || row.cause == "no_report" {
+                finding.next = finding.next.map { "check that every node is running; if so, \($0)" }
+            }
+            findings.append(finding)
         }
-        let missed: [Finding] = seen.missed.map { Finding.bad("not reached: \($0)") }
-        Finding.show(missed + rows.map { Finding($0).adapted(to: target.devCluster) })
+        Finding.show(findings)
         if let line: String = comparison(seen) { print("Suppression records: \(line).") }
         if let text: String = seen.toleranceText { print(text) }
         if rows.contains(where: { $0.problem.hasPrefix("no majority") }) {

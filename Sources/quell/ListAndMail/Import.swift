@@ -124,7 +124,10 @@ struct Import: ParsableCommand {
         }
         if let undo, !dryRun {
             try confirmation.require(
-                "This will remove the suppressions that the import \(undo) added.",
+                ImportUndoByID(self) == nil
+                    ? "This will remove the suppressions of the listed addresses that any import "
+                        + "has added since \(undo)."
+                    : "This will remove the suppressions that the import \(undo) added.",
                 on: target,
                 isAdmin: false
             )

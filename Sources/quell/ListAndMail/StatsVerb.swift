@@ -114,7 +114,7 @@ struct StatsVerb: ParsableCommand {
         print("SUPPRESSED counts new suppressions, except imports and Redis protocol writes.")
         guard showsAllowed else { return }
         print(
-            "ALLOWED counts checks with a campaign (--tag) that allowed mail; they have no reason."
+            "ALLOWED counts the messages that checks with a campaign (--tag) allowed."
         )
     }
 

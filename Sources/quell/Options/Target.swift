@@ -87,7 +87,7 @@ struct Target: ParsableArguments {
         let key: String = isAdmin ? "QUELL_ADMIN_KEY" : "QUELL_API_KEY"
         if source == Target.localPath, ProcessInfo.processInfo.environment[key] != nil {
             Terminal.noteOnce(
-                "note: using the key in \(source), not \(key); to use that, also set "
+                "note: using the key in \(source), not \(key); to use \(key), also set "
                     + (isAdmin ? "QUELL_ADMIN_URL" : "QUELL_URL")
             )
         }

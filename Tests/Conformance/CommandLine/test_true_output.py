@@ -17,10 +17,21 @@ CONTACTS = "email,Status\na@example.com,subscribed\nb@example.com,unsubscribed\n
     ("complaint", "every marketing stream"), ("legal", "all mail"), ("manual", "marketing:news")])
 def test_a_reason_that_ignores_the_topic(fresh, reason, mail):
     _, shown = commands(fresh())
-    for command in ("suppress", "consent --method phone"):
-        assert f" for {mail}" in shown(f"{command} ada@example.com {NEWS} --reason {reason}")
-    other = shown("check ada@example.com --stream marketing --topic offers")
-    assert ("deny" in other) == (mail != "marketing:news")
+    record = f"ada@example.com {NEWS} --reason {reason}"
+    for command in (f"suppress {record}", "show ada@example.com", "show ada@example.com --history",
+                    "report ada@example.com", f"consent {record} --method phone"):
+        assert mail in (text := shown(command)), text
+    for other, is_stopped in [("marketing --topic offers", mail != "marketing:news"),
+                              ("transactional", mail == "all mail")]:
+        assert ("deny" in shown(f"check ada@example.com --stream {other}")) == is_stopped
+    removed = shown(f"consent {record} --method phone --observed {text.split()[-1]}")
+    assert f" in {mail} (" in removed, removed
+
+
+def test_an_unsubscribe_from_every_stream_is_not_called_all_mail(fresh):
+    _, shown = commands(fresh())
+    assert "for every marketing stream" in shown("suppress ada@example.com --stream *")
+    assert "allow" in shown("check ada@example.com --stream transactional")
 
 
 def test_an_ignored_key_variable_is_named(tmp_path):
@@ -41,7 +52,7 @@ def test_why_a_row_counts_as_an_opt_out(fresh):
     assert re.search(r"b@\S+ +opted out in this file", shown(f"check --file two.csv {NEWS}"))
     assert "(not recognized: `pending`)" in shown("import three.csv --dry-run")
     text = shown("import three.csv --dry-run --all")
-    assert "because you passed --all (`Status` is `subscribed`)" in text
+    assert "under --all (`Status` is `subscribed`)" in text
     assert "no status column" not in text
 
 
@@ -80,13 +91,14 @@ def test_increments_without_their_full_backup(fresh):
     assert "increments alone cannot be restored" in shown("backup --check b")
 
 
-def test_status_blames_no_firewall_for_a_stopped_node(fresh):
+def test_while_nodes_are_stopped(fresh):
     cluster = fresh(nodes=3)
     _, shown = commands(cluster)
     cluster.nodes[2].kill()
     texts = []
     eventually(lambda: texts.append(shown("status")) or "bring back n3" in texts[-1], "the advice")
-    assert not any("allow TCP" in text or "add its admin address" in text for text in texts), texts
+    assert not re.search("Next: (allow TCP|add its admin address)", "".join(texts)), texts
+    assert "The check is incomplete" in shown("seal ledger --check")
     cluster.nodes[1].kill()
     eventually(lambda: "senders must wait" in shown("status"), "the consequence")
 

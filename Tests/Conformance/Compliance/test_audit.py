@@ -112,7 +112,7 @@ def test_what_cannot_be_read_is_not_left_out(cluster, tmp_path):
     log = tmp_path / "sent.csv"
     log.write_text(f"address,sent\n{address()},yesterday\n{address()},1795241199\n")
     done = quell("audit", "--sent", log, "--stream", "marketing", "--cluster", cluster.file)
-    assert done.returncode == 2 and "line 2: its time" in done.stderr, done
+    assert done.returncode == 2 and "line 2: its send time" in done.stderr, done
     done = quell("audit", "--sent", log, "--cluster", cluster.file)
     assert done.returncode == 65 and "--stream" in done.stderr, done
 

@@ -273,7 +273,10 @@ extension FnStatus {
                 words.append(compared + Terminal.words(" with the active version", piped: ""))
                 words.append(Terminal.outputCount(report.differing, "differs", "differ"))
                 if report.loosened > 0 || !Terminal.isInteractive {
-                    let more: String = Terminal.words("mail that it denies", piped: "more")
+                    let more: String = Terminal.words(
+                        "mail that the active version denies",
+                        piped: "more"
+                    )
                     words.append("\(report.loosened) would allow \(more)")
                 }
             }
