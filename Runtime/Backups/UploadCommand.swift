@@ -49,7 +49,7 @@ struct UploadCommand: Sendable {
         var about = stat()
         let bytes: UInt64 = unsafe stat(path, &about) == 0 ? UInt64(about.st_size) : 0
         let allowedNanos: UInt64 = timeoutNanos + bytes * Limits.uploadNanosPerByte
-        let deadline: UInt64 = Clock.bootNanoseconds() + allowedNanos
+        let deadline: UInt64 = Clock.kernelNanoseconds() + allowedNanos
         unsafe unlink(outputPath)
         let pid: Int32
         do {
@@ -63,7 +63,7 @@ struct UploadCommand: Sendable {
         } catch { throw UploadFailure(description: "the command cannot be started: \(error)") }
         started(pid)
         var status: Int32 = 0
-        while Clock.bootNanoseconds() < deadline {
+        while Clock.kernelNanoseconds() < deadline {
             let ended: Int32 = unsafe waitpid(pid, &status, WNOHANG)
             if ended == pid, status == 0 { return }
             guard ended == 0 else { throw failure(status) }

@@ -25,6 +25,9 @@ public enum Clock {
     }
 
     /// CLOCK_BOOTTIME as it is.
+    ///
+    /// Use it for a timeout that abandons work. `bootNanoseconds` jumps by up to a day when the
+    /// time of day is set forward, because that can be the only sign of a pause.
     public static func kernelNanoseconds() -> UInt64 {
         var time = timespec()
         let code = unsafe clock_gettime(CLOCK_BOOTTIME, &time)

@@ -101,7 +101,7 @@ package final class ImportService {
             )
             return .answered
         }
-        let session = ImportSession(exchange, plan, nanos: Clock.bootNanoseconds())
+        let session = ImportSession(exchange, plan, nanos: Clock.kernelNanoseconds())
         if let stream = call.parameter("stream"),
             !asker.tenant.hasMail(stream: stream, topic: call.parameter("topic") ?? [])
         {
@@ -409,7 +409,7 @@ package final class ImportService {
 
     func sendPart(_ session: ImportSession) {
         guard session.staged > 0 else { return }
-        if session.inFlight.isEmpty { session.progressNanos = Clock.bootNanoseconds() }
+        if session.inFlight.isEmpty { session.progressNanos = Clock.kernelNanoseconds() }
         session.lastPart += 1
         let tenant = worker.catalog.tenant(session.plan.tenant)
         let named = tenant.map { worker.drafts(naming: session.takeNamed(), $0) } ?? []
@@ -440,7 +440,7 @@ package final class ImportService {
             session.inFlight[caller.part] = nil
             session.starts[caller.part] = nil
             session.forgetAcknowledged()
-            session.progressNanos = Clock.bootNanoseconds()
+            session.progressNanos = Clock.kernelNanoseconds()
             finishIfDone(session)
         case .refused(let refusal) where refusal == .busy || refusal == .notDurable:
             session.refused.insert(caller.part)
@@ -472,7 +472,7 @@ package final class ImportService {
                 continue
             }
             if retries {
-                let silent = Clock.bootNanoseconds() - session.progressNanos
+                let silent = Clock.kernelNanoseconds() - session.progressNanos
                 if !session.inFlight.isEmpty, silent > Limits.importSilenceNanos {
                     let why = session.obstacle.detail
                     stop(session, "Nothing could be stored for a minute. \(why)")

@@ -30,7 +30,7 @@ struct MailChild {
         guard let process else { return nil }
         readCount += 1
         let frame = MailPipe.frame([isFromNobody ? 1 : 0] + mail)
-        let deadline = Clock.bootNanoseconds() + Limits.mailReadNanos
+        let deadline = Clock.kernelNanoseconds() + Limits.mailReadNanos
         guard MailPipe.write(frame, to: process.toChild, until: deadline),
             let answer = MailPipe.read(from: process.fromChild, until: deadline)
         else {
@@ -64,7 +64,7 @@ struct MailChild {
         for file in [down[1], up[0]] { _ = fcntl(file, F_SETFL, O_NONBLOCK) }
         process = (pid, down[1], up[0])
         readCount = 0
-        let deadline = Clock.bootNanoseconds() + Limits.mailReadNanos
+        let deadline = Clock.kernelNanoseconds() + Limits.mailReadNanos
         let first = MailPipe.read(from: up[0], until: deadline)
         complaint = first.map { String(decoding: $0, as: UTF8.self) } ?? "its process ended"
         if first?.isEmpty == true { complaint = nil } else { end() }
@@ -158,7 +158,7 @@ private enum MailPipe {
 
     private static func wait(_ file: Int32, _ events: Int32, until deadline: UInt64) -> Bool {
         guard deadline < .max else { return true }
-        let now = Clock.bootNanoseconds()
+        let now = Clock.kernelNanoseconds()
         guard now < deadline else { return false }
         var entry = pollfd(fd: file, events: Int16(events), revents: 0)
         let millis = Int32(clamping: (deadline - now) / 1_000_000 + 1)

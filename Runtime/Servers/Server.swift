@@ -100,6 +100,8 @@ public class Server: ListenerOwner {
     final let loop: Loop
     /// Milliseconds of the last sweep.
     private(set) final var now = Clock.bootNanoseconds() / 1_000_000
+    /// The kernel's boot clock when the timer last fired, in milliseconds.
+    private var timerMillis: UInt64 = Clock.kernelNanoseconds() / 1_000_000
 
     /// Nil for a server that neither counts nor logs its requests.
     package private(set) final var recorder: RequestRecorder?
@@ -128,7 +130,18 @@ public class Server: ListenerOwner {
             on: loop,
             after: bounds.sweepMilliseconds,
             every: bounds.sweepMilliseconds
-        ) { [self] in sweep(now: Clock.bootNanoseconds() / 1_000_000) }
+        ) { [self] in sweepOnTimer() }
+    }
+
+    /// Advances `now` by the time since the last sweep, but by at most two timer periods.
+    ///
+    /// A longer gap means that this node was not running. Counting it against the clients would
+    /// refuse requests that they are sending on time, including opt-outs.
+    private func sweepOnTimer() {
+        let millis: UInt64 = Clock.kernelNanoseconds() / 1_000_000
+        let elapsed: UInt64 = min(millis - timerMillis, 2 * bounds.sweepMilliseconds)
+        timerMillis = millis
+        sweep(now: now + elapsed)
     }
 
     /// Makes the connection that speaks the server's protocol.
@@ -294,7 +307,7 @@ public class Server: ListenerOwner {
 
     /// Ends connections that are over time; the server's own timer calls it twice a second.
     ///
-    /// - Parameter milliseconds: CLOCK_BOOTTIME; an argument, so that tests pass time by numbers.
+    /// - Parameter milliseconds: the new `now`; an argument, so that tests pass time by numbers.
     public final func sweep(now milliseconds: UInt64) {
         now = milliseconds
         for connection in slots { connection?.sweep() }

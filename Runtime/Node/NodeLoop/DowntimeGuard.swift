@@ -139,7 +139,7 @@ extension NodeLoop {
         if lost > life.lostNanos {
             let seconds = Double(lost - life.lostNanos) / 1e9
             log.warning(
-                "this machine was paused, and its clock with it",
+                "this machine was paused, or its time of day was set forward",
                 ["paused.s": "\(seconds)"]
             )
             life.lostNanos = lost
