@@ -116,11 +116,13 @@ struct HistoryReport {
             let evidence = line.evidence ?? ""
             let removes: Bool = !["consent", "exception"].contains(line.reason)
             let event: String = removes ? "lifted" : "agreed"
-            let undo: String? = RecordWords.undo(in: evidence)
+            let correction: (event: String, explanation: String)? = RecordWords.correction(
+                in: evidence
+            )
             return row(
-                undo != nil ? "undone" : removes ? "resubscribed" : "consented",
+                correction?.event ?? (removes ? "resubscribed" : "consented"),
                 state: "",
-                remark: undo ?? line.evidence.map { "evidence: \($0)" },
+                remark: correction?.explanation ?? line.evidence.map { "evidence: \($0)" },
                 piped: "\(time)\t\(event)\t\(place)\t\(line.reason)\t\(evidence)\t\(nodes)"
                     + authors
             )

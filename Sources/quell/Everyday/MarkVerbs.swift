@@ -223,9 +223,9 @@ struct Show: ParsableCommand {
             for consent in mark.consents {
                 let since = consent.at.map { " \($0)" } ?? ""
                 let time: String = Table.time(consent.at)
-                let undo: String? = RecordWords.undo(in: consent.evidence)
+                let other: String? = RecordWords.correction(in: consent.evidence)?.explanation
                 table.add(
-                    remark: undo.map { "\(time): an operator \($0)" }
+                    remark: other.map { "\(time): \($0)" }
                         ?? "consent \(time): \(consent.evidence)",
                     piped: "\tconsent\(since) \(consent.evidence)"
                 )

@@ -27,7 +27,18 @@ enum RecordWords {
         return reason.blocks(.transactional) ? "all mail" : "every marketing stream"
     }
 
-    /// What happened, if this evidence is that of an undo and not of a recipient's consent.
+    /// The event's name and an explanation, if this evidence is not that of a recipient's consent.
+    static func correction(in evidence: String) -> (event: String, explanation: String)? {
+        if evidence.hasPrefix(#"{"method":"probation""#) {
+            return ("replaced", "Quell replaced it with a soft bounce: the domain was on probation")
+        }
+        if evidence.hasPrefix(#"{"method":"imported exception""#) {
+            return ("imported", "an import restored this exception")
+        }
+        return undo(in: evidence).map { ("undone", "an operator \($0)") }
+    }
+
+    /// What the operator did, if this evidence is that of an undo.
     static func undo(in evidence: String) -> String? {
         if let id = evidence.firstMatch(of: #/"method":"import taken back","import":"(.*?)"/#) {
             return id.1.allSatisfy(\.isHexDigit)

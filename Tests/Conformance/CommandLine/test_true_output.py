@@ -5,7 +5,9 @@ import shutil
 
 import pytest
 
+from api import Api
 from cluster import Cluster, eventually, quell
+from mails import bounce, hand
 from scripts import needs_engine
 from terminal import at_terminal, commands
 
@@ -67,6 +69,35 @@ def test_an_undone_import_is_no_consent(fresh):
         text = shown(command)
         assert f"undid the import {import_id}" in text, text
         assert "resubscribed" not in text and "method" not in text, text
+
+
+def assert_no_consent_is_shown(cluster, person, explanation):
+    piped, shown = commands(cluster)
+    eventually(lambda: "\tconsent" in piped(f"show {person}"), "the stored evidence")
+    for command in (f"show {person}", f"show {person} --history"):
+        text = shown(command)
+        assert explanation in text, text
+        assert not re.search("resubscribed|consented|method", text), text
+
+
+def test_an_imported_exception_is_no_consent(fresh):
+    cluster = fresh()
+    piped, _ = commands(cluster)
+    (cluster.dir / "list.csv").write_text(
+        "email,stream,topic,reason,since,until,ref,overrides_stream,overrides_reason\n"
+        "ada@example.com,marketing,*,unsubscribe,,,,,\n"
+        "ada@example.com,marketing,news,exception,,,,marketing,unsubscribe\n")
+    piped("import list.csv")
+    assert_no_consent_is_shown(cluster, "ada@example.com", "an import restored this exception")
+
+
+def test_a_bounce_on_probation_is_no_consent(fresh):
+    cluster = fresh("--mail-domain", "m.example.com", "--mass-bounces", "2")
+    for person in ("a@example.org", "b@example.org", "c@example.org"):
+        text = bounce("550 5.1.1 User unknown", "5.1.1").replace("reader@example.net", person)
+        (link,) = Api(cluster.node).links([person])
+        assert hand(cluster.node, text, link["return_path"]) == [250]
+    assert_no_consent_is_shown(cluster, "a@example.org", "with a soft bounce")
 
 
 @needs_engine
