@@ -116,13 +116,13 @@ struct HistoryReport {
             let evidence = line.evidence ?? ""
             let removes: Bool = !["consent", "exception"].contains(line.reason)
             let event: String = removes ? "lifted" : "agreed"
-            let correction: (event: String, explanation: String)? = RecordWords.correction(
+            let words: (event: String, explanation: String)? = RecordWords.withoutRecipient(
                 in: evidence
             )
             return row(
-                correction?.event ?? (removes ? "resubscribed" : "consented"),
+                words?.event ?? (removes ? "resubscribed" : "consented"),
                 state: "",
-                remark: correction?.explanation ?? line.evidence.map { "evidence: \($0)" },
+                remark: words?.explanation ?? line.evidence.map { "evidence: \($0)" },
                 piped: "\(time)\t\(event)\t\(place)\t\(line.reason)\t\(evidence)\t\(nodes)"
                     + authors
             )

@@ -223,9 +223,9 @@ struct Show: ParsableCommand {
             for consent in mark.consents {
                 let since = consent.at.map { " \($0)" } ?? ""
                 let time: String = Table.time(consent.at)
-                let other: String? = RecordWords.correction(in: consent.evidence)?.explanation
+                let why: String? = RecordWords.withoutRecipient(in: consent.evidence)?.explanation
                 table.add(
-                    remark: other.map { "\(time): \($0)" }
+                    remark: why.map { "\(time): \($0)" }
                         ?? "consent \(time): \(consent.evidence)",
                     piped: "\tconsent\(since) \(consent.evidence)"
                 )

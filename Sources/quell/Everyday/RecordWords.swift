@@ -27,10 +27,10 @@ enum RecordWords {
         return reason.blocks(.transactional) ? "all mail" : "every marketing stream"
     }
 
-    /// The event's name and an explanation, if this evidence is not that of a recipient's consent.
-    static func correction(in evidence: String) -> (event: String, explanation: String)? {
+    /// The event's name and an explanation, if Quell wrote this evidence without the recipient.
+    static func withoutRecipient(in evidence: String) -> (event: String, explanation: String)? {
         if evidence.hasPrefix(#"{"method":"probation""#) {
-            return ("replaced", "Quell replaced it with a soft bounce: the domain was on probation")
+            return ("replaced", "Quell replaced this hard bounce with a soft bounce (probation)")
         }
         if evidence.hasPrefix(#"{"method":"imported exception""#) {
             return ("imported", "an import restored this exception")
