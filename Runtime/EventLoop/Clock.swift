@@ -1,8 +1,8 @@
 // Time, read at the edge and passed inwards as a number: nothing below the shell asks for it.
 //
-// Leases and deadlines use CLOCK_BOOTTIME: it never steps, and it counts while the machine sleeps,
-// so a lease cannot look fresh after a suspend (DESIGN 6). What it misses while a virtual machine
-// is paused is added here (Standstill.swift). Wall time is for people and audit only.
+// Leases use CLOCK_BOOTTIME: it never steps, and it counts while the machine sleeps, so a lease
+// cannot look fresh after a suspend (DESIGN 6). `bootNanoseconds` adds what it misses while a
+// virtual machine is paused (Standstill.swift). Wall time is for people and audit only.
 
 internal import CUV
 internal import Synchronization
@@ -26,8 +26,9 @@ public enum Clock {
 
     /// CLOCK_BOOTTIME as it is.
     ///
-    /// Use it for a timeout that abandons work. `bootNanoseconds` jumps by up to a day when the
-    /// time of day is set forward, because that can be the only sign of a pause.
+    /// Use this clock for a wait that must not end early. `bootNanoseconds` jumps by up to a day
+    /// when the time of day is set forward, in case the virtual machine was paused. Never use this
+    /// clock for a lease, and never compare the readings of the two.
     public static func kernelNanoseconds() -> UInt64 {
         var time = timespec()
         let code = unsafe clock_gettime(CLOCK_BOOTTIME, &time)

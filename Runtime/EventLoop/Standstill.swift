@@ -8,10 +8,10 @@
 //     counter   0 ─────────── 5 ──────────────────── 605 ── 606
 //     boottime  0 ─────────── 5 | 5 ─ 6                             600 s were lost
 //
-// What they say is lost is added to each later reading, so that whatever measures time here, leases
-// first, has aged by it (DESIGN 6). Clocks differ in speed, by far less than a pause: small
-// differences are followed. One that jumps back again and again, as counters of unequal processors
-// do, is no witness.
+// The lost time is added to each later reading of `Clock.bootNanoseconds`, so that leases and cache
+// entries age by it (DESIGN 6). Clocks differ in speed, by far less than a pause: small differences
+// are followed. One that jumps back again and again, as counters of unequal processors do, is no
+// witness.
 
 internal import CUV
 internal import Synchronization

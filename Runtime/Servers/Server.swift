@@ -98,7 +98,7 @@ public class Server: ListenerOwner {
     public private(set) final var isDraining = false
 
     final let loop: Loop
-    /// Milliseconds of the last sweep.
+    /// The time of the last sweep in milliseconds; it omits stalls, so it matches no other clock.
     private(set) final var now = Clock.bootNanoseconds() / 1_000_000
     /// The kernel's boot clock when the timer last fired, in milliseconds.
     private var timerMillis: UInt64 = Clock.kernelNanoseconds() / 1_000_000
@@ -135,8 +135,8 @@ public class Server: ListenerOwner {
 
     /// Advances `now` by the time since the last sweep, but by at most two timer periods.
     ///
-    /// A longer gap means that this node was not running. Counting it against the clients would
-    /// refuse requests that they are sending on time, including opt-outs.
+    /// A longer gap means that this thread was suspended or busy. Counting it against the clients
+    /// would refuse requests that they are sending on time, including opt-outs.
     private func sweepOnTimer() {
         let millis: UInt64 = Clock.kernelNanoseconds() / 1_000_000
         let elapsed: UInt64 = min(millis - timerMillis, 2 * bounds.sweepMilliseconds)

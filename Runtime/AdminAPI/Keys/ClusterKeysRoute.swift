@@ -64,9 +64,9 @@ extension AdminService {
             throw Refused(.notFound, "Unknown key; `quell cluster-key list` shows them.")
         }
         // A node that got its file a moment ago has yet to read it, and must not be cut off.
-        let cutNanos = Clock.bootNanoseconds() + 3 * Limits.keyFileNanos
+        let cutNanos = Clock.kernelNanoseconds() + 3 * Limits.keyFileNanos
         return try whenFresh(exchange, by: admin, isPatient: true) { service in
-            let cuts = isLeaked && Clock.bootNanoseconds() >= cutNanos
+            let cuts = isLeaked && Clock.kernelNanoseconds() >= cutNanos
             try service.retire(id, cuts: cuts, by: admin, exchange)
         }
     }

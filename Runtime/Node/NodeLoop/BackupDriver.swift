@@ -112,9 +112,8 @@ final class BackupDriver: BackupControl {
         if let why = obstacle { throw Refused(.conflict, why) }
         node.adminService.linkSecretsGoIntoBackup()
         parent = isIncrement ? last : nil
-        let now = Clock.bootNanoseconds()
-        heardNanos = now
-        phase = .asked(exchange, nanos: now)
+        heardNanos = Clock.kernelNanoseconds()
+        phase = .asked(exchange, nanos: Clock.bootNanoseconds())
     }
 
     /// A setting has ended for ever, as a key does that is revoked, or other keys sign.
@@ -182,6 +181,11 @@ final class BackupDriver: BackupControl {
         schedule?.hurry()
     }
 
+    /// Whether the backup has made no progress for too long.
+    private var isStalled: Bool {
+        Clock.kernelNanoseconds() >= heardNanos + Limits.backupSilenceNanos
+    }
+
     private func advance(now: UInt64, mayBegin: Bool) {
         switch phase {
         case .idle: if mayBegin { beginOwn(now: now) }
@@ -201,7 +205,7 @@ final class BackupDriver: BackupControl {
             node.store.requestCheckpoint()
         case .settling(let exchange, let through, let wholeMillis, let isProved):
             guard node.checkpointed >= through else {
-                guard now >= heardNanos + Limits.backupSilenceNanos else { return }
+                guard isStalled else { return }
                 let why =
                     "The checkpoint is not making progress. Check the node's log and free disk "
                     + "space."
@@ -212,9 +216,7 @@ final class BackupDriver: BackupControl {
             }
             start(exchange, wholeMillis: wholeMillis, isProved: isProved)
         case .running(let run, _):
-            guard !isOwn, now >= heardNanos + Limits.backupSilenceNanos, waiting == nil else {
-                return
-            }
+            guard !isOwn, isStalled, waiting == nil else { return }
             run.abandon()
             phase = .idle
             piece = nil
@@ -248,7 +250,7 @@ final class BackupDriver: BackupControl {
         }
         isUrgent = self.schedule?.begin() ?? false
         parent = nil
-        heardNanos = now
+        heardNanos = Clock.kernelNanoseconds()
         phase = .asked(nil, nanos: now)
     }
 
@@ -327,7 +329,7 @@ final class BackupDriver: BackupControl {
         nextNumber = 0
         isWhole = false
         failure = nil
-        heardNanos = Clock.bootNanoseconds()
+        heardNanos = Clock.kernelNanoseconds()
         guard let exchange else { return }
         node.log.notice("a backup begins")
         node.complete(exchange) { answer in
@@ -365,7 +367,7 @@ final class BackupDriver: BackupControl {
         guard piece != nil || isWhole || failure != nil, let exchange = waiting.take() else {
             return
         }
-        heardNanos = Clock.bootNanoseconds()
+        heardNanos = Clock.kernelNanoseconds()
         node.complete(exchange) { answer in
             do throws(Refused) { try self.write(into: &answer) } catch { answer.refuse(error) }
         }
@@ -394,7 +396,7 @@ final class BackupDriver: BackupControl {
                 "Request the pieces in order. The current piece can be requested again."
             )
         }
-        heardNanos = Clock.bootNanoseconds()
+        heardNanos = Clock.kernelNanoseconds()
         self.admin = admin
         // A caller that lost its connection asks again on another one.
         if let before = waiting.take() {

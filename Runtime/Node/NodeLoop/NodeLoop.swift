@@ -798,7 +798,7 @@ final class NodeLoop: Turn {
         metrics.stalenessMillis.set(staleness.map { Int($0 / 1_000_000) } ?? -1)
         tryDisk(now: now)
         publishReadiness()
-        if now >= drainDeadlineNanos ?? .max { finish() }
+        if let drainDeadlineNanos, Clock.kernelNanoseconds() >= drainDeadlineNanos { finish() }
         if now >= leaves.farewellNanos ?? .max { end(.signal) }
     }
 
@@ -823,7 +823,7 @@ final class NodeLoop: Turn {
         guard ending == nil else { return }
         ending = why
         publishReadiness()
-        drainDeadlineNanos = Clock.bootNanoseconds() + Cluster.Limits.stopNanos
+        drainDeadlineNanos = Clock.kernelNanoseconds() + Cluster.Limits.stopNanos
         for door in doors { _ = door.mailbox.post(.drain) }
         admin?.drain()
         if why != .signal { peers.drain() }

@@ -25,7 +25,7 @@ final class Witnesses {
     private(set) var said: Testimony?
     /// Nil where the configuration names neither a file nor backups.
     private(set) var thread: WitnessThread?
-    /// Since when the thread reads; nil once it has.
+    /// `Clock.kernelNanoseconds` when the thread began to read; nil once it has finished.
     private var readingNanos: UInt64?
     private var lookedNanos: UInt64 = 0
     /// The voters were told of the accusation that stands.
@@ -52,7 +52,7 @@ final class Witnesses {
         else {
             return
         }
-        readingNanos = Clock.bootNanoseconds()
+        readingNanos = Clock.kernelNanoseconds()
         thread = WitnessThread(
             file: node.config.witnessFile,
             backups: node.config.backupFolder,
@@ -90,7 +90,7 @@ final class Witnesses {
                     hearing.hear(kept.testimony, from: source, nowNanos: now)
                 }
             } else {
-                isReading = Clock.bootNanoseconds() < began + Limits.witnessPatienceNanos
+                isReading = Clock.kernelNanoseconds() < began + Limits.witnessPatienceNanos
             }
         }
         guard !hearing.isQuiet else { return isReading }

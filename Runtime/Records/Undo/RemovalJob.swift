@@ -31,7 +31,7 @@ package class RemovalJob: StateJob {
 
     /// Sends the part to the node loop.
     func offerPart() {
-        offeredNanos = offeredNanos ?? Clock.bootNanoseconds()
+        offeredNanos = offeredNanos ?? Clock.kernelNanoseconds()
         isWriting = true
         let caller = Caller(door: .undo, exchange: exchange)
         writes.send(part, policy: .strict, caller: caller, pending: .undone)
@@ -47,7 +47,7 @@ package class RemovalJob: StateJob {
             isWaiting = false
         case .refused(let refusal)
         where (refusal == .busy || refusal == .notDurable)
-            && Clock.bootNanoseconds() < (offeredNanos ?? 0) + Limits.undoPatienceNanos:
+            && Clock.kernelNanoseconds() < (offeredNanos ?? 0) + Limits.undoPatienceNanos:
             isWaiting = true
         case .refused:
             jobs[exchange] = nil

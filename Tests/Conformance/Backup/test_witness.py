@@ -9,7 +9,8 @@ import pytest
 
 from api import Api
 from backups import restored
-from cluster import address, call, eventually, quell
+from clock import Steps
+from cluster import address, call, eventually, outlast, quell
 from dark import admin, alive, decisions, put_back, snapshot, why_unready
 from feeds import changes
 from joining import joiner
@@ -127,18 +128,24 @@ def test_a_start_asks_other_disks(fresh, tmp_path, witness):
     assert decisions(node, [late]) == {"allow"}, "what was accepted accuses no more"
 
 
-def test_no_lease_while_a_witness_is_heard(fresh, tmp_path):
+@pytest.mark.parametrize("step_seconds", [0, 60])
+def test_no_lease_while_a_witness_is_heard(fresh, tmp_path, step_seconds):
     """The file answers late, when the voter has long vouched: nobody is allowed while it is read,
-    nor between its accusation and the lease that upholds it."""
-    node, file = fresh().node, tmp_path / "witness"
+    nor between its accusation and the lease that upholds it.
+
+    Time synchronization can set the clock forward just after a machine starts from a snapshot.
+    """
+    node, file, clock = fresh().node, tmp_path / "witness", Steps(tmp_path)
     kept = snapshots([node])
     before = sealed_cursor(node)
     Api(node).suppress(late := address())
     said = bytes.fromhex(sealed_cursor(node, unlike=before).partition(".")[2])
     os.mkfifo(file)
     began = time.monotonic()
-    go_back([node], kept, {"QUELL_WITNESS": str(file)})
+    go_back([node], kept, {"QUELL_WITNESS": str(file), **clock.env})
     Api(node).suppress(address())
+    clock.set_ahead(step_seconds)
+    outlast(0.5)  # for a new lease after the step
     seen = set()
 
     def looked():

@@ -1,5 +1,6 @@
-"""Work in progress survives when the time of day is set forward, or when the node is stopped."""
+"""Timeouts ignore a forward step of the time of day. Those of connections also ignore SIGSTOP."""
 
+import re
 import signal
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -11,12 +12,12 @@ import dial
 import imports
 from api import FORM, ONE_CLICK, Api
 from clock import Steps
-from cluster import DEADLINE, address, eventually, outlast, split
+from cluster import DEADLINE, address, call, eventually, outlast, split
 from increments import AGE, NONE, uploading
 
 DAY = 86_400
-# A node checks its timeouts every 0.5 s, and allows a request's body 10 s.
-TWO_CHECKS, BEYOND_BODY_TIMEOUT = 1.2, 12
+# A node sweeps for timeouts every 0.5 s, and allows a request's body 10 s.
+TWO_SWEEPS, BEYOND_BODY_TIMEOUT = 1.2, 12
 
 
 def restart_with(clock, node):
@@ -26,10 +27,10 @@ def restart_with(clock, node):
 
 def set_forward(clock, node):
     clock.set_ahead(DAY)
-    eventually(lambda: "paused.s=" in node.log.read_text(), "the node notices the step")
+    eventually(lambda: re.search(r"paused\.s=86\d{3}\b", node.log.read_text()), "the noticed step")
 
 
-def stop_for_a_while(_, node):
+def freeze(_, node):
     node.pause()
     try:
         outlast(BEYOND_BODY_TIMEOUT)
@@ -37,7 +38,7 @@ def stop_for_a_while(_, node):
         node.signal(signal.SIGCONT)
 
 
-@pytest.mark.parametrize("disturb", [set_forward, stop_for_a_while])
+@pytest.mark.parametrize("disturb", [set_forward, freeze])
 def test_a_half_received_opt_out_is_stored(fresh, tmp_path, disturb):
     one, clock, person = fresh(), Steps(tmp_path), address()
     node = one.node
@@ -45,20 +46,29 @@ def test_a_half_received_opt_out_is_stored(fresh, tmp_path, disturb):
     head = (f"POST /u/{Api(node).token(person)} HTTP/1.1\r\nHost: quell\r\nExpect: 100-continue\r\n"
             f"Content-Type: {FORM}\r\nContent-Length: {len(ONE_CLICK)}\r\n\r\n")
     with (dial.connect(*split(node.http), DEADLINE) as click,
-          dial.connect(*split(node.resp), DEADLINE) as pooled):
-        pooled.sendall(f"AUTH demo {one.api_key}\r\n".encode())
-        assert pooled.recv(64) == b"+OK\r\n"
+          dial.connect(*split(node.resp), DEADLINE) as redis):
+        redis.sendall(f"AUTH demo {one.api_key}\r\n".encode())
+        assert redis.recv(64) == b"+OK\r\n"
         click.sendall(head.encode())
         assert click.recv(64) == b"HTTP/1.1 100 Continue\r\n\r\n"
         disturb(clock, node)
-        outlast(TWO_CHECKS)
+        outlast(TWO_SWEEPS)
         click.sendall(ONE_CLICK.encode())
         with closing(HTTPResponse(click)) as answer:
             answer.begin()
             assert answer.status == 200
-        pooled.sendall(b"PING\r\n")
-        assert pooled.recv(64) == b"+PONG\r\n"
+        redis.sendall(b"PING\r\n")
+        assert redis.recv(64) == b"+PONG\r\n"
     assert Api(node).decision(person) == "deny"
+
+
+def test_a_slow_client_still_times_out(fresh, tmp_path):
+    node, clock = fresh().node, Steps(tmp_path)
+    restart_with(clock, node)
+    with dial.connect(*split(node.http), DEADLINE) as client:
+        client.sendall(b"GET /livez HTTP/1.1\r\n")
+        set_forward(clock, node)
+        assert client.recv(64).startswith(b"HTTP/1.1 408")
 
 
 def test_an_import_keeps_waiting_for_the_voters(fresh, tmp_path):
@@ -70,9 +80,10 @@ def test_an_import_keeps_waiting_for_the_voters(fresh, tmp_path):
     with ThreadPoolExecutor() as pool:
         try:
             running = pool.submit(imports.post, node, [person])
-            eventually(lambda: Api(node).decision(person) == "deny", "the row on one disk")
+            eventually(lambda: Api(node).decision(person) == "deny", "the row at the first node")
             set_forward(clock, node)
-            outlast(TWO_CHECKS)
+            outlast(TWO_SWEEPS)
+            assert not running.done()
         finally:
             for other in others:
                 other.signal(signal.SIGCONT)
@@ -82,11 +93,26 @@ def test_an_import_keeps_waiting_for_the_voters(fresh, tmp_path):
 def test_a_backup_upload_is_not_stopped(fresh, tmp_path):
     one, clock = fresh(), Steps(tmp_path)
     started, finish = tmp_path / "started", tmp_path / "finish"
-    command = f"touch {started}; until test -e {finish}; do sleep 0.1; done # %p"
+    command = f"cp %p {started}; until test -e {finish}; do sleep 0.1; done"
     uploading(one, tmp_path / "spool", command, **clock.env)
-    eventually(started.exists, "the upload command")
-    set_forward(clock, one.node)
-    outlast(TWO_CHECKS)
-    finish.touch()
+    try:
+        eventually(started.exists, "the upload command")
+        set_forward(clock, one.node)
+        outlast(TWO_SWEEPS)
+    finally:
+        finish.touch()
     eventually(lambda: one.node.metric(AGE) < NONE, "the upload")
     assert one.node.metric("quell_backup_upload_failures_total") == 0
+
+
+def test_a_backup_download_is_not_abandoned(fresh, tmp_path):
+    one, clock = fresh(), Steps(tmp_path)
+    restart_with(clock, one.node)
+    key = {"Authorization": f"Bearer {one.admin_key}", "Content-Type": "application/json"}
+
+    def begin():
+        return call(one.node.admin, "POST", "/v1/backup", "{}", key)
+    eventually(lambda: begin().status == 200, "a running backup")
+    set_forward(clock, one.node)
+    outlast(TWO_SWEEPS)
+    assert "already making a backup" in begin().text
