@@ -64,10 +64,14 @@ final class SegmentFile: Sendable {
         do throws(StorageError) {
             let (descriptor, _) = try open(path, O_CREAT | O_EXCL)
             defer { close(descriptor) }
-            let zeros = [UInt8](repeating: 0, count: min(byteCount, 1 << 20))
-            for written in stride(from: 0, to: byteCount, by: zeros.count) {
-                let part = AlignedBytes(zeros[..<min(zeros.count, byteCount - written)])
-                try part.write(to: descriptor, at: written, path)
+            // One buffer for all writes: many aligned allocations leave megabytes in the heap.
+            let zeros: AlignedBytes = AlignedBytes(count: min(byteCount, 1 << 20))
+            let rest: Int = byteCount % zeros.count
+            for written in stride(from: 0, to: byteCount - rest, by: zeros.count) {
+                try zeros.write(to: descriptor, at: written, path)
+            }
+            if rest > 0 {
+                try AlignedBytes(count: rest).write(to: descriptor, at: byteCount - rest, path)
             }
             guard fsync(descriptor) == 0 else { throw systemError("fsync", path: path) }
             try flush(directory: directory)

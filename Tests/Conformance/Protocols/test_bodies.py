@@ -58,6 +58,12 @@ def answered(link):
     return said
 
 
+def test_an_idle_node_does_not_grow(fresh):
+    """The other tests rely on this: a new node still creates its log segments after it is ready."""
+    node = fresh().node
+    assert grown(node, anonymous_bytes(node.pid)) < 6 << 20
+
+
 @pytest.mark.parametrize("path, status", [
     ("/v1/check", 401), ("/v1/links", 401), ("/v1/nothing", 404), ("/u/" + "a" * 88, 404)])
 def test_strangers(fresh, path, status):
