@@ -123,6 +123,8 @@ package protocol NodeMonitor: AnyObject {
     var offlinePeriod: (fromMillis: UInt64, untilMillis: UInt64)? { get }
     /// The answer for a load balancer, which also considers what the worker threads were told.
     func publishedUnready(forOptOuts: Bool) -> Unready?
+    /// Why the next voter must not be stopped, although this node may answer checks.
+    var unreadyAsVoter: Unready? { get }
     /// The age of the lease; nil without one.
     func stalenessNanos(now: UInt64) -> UInt64?
     /// Suppression records, own writes that lack a majority, and domains on probation.

@@ -68,6 +68,13 @@ enum Limits {
     /// Milliseconds between ticks of the node loop, and how coarse lease age and deadlines are: a
     /// tenth of the target staleness of 1 s.
     static let tickMillis: UInt64 = 100
+    /// Ticks without progress after which a disk or a worker thread is stalled: 5 s, where a write
+    /// times out after 2 s and an idle worker thread wakes twice a second.
+    static let stalledTicks: UInt64 = 50
+    /// Ticks between two checks that the data files exist: 0.5 s.
+    static let dataCheckTicks: UInt64 = 5
+    /// The most ticks between two messages to the watchdog: 0.5 s, so that slow ticks suffice too.
+    static let watchdogTicks: UInt64 = 5
     /// Nanoseconds that a turn of the node loop reads for cache nodes: a fiftieth of the time
     /// between two leases, and enough for 2,000 database lookups.
     static let guestNanosPerTurn: UInt64 = 5_000_000

@@ -19,6 +19,7 @@ package enum Unready: Int {
     case joining, closed, held, accused
     case noLease, stale, functions, evicted
     case noHolder, unlinked, notVoter, noCluster, witness
+    case diskStalled, dataMissing, workerStalled
 
     /// For the operator; after "not ready: ".
     package var words: String {
@@ -27,7 +28,10 @@ package enum Unready: Int {
         case .stopping: "stopping"
         case .failed: "the disk failed; see the log"
         case .stands: "the node's main loop is stalled"
+        case .workerStalled: "a worker thread is stalled"
         case .full: "the disk is full"
+        case .diskStalled: "the disk does not finish a write"
+        case .dataMissing: "the files in the data directory are missing"
         case .shedding: "too many changes are waiting for a checkpoint"
         case .cloned: "another node is using this node's ID; see the log"
         case .evicted: evictedWords

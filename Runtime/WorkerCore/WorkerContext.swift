@@ -56,6 +56,7 @@ package final class WorkerContext {
     /// Whether the node may answer checks, and whether it accepts opt-outs.
     package let readiness: PublishedReadiness
     package let writability: PublishedReadiness
+    package let voting: PublishedReadiness
     package let functions: LoopFunctions
     let counts: CountInbox
     /// Answers checks in place of the view on a cache node.
@@ -88,6 +89,7 @@ package final class WorkerContext {
         self.metrics = metrics
         self.node = node
         readiness = nodeMetrics.readiness
+        voting = nodeMetrics.voting
         writability = nodeMetrics.writability
         counts = nodeMetrics.counts
         self.functions = functions

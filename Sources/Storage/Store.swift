@@ -362,6 +362,13 @@ public final class Store: Sendable {
     /// Keeps a note of this life for the next one; nothing answers, and nothing waits for it.
     public func keep(_ note: LifeNote) { handover.ask(.note(note)) }
 
+    /// How many commits `state.mdb` has had, and whether one is under way; any thread.
+    public var stateCommits: (count: UInt64, isUnderWay: Bool) {
+        guard let file: Mapping = files?.state.environment.mapping else { return (0, false) }
+        let steps: UInt64 = file.commitSteps.load(ordering: .relaxed)
+        return (steps / 2, !steps.isMultiple(of: 2))
+    }
+
     /// Keeps where readers of the feed go on after a restart; nothing answers.
     public func keep(feedCuts: [UInt8]) { handover.ask(.cuts(feedCuts)) }
 

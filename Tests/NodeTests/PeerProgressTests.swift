@@ -169,6 +169,19 @@ private func count(_ histogram: Histogram) -> UInt64 {
         #expect(published.unready(now: late) == .full && !published.isReady)
     }
 
+    @Test("a thread is stalled only while it has work and finishes none")
+    func stalls() {
+        var detector: StallDetector = StallDetector()
+        for _ in 0..<100 { detector.tick(progress: 0, hasWork: false) }
+        #expect(!detector.isStalled)
+        for tick in UInt64(0)..<200 { detector.tick(progress: tick / 40, hasWork: true) }
+        #expect(!detector.isStalled)
+        for _ in 0..<20 { detector.tick(progress: 4, hasWork: true) }
+        #expect(detector.isStalled)
+        detector.tick(progress: 5, hasWork: true)
+        #expect(!detector.isStalled)
+    }
+
     @Test("a name that came twice, and one with quotes, leave the page readable")
     func labels() {
         let page = MetricsPage.write(

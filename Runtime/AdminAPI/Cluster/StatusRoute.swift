@@ -12,8 +12,8 @@ extension AdminService {
     func ready(_ call: Call, into answer: inout HTTPAnswer) {
         let forOptOuts = call.parameter("for") == Array("unsubscribe".utf8)
         var cause: Unready? = monitor.publishedUnready(forOptOuts: forOptOuts)
-        if cause == nil, call.parameter("for") == Array("voter".utf8), monitor.role != "voter" {
-            cause = .notVoter
+        if cause == nil, call.parameter("for") == Array("voter".utf8) {
+            cause = monitor.unreadyAsVoter
         }
         answer.readiness(cause, clusterID: catalog.clusterID)
     }

@@ -23,25 +23,48 @@ import Wire
 final class HealthWatch {
     private unowned let node: NodeLoop
     private let isDataInMemory: Bool
-    /// The last commit of the log, and when it last moved or had nothing to write.
-    private var commit: (sequence: UInt64, nanos: UInt64) = (0, 0)
-    private var isDiskStalled: Bool = false
+    private var logWriter: StallDetector = StallDetector()
+    /// An idle node writes only its periodic notes, so the checkpointer meets a disk that hangs.
+    private var checkpointer: StallDetector = StallDetector()
+    private var workers: [StallDetector]
+    private var ticks: UInt64 = 0
+    /// The data files were deleted, or their disk was unmounted.
+    private(set) var isDataMissing: Bool = false
 
     init(on node: NodeLoop) {
         self.node = node
         isDataInMemory = node.config.isDataInMemory && !node.config.isCache
+        workers = node.doors.map { _ in StallDetector() }
     }
 
     private var name: String { node.config.name }
 
     private var links: [PeerLinkState] { (node.holders?.server ?? node.peers.server)?.links ?? [] }
 
-    /// Notices a disk that neither finishes nor fails a write.
-    func watchLog(committed: UInt64, now: UInt64) {
-        if committed != commit.sequence || committed >= node.lastPersisted || commit.nanos == 0 {
-            commit = (committed, now)
+    /// The disk neither finishes nor fails a write.
+    var isDiskStalled: Bool { logWriter.isStalled || checkpointer.isStalled }
+
+    /// Some worker thread serves none of its connections.
+    var isWorkerStalled: Bool { workers.contains { $0.isStalled } }
+
+    /// Looks for the faults that no thread reports, for readiness and findings alike.
+    func tick(committed: UInt64) {
+        logWriter.tick(progress: committed, hasWork: committed < node.lastPersisted)
+        // A large checkpoint may take long, and so may any other while the log keeps the disk busy.
+        let state: (count: UInt64, isUnderWay: Bool) = node.store.stateCommits
+        let small: UInt64 = UInt64(Suppression.Limits.checkpointChangesCount)
+        let isSmall: Bool = node.lastPersisted <= node.checkpointed + small
+        checkpointer.tick(progress: state.count &+ committed, hasWork: state.isUnderWay && isSmall)
+        for (index, door) in node.doors.enumerated() {
+            let isServing: Bool = node.listening.contains(index) && node.ending == nil
+            workers[index].tick(progress: door.metrics.sweeps.total, hasWork: isServing)
         }
-        isDiskStalled = now - min(now, commit.nanos) > Limits.stalledDiskNanos
+        if ticks.isMultiple(of: Limits.dataCheckTicks) {
+            isDataMissing = ["/log.mdb", "/state.mdb"].contains {
+                unsafe access(node.config.dataDirectory + $0, F_OK) != 0
+            }
+        }
+        ticks += 1
     }
 
     /// The report for other members.
@@ -49,18 +72,19 @@ final class HealthWatch {
         var report: HealthReport = HealthReport()
         let caches: [HealthFinding] = links.filter { !$0.peer.holdsAll }
             .flatMap { node.notices.health(over: $0.id)?.findings ?? [] }
-        let own: [HealthFinding] = ownFindings
-        report.findings = HealthWatch.ordered(own + caches)
-        let hasFiles: Bool = !own.contains { $0.cause == "data_missing" }
-        // A new cluster has no tenant yet, and its voters work all the same.
-        let isWritable: Bool = node.unwritable == nil || node.unwritable == .noCatalog
-        if node.isSeated, isWritable, hasFiles, !isDiskStalled, !node.core.awaitsWitness {
-            report.votingGeneration = node.voters.generation
-        }
+        report.findings = HealthWatch.ordered(ownFindings + caches)
+        if node.notVoting == nil { report.votingGeneration = node.voters.generation }
         let linked: Set<NodeID> = Set(node.linkedPeers.map(\.node))
         report.connectedVoters = node.voters.slots.map(\.node).filter { linked.contains($0) }
         report.backupMillis = node.backupMillis ?? 0
         return report
+    }
+
+    /// Whether this node is connected to other voters, and each reports that it does not vote.
+    var areOtherVotersIdle: Bool {
+        let others: [PeerLinkState] = links.filter { node.voters.slot(of: $0.peer.node) != nil }
+        return !others.isEmpty
+            && others.allSatisfy { node.notices.health(over: $0.id)?.votingGeneration == 0 }
     }
 
     /// The findings about all nodes.
@@ -133,7 +157,9 @@ final class HealthWatch {
             let (why, next) = explain(unready)
             add(.bad, "not_ready", "\(name) is not ready: \(why)", next)
         }
-        if let unwritable: Unready = node.unwritable, unwritable != unready {
+        // `examineDisk` reports these two, also on a node that has another cause first.
+        let reported: [Unready?] = [unready, .diskStalled, .dataMissing]
+        if let unwritable: Unready = node.unwritable, !reported.contains(unwritable) {
             let (why, next) = explain(unwritable)
             add(.bad, "not_writable", "\(name) refuses opt-outs: \(why)", next)
         }
@@ -147,6 +173,7 @@ final class HealthWatch {
         let next: String =
             switch cause {
             case .full: freeSpace
+            case .workerStalled: "run `systemctl restart quell` on \(name)"
             case .cloned: "run `systemctl stop quell` on the machine with the copied data directory"
             case .noCatalog: "run `quell tenant add NAME` and `quell key add`"
             case .learner, .noLease, .stale: "check the voters with `quell voters list`"
@@ -162,11 +189,11 @@ final class HealthWatch {
     private func examineDisk(_ add: Add) {
         let directory: String = node.config.dataDirectory
         var disk = statvfs()
-        let hasLog: Bool = unsafe access(directory + "/log.mdb", F_OK) == 0
-        if unsafe statvfs(directory + "/state.mdb", &disk) != 0 || !hasLog {
+        let hasSizes: Bool = unsafe statvfs(directory + "/state.mdb", &disk) == 0
+        if isDataMissing {
             let next: String = "check the mount, then run `systemctl restart quell` on \(name)"
             add(.bad, "data_missing", "\(name) cannot find its data in \(directory)", next)
-        } else if disk.f_bavail * 100 < disk.f_blocks * Limits.lowDiskPercent {
+        } else if hasSizes, disk.f_bavail * 100 < disk.f_blocks * Limits.lowDiskPercent {
             let percent: UInt = disk.f_bavail * 100 / disk.f_blocks
             add(.warning, "disk_space", "\(percent) % of the disk of \(name) is free", freeSpace)
         }

@@ -131,7 +131,7 @@ final class NodeLoop: Turn {
     private(set) var marksCount: Int
     private(set) var catalogOwed: Set<Int> = []
     private(set) var listening: Set<Int> = []
-    private var hasToldReady = false
+    private var notifier: ServiceNotifier = ServiceNotifier()
     /// The log refused a write for want of space, and has taken none since.
     private(set) var isLogFull = false
     /// The cause with which the node exits after its store has failed.
@@ -756,10 +756,9 @@ final class NodeLoop: Turn {
     /// Tells who started this node that it answers. A cluster of one is founded first, as commands
     /// follow at once.
     private func tellReady() {
-        guard !hasToldReady, listening.count == doors.count else { return }
+        guard !notifier.hasStarted, listening.count == doors.count else { return }
         if config.bootstrap, config.voters.count == 1, catalog.registers.isEmpty { return }
-        hasToldReady = true
-        StartNotice.send()
+        notifier.reportStart()
     }
 
     private func tick() {
@@ -803,7 +802,9 @@ final class NodeLoop: Turn {
         tickPeers()
         handover.tick()
         leaves.tick(now: now)
-        healthWatch.watchLog(committed: lastCommitted, now: now)
+        healthWatch.tick(committed: lastCommitted)
+        // A restart cures a stalled thread, but would end the checks of a node whose disk hangs.
+        if !healthWatch.isWorkerStalled { notifier.reportLife() }
         notices.tick(now: now, over: holders?.server ?? peers.server)
         let staleness = stalenessNanos(now: now)
         metrics.stalenessMillis.set(staleness.map { Int($0 / 1_000_000) } ?? -1)

@@ -1,4 +1,6 @@
 // Finds the first reason why this node cannot answer checks or accept opt-outs, and publishes it.
+//
+// `/readyz` and the findings of `quell doctor` both come from the properties in this file.
 
 import AdminAPI
 import Cluster
@@ -15,7 +17,12 @@ import Wire
 
 extension NodeLoop {
     /// What is against checks here; nil when they are answered.
-    var unready: Unready? {
+    var unready: Unready? { uncheckable ?? stalledWorker }
+
+    /// The kernel keeps giving new connections to a stalled thread, so the whole node is affected.
+    private var stalledWorker: Unready? { healthWatch.isWorkerStalled ? .workerStalled : nil }
+
+    private var uncheckable: Unready? {
         // A damaged setting also looks like a missing key or an old disk, so it is named first.
         let hasDamagedSettings: Bool = settings.machine.isDamaged
         if let cause = common {
@@ -60,11 +67,37 @@ extension NodeLoop {
     var unwritable: Unready? {
         if let cause = common { return cause }
         if let holders {
-            return holders.takesWrites(now: Clock.bootNanoseconds()) ? nil : .noHolder
+            return holders.takesWrites(now: Clock.bootNanoseconds()) ? stalledWorker : .noHolder
         }
+        return unstorable ?? (view.isFull ? .shedding : stalledWorker)
+    }
+
+    /// Why this node does not count toward a majority; nil if it stores and confirms writes.
+    ///
+    /// A node that sheds its clients' writes, or has a stalled worker thread, still does both.
+    var notVoting: Unready? {
+        // A new cluster has no tenant yet, and its voters work all the same.
+        if let cause: Unready = common, cause != .noCatalog { return cause }
+        guard isSeated else { return .notVoter }
+        return unstorable ?? (core.awaitsWitness ? .witness : nil)
+    }
+
+    /// What `/readyz?for=voter` adds to `/readyz`.
+    ///
+    /// Kubernetes also routes checks by that probe. The voters' disks tend to fill together, and
+    /// then no majority is left to protect, so the probe must not stop the checks as well.
+    var unreadyAsVoter: Unready? {
+        guard let cause: Unready = notVoting else { return nil }
+        let isDisk: Bool = cause == .full || cause == .diskStalled
+        return isDisk && healthWatch.areOtherVotersIdle ? nil : cause
+    }
+
+    /// Why a write would not safely reach this node's disk.
+    private var unstorable: Unready? {
         if isLogFull { return .full }
         if peers.isCloned { return .cloned }
-        return view.isFull ? .shedding : nil
+        if healthWatch.isDataMissing { return .dataMissing }
+        return healthWatch.isDiskStalled ? .diskStalled : nil
     }
 
     private var common: Unready? {
@@ -80,7 +113,7 @@ extension NodeLoop {
 
     /// Tells the serving loops; once a tick, and whenever an answer turns.
     func publishReadiness() {
-        metrics.readiness.isVoter = role == "voter"
+        metrics.voting.set(unreadyAsVoter, now: Clock.bootNanoseconds())
         metrics.readiness.set(unready, now: Clock.bootNanoseconds())
         metrics.writability.set(unwritable, now: Clock.bootNanoseconds())
     }

@@ -13,7 +13,7 @@ extension Limits {
     static let keyUsesCount = 4_096
     /// Minutes by which a peer's clock may be ahead before its uses are ignored.
     static let keyUseSkewMinutes: UInt32 = 5
-    /// Nanoseconds without a commit after which a disk is stalled: writes time out after 2 s.
+    /// Nanoseconds without a commit after which an outbox is stalled: writes time out after 2 s.
     static let stalledDiskNanos: UInt64 = 5_000_000_000
     /// Free disk space below which a node warns, as the alert QuellDiskFills does.
     static let lowDiskPercent: UInt = 10

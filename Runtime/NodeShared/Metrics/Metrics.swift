@@ -23,6 +23,8 @@ package final class LoopMetrics: Sendable {
     package let crowded = Gauge()
     package let turnedAway = Gauge()
     package let busyNanos = Gauge()
+    /// Rises twice a second while the worker thread runs.
+    package let sweeps: Counter = Counter()
     package let cacheHits = Counter()
     package let cacheMisses = Counter()
     package let cacheScanned: Counter = Counter()
@@ -86,6 +88,7 @@ package final class NodeMetrics: Sendable {
     package let joiningLeft = Gauge()
     package let readiness = PublishedReadiness()
     package let writability = PublishedReadiness()
+    package let voting: PublishedReadiness = PublishedReadiness()
     package let adminOpen = Gauge()
     package let listeners: ListenerMetrics
     package let closed = Gauge()

@@ -7,7 +7,6 @@ package import NodeAPI
 package final class PublishedReadiness: Sendable {
     private let cause = Gauge()
     private let asOfNanos = Gauge()
-    private let voter = Gauge()
 
     /// Begins as `starting`.
     init() { cause.set(Unready.starting.rawValue) }
@@ -16,12 +15,6 @@ package final class PublishedReadiness: Sendable {
     package func set(_ unready: Unready?, now: UInt64) {
         cause.set(unready?.rawValue ?? -1)
         asOfNanos.set(Int(clamping: now))
-    }
-
-    /// Whether the node counts toward a majority.
-    package var isVoter: Bool {
-        get { voter.now == 1 }
-        set { voter.set(newValue ? 1 : 0) }
     }
 
     /// Whether the last answer was yes.

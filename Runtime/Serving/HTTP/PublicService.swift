@@ -497,8 +497,8 @@ final class PublicService: HTTPService {
         if cause == nil, !forOptOuts, !(worker.cache?.mayAllow(now) ?? worker.view.mayAllow(now)) {
             cause = worker.cache == nil ? .noLease : .noHolder
         }
-        if cause == nil, call.parameter("for") == Array("voter".utf8), !worker.readiness.isVoter {
-            cause = .notVoter
+        if cause == nil, call.parameter("for") == Array("voter".utf8) {
+            cause = worker.voting.unready(now: now.bootNanos)
         }
         answer.readiness(cause, clusterID: worker.catalog.clusterID)
     }

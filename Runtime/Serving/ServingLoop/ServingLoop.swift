@@ -335,6 +335,7 @@ final class ServingLoop: Turn {
             door.metrics.loopLag.record(nanoseconds: now - min(now, due))
         }
         lastTurnNanos = now
+        door.metrics.sweeps.add()
         door.metrics.busyNanos.set(Int(clamping: Clock.threadNanoseconds()))
     }
 }

@@ -13,6 +13,7 @@
 internal import CLMDB
 internal import Glibc
 internal import Suppression
+internal import Synchronization
 
 /// A transaction that has just begun.
 @safe struct Begun {
@@ -22,6 +23,9 @@ internal import Suppression
 
 /// An environment as LMDB has it open.
 final class Mapping: Sendable {
+    /// Rises before and after each commit, so it is odd while one waits for the disk.
+    let commitSteps: Atomic<UInt64> = Atomic<UInt64>(0)
+
     private let address: UInt
     private let owner: OwnerLock?
 

@@ -3,6 +3,7 @@
 internal import CLMDB
 internal import Glibc
 internal import Suppression
+internal import Synchronization
 
 /// A write transaction; LMDB allows one at a time per environment and blocks the second.
 ///
@@ -24,9 +25,12 @@ internal import Suppression
     /// error, for which LMDB has only EIO (mdb_page_flush, mdb.c). A device that fails sets errno,
     /// so the two can be told apart: a full disk must not end the node.
     consuming func commit() throws(StorageError) {
+        let file: Mapping = unsafe mapping.takeUnretainedValue()
+        file.commitSteps.add(1, ordering: .relaxed)
         errno = 0
         let code = unsafe mdb_txn_commit(raw)  // LMDB frees the handle either way
         let cause = errno
+        file.commitSteps.add(1, ordering: .relaxed)
         unsafe mapping.release()
         discard self
         if code == EIO, cause == 0 { throw .full }

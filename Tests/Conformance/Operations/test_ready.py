@@ -18,10 +18,12 @@ from cluster import (
 import http.client
 
 sys.path.append(str(ROOT / "Tests" / "Live"))
-from faults import Fault, built
+from faults import SEGMENTS, Fault, built
+from stall import may_trace, stalled
 
 BOUND = 5
 CHECKS, OPT_OUTS = "/readyz", "/readyz?for=unsubscribe"
+VOTER = "/readyz?for=voter"
 
 
 def said(node, path):
@@ -136,6 +138,72 @@ def test_full_disk(fresh, tmp_path):
     fault.end()
     becomes(node, OPT_OUTS, 200, "ready")
     assert one_click(node, tokens[1]).status == 200
+
+
+def causes(node):
+    """The causes of the findings that `doctor` gets from this node, with the nodes they name."""
+    return {(one["cause"], one["node"]) for one in node.status()["findings"]}
+
+
+def test_disks_that_hang(fresh, tmp_path):
+    """Checks go on. The voter's probe fails while there is a majority to protect."""
+    three, disks = fresh("--busy-wait-us", "0", nodes=3), []
+    for node in three.nodes:
+        (folder := tmp_path / node.name).mkdir()
+        disks.append(Fault(built(tmp_path), folder, 1, "HANG", SEGMENTS + ":.mdb", sticky=True))
+        node.stop()
+        node.run(env=disks[-1].env)
+    first, second, _ = three.nodes
+    try:
+        disks[0].arm()  # on an idle cluster
+        for path in (VOTER, OPT_OUTS):
+            becomes(first, path, 503, "the disk does not finish a write")
+        assert said(first, CHECKS)[0] == 200 and Api(first).decision(address()) == "allow"
+        eventually(lambda: ("disk_stalled", "n1") in causes(second), "the same finding")
+        assert said(second, VOTER)[0] == 200
+
+        for disk in disks[1:]:
+            disk.arm()
+        assert Api(second).send("POST", "/v1/suppressions", {
+            "address": address(), "stream": "marketing"}).status == 503
+        for node in three.nodes:
+            becomes(node, OPT_OUTS, 503, "the disk does not finish a write")
+        becomes(first, VOTER, 200, "ready")
+        disks[2].end()
+        becomes(first, VOTER, 503, "the disk does not finish a write")
+    finally:
+        for disk in disks:
+            disk.trigger.unlink(missing_ok=True)
+    for path in (VOTER, OPT_OUTS):
+        becomes(first, path, 200, "ready")
+
+
+def test_missing_data(fresh):
+    node = fresh().node
+    node.data.rename(moved := node.data.with_name("moved"))
+    for path in (VOTER, OPT_OUTS):
+        becomes(node, path, 503, "missing")
+    assert said(node, CHECKS)[0] == 200 and ("data_missing", "n1") in causes(node)
+    moved.rename(node.data)
+    becomes(node, VOTER, 200, "ready")
+
+
+@pytest.mark.skipif(not may_trace(), reason="only root may stop a thread of a node")
+def test_worker_thread_that_hangs(fresh):
+    """A voter and a cache node are not ready for any request, but the voter still votes."""
+    three = fresh("--busy-wait-us", "0", nodes=3, caches=1)
+    voter, cache = three.nodes[2], three.caches[0]
+    with stalled(voter.pid, "serving-0"), stalled(cache.pid, "serving-1"):
+        for node in voter, cache:
+            eventually(lambda: ("not_ready", node.name) in causes(three.node), "a finding")
+            for path in (CHECKS, OPT_OUTS, VOTER):
+                answer = call(node.admin, "GET", path)
+                assert (answer.status, answer.text) == (
+                    503, "not ready: a worker thread is stalled\n")
+        assert three.node.status()["tolerated_failures"] == 1
+    for node in voter, cache:
+        becomes(node, OPT_OUTS, 200, "ready")
+    becomes(voter, VOTER, 200, "ready")
 
 
 def test_draining(fresh):

@@ -41,7 +41,7 @@ spec:
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      {{- include "quell.node" (dict "root" . "role" .Values.voters "config" $config "keys" $keys "ready" "/readyz?for=voter" "mounts" $mounts "volumes" $volumes) | nindent 6 }}
+      {{- include "quell.node" (dict "root" . "role" .Values.voters "config" $config "keys" $keys "ready" (eq $count 1 | ternary "/readyz" "/readyz?for=voter") "mounts" $mounts "volumes" $volumes) | nindent 6 }}
       {{- if .Values.restore }}
       initContainers:
         - name: restore
