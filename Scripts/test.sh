@@ -355,6 +355,9 @@ run_release_check() {
             finish "clients-$release"
         fi
     done
+    say 'combined faults'
+    start combined-faults black_box Tests/Live/test_combined_faults.py
+    finish combined-faults
     say 'support dates, packages and the Helm chart'
     QUELL_LIVE=full start packages black_box Tests/Live/support_dates.py \
         Tests/Live/test_debian*.py Tests/Live/test_kubernetes.py

@@ -30,6 +30,12 @@ class Fault:
         """From now on calls are counted."""
         self.trigger.touch()
 
+    def slow_down(self, millis):
+        """Arms a HANG so that each flush takes this long, and other calls pass."""
+        partial = self.trigger.with_suffix(".new")
+        partial.write_text(str(millis))
+        partial.replace(self.trigger)
+
     def end(self):
         """From now on all calls pass."""
         self.trigger.unlink()

@@ -8,6 +8,7 @@
  *   FAULTSHIM_PATH     endings of the paths that count, e.g. "log.mdb" or "/1.log:/2.log"
  *   FAULTSHIM_N        which matched call fails, from 1
  *   FAULTSHIM_ERRNO    EIO (default) or ENOSPC; HANG: the call waits until the trigger is gone
+ *                      or, if that file has a number, each flush takes so many milliseconds
  *   FAULTSHIM_STICKY   "1": that call and every later one fails
  *   FAULTSHIM_META     "1": only writes through a descriptor with O_DSYNC count: meta pages
  *   FAULTSHIM_TRIGGER  calls count while this file exists (default: always)
@@ -73,6 +74,16 @@ static int is_armed(void) {
     return !trigger || !*trigger || syscall(SYS_access, trigger, F_OK) == 0;
 }
 
+static long trigger_millis(void) {
+    const char *trigger = getenv("FAULTSHIM_TRIGGER");
+    char text[16] = "";
+    int fd = trigger ? (int)syscall(SYS_openat, AT_FDCWD, trigger, O_RDONLY | O_CLOEXEC) : -1;
+    if (fd < 0) return 0;
+    syscall(SYS_read, fd, text, sizeof text - 1);
+    syscall(SYS_close, fd);
+    return atol(text);
+}
+
 /* The errno to fail this call with, or 0 to let it through. */
 static int fault(int fd, const char *call) {
     char path[1024] = "(mapping)";
@@ -90,7 +101,12 @@ static int fault(int fd, const char *call) {
     if (number != wanted && !(number > wanted && sticky && *sticky == '1')) return 0;
     record(number, call, path);
     if (name && strcmp(name, "HANG") == 0) {
-        while (is_armed()) usleep(10000);
+        long millis = trigger_millis();
+        if (millis == 0) {
+            while (is_armed()) usleep(10000);
+        } else if (strstr(call, "sync") || (fcntl(fd, F_GETFL) & O_DSYNC)) {
+            usleep(millis * 1000);
+        }
         errno = saved;
         return 0;
     }

@@ -54,7 +54,7 @@ class Namespaces:
     def __init__(self, count):
         self.serial = next(SERIALS)
         self.base = f"quell-{os.getpid()}-{self.serial}"
-        self.count, self.made, self.faults = count, [], {}
+        self.count, self.made, self.faults, self.narrow = count, [], {}, set()
         try:
             sweep()
             self.build()
@@ -102,6 +102,9 @@ class Namespaces:
             if target == index and percent:
                 chance = "" if percent >= 100 else f"numgen random mod 100 < {percent} "
                 rules += f"ip saddr {self.host(source)} {chance}drop\n"
+        for source, target in self.narrow:
+            if target == index:
+                rules += f"ip saddr {self.host(source)} meta length > 1200 drop\n"
         run("ip", "netns", "exec", self.name(index), "nft", "-f", "-", text=(
             "table inet quell\nflush table inet quell\ntable inet quell {\n"
             "chain heard { type filter hook input priority 0; policy accept;\n"
@@ -110,6 +113,11 @@ class Namespaces:
     def lose(self, source, target, percent):
         """So many of a hundred packets from one node to another vanish."""
         self.faults[(source, target)] = percent
+        self.apply(target)
+
+    def lose_large(self, source, target):
+        """Packets of over 1,200 bytes from one node to another vanish, as with a wrong MTU."""
+        self.narrow.add((source, target))
         self.apply(target)
 
     def cut(self, source, target, both=True):
@@ -126,6 +134,7 @@ class Namespaces:
     def heal(self):
         """No faults any more."""
         self.faults.clear()
+        self.narrow.clear()
         for index in range(self.count):
             self.apply(index)
 

@@ -83,12 +83,13 @@ class Networked(Cluster):
             lambda: all(is_linked(node) and len(node.status()["peers"]) == len(self.nodes) - 1
                         for node in self.nodes), "all linked", every=0.1)
 
-    def cli(self, node, *arguments):
+    def cli(self, node, *arguments, **variables):
         """A verb of the client, run where that node lives; answers the completed process."""
         env = {
             "PATH": os.environ.get("PATH", "/usr/bin:/bin"), "HOME": "/nonexistent",
             "QUELL_URL": f"http://{node.http}", "QUELL_API_KEY": self.api_key,
-            "QUELL_ADMIN_URL": f"http://{node.admin}", "QUELL_ADMIN_KEY": self.admin_key}
+            "QUELL_ADMIN_URL": f"http://{node.admin}", "QUELL_ADMIN_KEY": self.admin_key,
+            **variables}
         command = [*dial.prefix(split(node.http)[0]), str(BINARY), *map(str, arguments)]
         return subprocess.run(
             command, env=env, cwd="/", capture_output=True, text=True, timeout=DEADLINE,

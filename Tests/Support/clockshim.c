@@ -9,7 +9,10 @@
  * CLOCKSHIM_STEP names such a file with seconds, by which the time of day alone is ahead.
  */
 #define _GNU_SOURCE
+#include <dlfcn.h>
 #include <fcntl.h>
+#include <pthread.h>
+#include <semaphore.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -44,4 +47,23 @@ int clock_gettime(clockid_t clock, struct timespec *now) {
         now->tv_nsec = nanos % 1000000000LL;
     }
     return code;
+}
+
+/* The kernel has not stepped, so a deadline that is a time of day (after 2001) is moved back. */
+static struct timespec unstepped(struct timespec deadline) {
+    if (step && deadline.tv_sec > 1000000000) deadline.tv_sec -= *step;
+    return deadline;
+}
+
+int sem_timedwait(sem_t *semaphore, const struct timespec *deadline) {
+    __typeof__(&sem_timedwait) real = dlsym(RTLD_NEXT, "sem_timedwait");
+    struct timespec moved = unstepped(*deadline);
+    return real(semaphore, &moved);
+}
+
+int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex,
+                           const struct timespec *deadline) {
+    __typeof__(&pthread_cond_timedwait) real = dlsym(RTLD_NEXT, "pthread_cond_timedwait");
+    struct timespec moved = unstepped(*deadline);
+    return real(condition, mutex, &moved);
 }

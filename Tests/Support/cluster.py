@@ -157,6 +157,8 @@ class Dialed(http.client.HTTPConnection):
         """Opens the socket."""
         self.sock = dial.connect(self.host, self.port, self.timeout)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if context := dial.TLS.get(self.host):
+            self.sock = context.wrap_socket(self.sock, server_hostname=self.host)
 
 
 class Answer:

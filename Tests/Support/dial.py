@@ -12,6 +12,8 @@ import socket
 
 # Host -> file of its namespace, such as /run/netns/NAME; a host not named here is on this machine.
 NAMESPACES = {}
+# Host -> the context with which HTTP clients use TLS there.
+TLS = {}
 
 _CLONE_NEWNET = 0x40000000
 _libc = ctypes.CDLL(None, use_errno=True)

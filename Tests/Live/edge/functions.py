@@ -35,14 +35,17 @@ class Functions:
 
     def __init__(self, cluster):
         self.cluster, self.folder = cluster, cluster.dir.parent / "functions"
-        rule = project(self.folder, "check", RULE, RULE_MANIFEST)
-        stop = project(self.folder, "stop", STOP, STOP_MANIFEST)
-        (stop / "fixtures" / "smoke.http").write_text("POST ok\n")
         self.parts = {}
-        for folder in rule, stop:
+        for folder in self.projects():
             run("build", folder)
             built = next((folder / ".build").glob("*.qfn"))
             self.parts[folder.name] = unpacked(built.read_bytes()[:-1])
+
+    def projects(self):
+        """Writes the functions' folders."""
+        stop = project(self.folder, "stop", STOP, STOP_MANIFEST)
+        (stop / "fixtures" / "smoke.http").write_text("POST ok\n")
+        return project(self.folder, "check", RULE, RULE_MANIFEST), stop
 
     def signed(self, *parts):
         return artifact(*parts, seed(self.cluster), self.folder)[0]
