@@ -83,7 +83,7 @@ class Operator:
             self.topics.append(mail)
 
     def back_up(self, node, _=None):
-        self.run(node, "backup", "--increment", "--to", self.sites.backups)
+        return self.run(node, "backup", "--increment", "--to", self.sites.backups)
 
     def import_list(self, node, chance):
         mail, people = chance.choice(self.sites.mails), [address() for _ in range(100)]

@@ -105,7 +105,11 @@ class Seed:
             judge.review_round(name, began, affected, bool(set(lost) & set(self.sites.voters)))
             if "recover accept" in commands:
                 judge.find(OTHER, f"{name} needed `quell recover accept`")
-        judge.counts["rounds healed by " + ("the named command" if commands else "themselves")] += 1
+        if any(self.operator.back_up(node) for node in lost):
+            judge.find(UNHEALED, f"{name}; the node makes no backup")
+        else:
+            healer = "the named command" if commands else "themselves"
+            judge.counts[f"rounds healed by {healer}"] += 1
         judge.healed()
         self.compare()
         for node in lost:  # an older copy would be of a node that was replaced
