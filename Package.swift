@@ -423,8 +423,8 @@ let package = Package(
         .target(
             name: "ChangeFeed",
             dependencies: [
-                "Cluster", "EventLoop", "FunctionHost", "NodeAPI", "NodeCatalog", "NodeShared",
-                "Records", "Servers", "Storage", "Suppression", "Wire", "WorkerCore",
+                "Cluster", "EventLoop", "FunctionHost", "NodeAPI", "NodeCatalog", "NodeConfig",
+                "NodeShared", "Records", "Servers", "Storage", "Suppression", "Wire", "WorkerCore",
             ],
             path: "Runtime/ChangeFeed",
             swiftSettings: strict

@@ -17,7 +17,7 @@ import Wire
 struct AuditRead {
     let exchange: Exchange
     let through: UInt64
-    let deadlineNanos: UInt64
+    let deadline: Deadline
 }
 
 extension AdminService {
@@ -33,8 +33,8 @@ extension AdminService {
             return .answered
         }
         history.requestCheckpoint()
-        let deadline: UInt64 = now().bootNanos + Limits.auditReadNanos
-        auditReads.append(AuditRead(exchange: exchange, through: last, deadlineNanos: deadline))
+        let deadline: Deadline = Deadline(after: Limits.auditReadNanos, from: now().running)
+        auditReads.append(AuditRead(exchange: exchange, through: last, deadline: deadline))
         return .later
     }
 
@@ -42,7 +42,7 @@ extension AdminService {
     package func resumeAuditReads() {
         while let read = auditReads.first {
             let isStored: Bool = (try? history.hasCheckpointed(read.through)) == true
-            guard isStored || now().bootNanos >= read.deadlineNanos else { return }
+            guard isStored || read.deadline.hasPassed(at: now().running) else { return }
             auditReads.removeFirst()
             listener.complete(read.exchange) { answer in
                 do { try auditPage(after: [], isComplete: isStored, into: &answer) } catch {

@@ -105,7 +105,7 @@ extension FeedService: RESPFeed {
             guard key.scopes.contains(.changes) else { throw .mayNotFollow }
             guard let question = FeedQuestion(command, words, bytes) else { throw .feed }
             guard hasRoomForFollower(of: tenant.id) else { throw .followers }
-            let now = clock().bootNanos
+            let now: Instant = clock()
             var wait = (question.blockMillis ?? 0) * 1_000_000
             if question.blockMillis == 0 { wait = UInt64.max / 4 }
             begin(
@@ -117,12 +117,12 @@ extension FeedService: RESPFeed {
                         question.start,
                         tenant: tenant.id,
                         stream: nil,
-                        nowNanos: now,
+                        nowNanos: now.bootNanos,
                         feedEnd: worker.view.feedEnd,
                         isOneReply: true
                     ),
-                    askedNanos: now,
-                    endNanos: now + wait,
+                    askedAt: now.running,
+                    endAt: now.running + wait,
                     reply: EntriesReply(version: replies.version)
                 ),
                 for: Caller(door: .resp, exchange: exchange)
@@ -176,21 +176,24 @@ extension FeedService: RESPFeed {
             gathered = try gather(&one, tenant, now, count: question.count, share: share)
         } catch { throw .state }
         let count: Int = one.reply.entriesCount
-        if count > before { one.stalledNanos = nil }
+        if count > before { one.stalledAt = nil }
         one.isCurrent = gathered != nil
         guard let progress = gathered else { return false }
         if progress == .more || count >= question.count || blocks && count > 0 { return true }
-        guard now.bootNanos >= one.endNanos else { return false }
+        guard now.running >= one.endAt else { return false }
+        // When the reply became due, on the lease clock; a pause can only make this later.
+        let dueNanos: UInt64 =
+            now.bootNanos - min(now.bootNanos, now.running.nanos(since: one.endAt))
         let dueEnd: UInt64 = one.dueEnd ?? worker.view.feedEnd
         one.dueEnd = dueEnd
         if progress == .end, followers.feed.through ?? 0 >= dueEnd,
-            let asOf = followers.feed.asOfNanos, asOf + Limits.feedArrivalNanos >= one.endNanos
+            let asOf = followers.feed.asOfNanos, asOf + Limits.feedArrivalNanos >= dueNanos
         {
             return true
         }
-        let since: UInt64 = one.stalledNanos ?? now.bootNanos
-        one.stalledNanos = since
-        guard now.bootNanos > since + Limits.feedArrivalNanos else { return false }
+        let since: RunningTime = one.stalledAt ?? now.running
+        one.stalledAt = since
+        guard now.running > since + Limits.feedArrivalNanos else { return false }
         // Behind a large import, a blocked reader may time out: its cursor still leads to the
         // pending entries. The next `$` would skip them.
         guard blocks, progress == .waits, one.reader.hasArrived, question.start != .end else {

@@ -15,6 +15,7 @@ import Cluster
 import EventLoop
 package import NodeAPI
 import NodeCatalog
+import NodeConfig
 package import NodeShared
 import Records
 package import Servers
@@ -39,9 +40,9 @@ package struct Follower {
     package let principal: UInt64
     let form: Form
     var reader: FeedReader
-    let askedNanos: UInt64
+    let askedAt: RunningTime
     /// When an answer as lines ends, once everything was told.
-    let endNanos: UInt64
+    let endAt: RunningTime
     var linesLeft = Limits.feedLinesCount
     var includesAddresses: Bool = false
     package var hasBegun = false
@@ -55,9 +56,10 @@ package struct Follower {
     /// The entries that a RESP reply has so far.
     var reply: EntriesReply = EntriesReply(version: 2)
     /// Since when a RESP reply that is due has waited for the node to catch up.
-    var stalledNanos: UInt64?
+    var stalledAt: RunningTime?
     /// Where the node's feed ended when that reply became due.
     var dueEnd: UInt64?
+    var renewal: RenewalWait = RenewalWait()
 
     var isEvents: Bool { form == .events }
 
@@ -65,10 +67,10 @@ package struct Follower {
     ///
     /// While there is more to tell, only where another node would go on further than it began:
     /// whoever asks one node after the other would hear the same for ever.
-    func isOver(after progress: FeedReader.Progress, isAhead: Bool, nowNanos: UInt64) -> Bool {
+    func isOver(after progress: FeedReader.Progress, isAhead: Bool, now: RunningTime) -> Bool {
         if linesLeft <= 0, isAhead { return true }
-        guard nowNanos >= endNanos else { return false }
-        let isLate = nowNanos > endNanos + Limits.feedArrivalNanos
+        guard now >= endAt else { return false }
+        let isLate = now > endAt + Limits.feedArrivalNanos
         return switch progress {
         case .end: true
         case .waits: isLate
@@ -184,7 +186,7 @@ package final class FeedService {
         if !seal.isEmpty, !seal.elementsEqual(followers.feed.seal.utf8) {
             _ = worker.node.post(.sealedCursor(Array(seal.prefix(Limits.cursorSealBytes))))
         }
-        let now = clock().bootNanos
+        let now: Instant = clock()
         var follower = Follower(
             tenant: asker.tenant.id,
             principal: asker.key.principal,
@@ -193,11 +195,11 @@ package final class FeedService {
                 start,
                 tenant: asker.tenant.id,
                 stream: scope.stream == .any ? nil : scope.stream,
-                nowNanos: now,
+                nowNanos: now.bootNanos,
                 feedEnd: worker.view.feedEnd
             ),
-            askedNanos: now,
-            endNanos: now + wait * 1_000_000_000,
+            askedAt: now.running,
+            endAt: now.running + wait * 1_000_000_000,
             sharesRefs: refs != nil
         )
         let includes: Inclusions = try call.inclusions(for: asker)
@@ -254,6 +256,12 @@ package final class FeedService {
             guard var one = followers.readers[caller], !one.isWaiting,
                 isDue || !one.isCurrent || one.reply.isComplete
             else { continue }
+            let boundNanos: UInt64 = worker.config.stalenessBoundNanos
+            if one.renewal.isPending(worker.view.lease, boundNanos: boundNanos, now: now),
+                !one.reply.isComplete, !followers.isEnding
+            {
+                continue
+            }
             let isOver =
                 if case .entries(let question) = one.form {
                     answerEntries(&one, question, caller.exchange, now, share: share)
@@ -323,7 +331,7 @@ package final class FeedService {
         guard one.hasBegun || one.reader.hasArrived else {
             guard
                 !isFresh
-                    || now.bootNanos > max(one.askedNanos + Limits.feedArrivalNanos, one.endNanos)
+                    || now.running > max(one.askedAt + Limits.feedArrivalNanos, one.endAt)
             else { return false }
             worker.completeHTTP(exchange) {
                 $0.unavailable(
@@ -361,7 +369,7 @@ package final class FeedService {
             isOver = one.isOver(
                 after: progress,
                 isAhead: one.reader.isAhead,
-                nowNanos: now.bootNanos
+                now: now.running
             )
         }
         let isDue = one.isEvents && now.bootNanos >= one.freshNanos + Limits.feedFreshNanos

@@ -26,9 +26,9 @@ public enum Clock {
 
     /// CLOCK_BOOTTIME as it is.
     ///
-    /// Use this clock for a wait that must not end early. `bootNanoseconds` jumps by up to a day
-    /// when the time of day is set forward, in case the virtual machine was paused. Never use this
-    /// clock for a lease, and never compare the readings of the two.
+    /// `bootNanoseconds` jumps by up to a day when the time of day is set forward, in case the
+    /// virtual machine was paused; this clock does not. Never use it for a lease, and never compare
+    /// the readings of the two. Timeouts use a `RunningClock`.
     public static func kernelNanoseconds() -> UInt64 {
         var time = timespec()
         let code = unsafe clock_gettime(CLOCK_BOOTTIME, &time)
@@ -73,8 +73,7 @@ public enum Clock {
     }
 
     /// Both clocks, for the price of one look at each reference clock.
-    public static func both() -> (bootNanos: UInt64, wallMillis: UInt64) {
-        let boot = kernelNanoseconds()
+    public static func both(atKernelNanos boot: UInt64) -> (bootNanos: UInt64, wallMillis: UInt64) {
         ReferenceClock.counter?.look(boot, lost)
         let wall = ReferenceClock.wall.look(boot, lost)
         return (boot + lostNanoseconds, corrected(wall, at: boot))

@@ -45,6 +45,10 @@ enum Limits {
     /// The same for the time of day, which chrony moves by up to a twelfth of the time that passes.
     static let wallDriftNanos: Int64 = 1_000_000_000
 
+    /// Milliseconds between two readings of a loop's running time. A pause counts as two periods,
+    /// which must stay well below the shortest timeout of a request, 500 ms.
+    static let runningPeriodMilliseconds: UInt64 = 100
+
     /// Times that a clock may jump back before it is no witness: a live migration is one.
     static let clockSetbacks = 8
 

@@ -30,11 +30,14 @@ public final class Loop {
 
     /// From `turn`: something is about to come, so the next poll is preceded by this.
     public var vigil: Vigil?
+    /// The time for this loop's timeouts.
+    public let clock: RunningClock = RunningClock()
 
     let raw: UnsafeMutablePointer<uv_loop_t>
     private let checking: UnsafeMutablePointer<uv_check_t>
     private let preparing: UnsafeMutablePointer<uv_prepare_t>
     private let idling: UnsafeMutablePointer<uv_idle_t>
+    private let ticking: UnsafeMutablePointer<uv_timer_t>
     private let readBuffer: UnsafeMutableRawPointer
     private var isAgain = false
     private var isClosed = false
@@ -56,13 +59,16 @@ public final class Loop {
         unsafe checking = allocate(uv_check_t())
         unsafe preparing = allocate(uv_prepare_t())
         unsafe idling = allocate(uv_idle_t())
-        // These six return 0 always (uv-common.h, loop-watcher.c) but for a NULL callback.
+        unsafe ticking = allocate(uv_timer_t())
+        // These eight return 0 always (uv-common.h, loop-watcher.c) but for a NULL callback.
         _ = unsafe uv_check_init(raw, checking)
         _ = unsafe uv_prepare_init(raw, preparing)
         _ = unsafe uv_idle_init(raw, idling)
+        _ = unsafe uv_timer_init(raw, ticking)
         let me = unsafe Unmanaged.passUnretained(self).toOpaque()
         unsafe checking.pointee.data = me
         unsafe preparing.pointee.data = me
+        unsafe ticking.pointee.data = me
         _ = unsafe uv_check_start(checking) { handle in
             unsafe owner(handle?.pointee.data, as: Loop.self).takeTurn()
         }
@@ -71,10 +77,20 @@ public final class Loop {
             loop.takeTurn()
             loop.keepVigil()
         }
+        _ = unsafe uv_timer_start(
+            ticking,
+            { handle in
+                let loop = unsafe owner(handle?.pointee.data, as: Loop.self)
+                loop.clock.nanoseconds()
+            },
+            RunningClock.periodMilliseconds,
+            RunningClock.periodMilliseconds
+        )
         // The turn alone keeps no loop running; the owner's handles do.
         unsafe uv_unref(checking.asHandle)
         unsafe uv_unref(preparing.asHandle)
         unsafe uv_unref(idling.asHandle)
+        unsafe uv_unref(ticking.asHandle)
     }
 
     /// Runs until `stop()`, or until no handle is open. May be called again.
@@ -103,14 +119,16 @@ public final class Loop {
         precondition(!isClosed, "loop closed twice")
         turn = nil
         isClosed = true
-        // These two point at the loop without owning it; the close callback must not release it.
+        // These three point at the loop without owning it; the close callback must not release it.
         unsafe checking.pointee.data = nil
         unsafe preparing.pointee.data = nil
+        unsafe ticking.pointee.data = nil
         _ = unsafe uv_check_stop(checking)  // 0 always, as the next
         _ = unsafe uv_prepare_stop(preparing)
         unsafe checking.closeHandle()
         unsafe preparing.closeHandle()
         unsafe idling.closeHandle()
+        unsafe ticking.closeHandle()
         unsafe uv_run(raw, UV_RUN_DEFAULT)
         let code = unsafe uv_loop_close(raw)
         precondition(code == 0, "a handle is still open on a closing loop: close() it first")

@@ -101,7 +101,7 @@ package final class ImportService {
             )
             return .answered
         }
-        let session = ImportSession(exchange, plan, nanos: Clock.kernelNanoseconds())
+        let session = ImportSession(exchange, plan, now: worker.now().running)
         if let stream = call.parameter("stream"),
             !asker.tenant.hasMail(stream: stream, topic: call.parameter("topic") ?? [])
         {
@@ -423,7 +423,7 @@ package final class ImportService {
 
     func sendPart(_ session: ImportSession) {
         guard session.staged > 0 else { return }
-        if session.inFlight.isEmpty { session.progressNanos = Clock.kernelNanoseconds() }
+        if session.inFlight.isEmpty { session.progressAt = worker.now().running }
         session.lastPart += 1
         let tenant = worker.catalog.tenant(session.plan.tenant)
         let named = tenant.map { worker.drafts(naming: session.takeNamed(), $0) } ?? []
@@ -454,7 +454,7 @@ package final class ImportService {
             session.inFlight[caller.part] = nil
             session.starts[caller.part] = nil
             session.forgetAcknowledged()
-            session.progressNanos = Clock.kernelNanoseconds()
+            session.progressAt = worker.now().running
             finishIfDone(session)
         case .refused(let refusal) where refusal == .busy || refusal == .notDurable:
             session.refused.insert(caller.part)
@@ -479,14 +479,14 @@ package final class ImportService {
     package func goOnImporting(retries: Bool) {
         if retries, imports.isEmpty { return watchImports() }
         // Whoever waits longest is first where there is not room for all.
-        for session in imports.values.sorted(by: { $0.progressNanos < $1.progressNanos }) {
+        for session in imports.values.sorted(by: { $0.progressAt < $1.progressAt }) {
             // The preparation of an undo by time has failed, and has answered.
             if session.repeatedImports == nil, jobs[session.exchange] == nil {
                 cancel(session.exchange)
                 continue
             }
             if retries {
-                let silent = Clock.kernelNanoseconds() - session.progressNanos
+                let silent = worker.now().running.nanos(since: session.progressAt)
                 if !session.inFlight.isEmpty, silent > Limits.importSilenceNanos {
                     let why = session.obstacle.detail
                     stop(session, "Nothing could be stored for a minute. \(why)")

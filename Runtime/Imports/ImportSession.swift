@@ -193,14 +193,14 @@ final class ImportSession {
     var hasEnded = false
     /// What is known of a body that curl calls a form.
     var form: FormBody?
-    /// Boot time of the last acknowledgment, or of the beginning.
-    var progressNanos: UInt64
+    /// The time of the last acknowledgment, or of the beginning.
+    var progressAt: RunningTime
 
-    init(_ exchange: Exchange, _ plan: ImportPlan, nanos: UInt64) {
+    init(_ exchange: Exchange, _ plan: ImportPlan, now: RunningTime) {
         self.exchange = exchange
         self.plan = plan
         parser = ListParser(options: plan.options)
-        progressNanos = nanos
+        progressAt = now
     }
 
     /// Parts that it may have on their way: its share of its tenant's.

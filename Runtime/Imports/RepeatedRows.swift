@@ -60,7 +60,7 @@ final class RepeatBatch {
     fileprivate var durable: HeldSet = HeldSet()
     fileprivate var settledCount: Int = 0
     /// The node loop must have answered by then.
-    fileprivate var deadlineNanos: UInt64 = 0
+    fileprivate var deadline: Deadline = Deadline(after: 0, from: .distantPast)
 
     /// Rows that are neither skipped nor written yet.
     var openCount: Int { rows.count - settledCount }
@@ -139,7 +139,7 @@ extension ImportService {
     /// Does the next step; false if there is none in this turn.
     private func advance(_ session: ImportSession) -> Bool {
         guard let batch = session.settling else { return beginBatch(session) }
-        let now: UInt64 = Clock.bootNanoseconds()
+        let now: RunningTime = worker.now().running
         switch batch.phase {
         case .noting(let part):
             guard session.inFlight.keys.allSatisfy({ $0 > part }) else { return false }
@@ -147,10 +147,10 @@ extension ImportService {
             for case (_, let basis?) in batch.rows { bases.insert(basis.dot) }
             _ = worker.node.post(.durability(loop: worker.index, caller(of: session), bases))
             batch.phase = .asking
-            batch.deadlineNanos = now + NodeShared.Limits.answerDeadlineNanos
+            batch.deadline = Deadline(after: NodeShared.Limits.answerDeadlineNanos, from: now)
         case .confirming(let notedNanos, var wait):
             guard RepeatRules().isCurrent(worker.view.lease, notedNanos: notedNanos) else {
-                let outcome: LeaseWait.Outcome = wait.step(worker.view.lease, nowNanos: now)
+                let outcome: LeaseWait.Outcome = wait.step(worker.view.lease, now: now)
                 batch.phase = .confirming(notedNanos: notedNanos, wait)
                 return outcome == .stale && giveUp(batch, session)
             }
@@ -159,10 +159,11 @@ extension ImportService {
             else { return true }
             _ = worker.node.post(.checkpoint(loop: worker.index, caller(of: session)))
             batch.phase = .checkpointing(through: nil)
-            batch.deadlineNanos = now + Limits.importSilenceNanos / 2
+            batch.deadline = Deadline(after: Limits.importSilenceNanos / 2, from: now)
         case .checkpointing(let through?) where (try? worker.view.shows(through)) == true:
             batch.phase = .settling
-        case .asking, .checkpointing: return now >= batch.deadlineNanos && giveUp(batch, session)
+        case .asking, .checkpointing:
+            return batch.deadline.hasPassed(at: now) && giveUp(batch, session)
         case .settling: return settle(batch, session)
         }
         return true

@@ -11,7 +11,7 @@
 //
 // Always strict, whatever the node's policy: a click comes once, a mail comes again by itself.
 
-import Cluster
+package import Cluster
 import Mail
 import NodeAPI
 import NodeCatalog
@@ -25,7 +25,7 @@ package import WorkerCore
 /// A mail whose recipients wait for their answers.
 struct HandedMail {
     let recipients: [[UInt8]]
-    let sinceNanos: UInt64
+    let deadline: Deadline
     let mail: LMTPMail
     /// What the reader found; nil until then, and if it failed.
     var reading: MailReading?
@@ -34,10 +34,10 @@ struct HandedMail {
     /// The mark that each waits for.
     var keys: [MarkKey?]
 
-    init(_ mail: LMTPMail, nowNanos: UInt64) {
+    init(_ mail: LMTPMail, now: RunningTime) {
         self.mail = mail
         recipients = mail.recipients
-        sinceNanos = nowNanos
+        deadline = Deadline(after: Limits.mailAnswerNanos, from: now)
         replies = Array(repeating: nil, count: recipients.count)
         keys = Array(repeating: nil, count: recipients.count)
     }
@@ -78,7 +78,7 @@ package final class InboundMailService: LMTPService {
         guard worker.catalog.isUsable else { return .later("this node has no keys yet") }
         let order = MailOrder(door: door, exchange: exchange, mail: mail, task: .read)
         guard desk.post(order) else { return .later("too many messages are waiting") }
-        letters[exchange] = HandedMail(mail, nowNanos: worker.now().bootNanos)
+        letters[exchange] = HandedMail(mail, now: worker.now().running)
         return nil
     }
 
@@ -196,8 +196,8 @@ package final class InboundMailService: LMTPService {
     }
 
     /// Mails that nobody has answered for stay with the mail server.
-    package func refuseOverdueMails(now: UInt64) {
-        let overdue = letters.filter { now > $0.value.sinceNanos + Limits.mailAnswerNanos }
+    package func refuseOverdueMails(now: RunningTime) {
+        let overdue = letters.filter { $0.value.deadline.hasPassed(at: now) }
         for (exchange, mail) in overdue {
             letters[exchange] = nil
             let late = LMTPReply.later("this node is too busy")

@@ -8,10 +8,12 @@
 // ended, or has read some thousand.
 
 import ChildProcess
+import Cluster
 import EventLoop
 import Foundation
 import Glibc
 import Mail
+import NodeShared
 
 /// The process, as the thread that waits for it sees it.
 struct MailChild {
@@ -30,7 +32,7 @@ struct MailChild {
         guard let process else { return nil }
         readCount += 1
         let frame = MailPipe.frame([isFromNobody ? 1 : 0] + mail)
-        let deadline = Clock.kernelNanoseconds() + Limits.mailReadNanos
+        let deadline: PipeDeadline = PipeDeadline()
         guard MailPipe.write(frame, to: process.toChild, until: deadline),
             let answer = MailPipe.read(from: process.fromChild, until: deadline)
         else {
@@ -64,7 +66,7 @@ struct MailChild {
         for file in [down[1], up[0]] { _ = fcntl(file, F_SETFL, O_NONBLOCK) }
         process = (pid, down[1], up[0])
         readCount = 0
-        let deadline = Clock.kernelNanoseconds() + Limits.mailReadNanos
+        let deadline: PipeDeadline = PipeDeadline()
         let first = MailPipe.read(from: up[0], until: deadline)
         complaint = first.map { String(decoding: $0, as: UTF8.self) } ?? "its process ended"
         if first?.isEmpty == true { complaint = nil } else { end() }
@@ -94,20 +96,34 @@ public enum MailWork {
         } catch {
             switch error {
             case .library(let why):
-                _ = MailPipe.write(MailPipe.frame(Array(why.utf8)), to: 1, until: .max)
+                _ = MailPipe.write(MailPipe.frame(Array(why.utf8)), to: 1, until: nil)
                 return why
             }
         }
         LetterReader.confine()
-        guard MailPipe.write(MailPipe.frame([]), to: 1, until: .max) else { return nil }
-        while let order = MailPipe.read(from: 0, until: .max), let first = order.first {
+        guard MailPipe.write(MailPipe.frame([]), to: 1, until: nil) else { return nil }
+        while let order = MailPipe.read(from: 0, until: nil), let first = order.first {
             let content = Array(order.dropFirst())
             let letter = LetterReader.read(content) ?? Letter(text: content)
             let reading = MailReading(letter, isFromNobody: first == 1).encoded
-            guard MailPipe.write(MailPipe.frame(reading), to: 1, until: .max) else { break }
+            guard MailPipe.write(MailPipe.frame(reading), to: 1, until: nil) else { break }
         }
         return nil
     }
+}
+
+/// The time that the child process has for one mail; a pause of the node does not count.
+private struct PipeDeadline {
+    private let clock: RunningClock
+    private let deadline: Deadline
+
+    init() {
+        let clock: RunningClock = RunningClock()
+        self.clock = clock
+        deadline = Deadline(after: Limits.mailReadNanos, from: clock.now)
+    }
+
+    var hasPassed: Bool { deadline.hasPassed(at: clock.now) }
 }
 
 /// Frames over a pipe.
@@ -121,7 +137,7 @@ private enum MailPipe {
     }
 
     /// False where the other end has gone, or takes too long.
-    static func write(_ bytes: [UInt8], to file: Int32, until deadline: UInt64) -> Bool {
+    static func write(_ bytes: [UInt8], to file: Int32, until deadline: PipeDeadline?) -> Bool {
         var at = 0
         while at < bytes.count {
             guard wait(file, POLLOUT, until: deadline) else { return false }
@@ -135,14 +151,16 @@ private enum MailPipe {
     }
 
     /// A frame; nil where none comes.
-    static func read(from file: Int32, until deadline: UInt64) -> [UInt8]? {
+    static func read(from file: Int32, until deadline: PipeDeadline?) -> [UInt8]? {
         guard let head = read(4, from: file, until: deadline) else { return nil }
         let count = head.reduce(0) { $0 << 8 | Int($1) }
         guard count <= Limits.mailFrameBytes else { return nil }
         return read(count, from: file, until: deadline)
     }
 
-    private static func read(_ count: Int, from file: Int32, until deadline: UInt64) -> [UInt8]? {
+    private static func read(_ count: Int, from file: Int32, until deadline: PipeDeadline?)
+        -> [UInt8]?
+    {
         var bytes = [UInt8](repeating: 0, count: count)
         var at = 0
         while at < count {
@@ -156,13 +174,13 @@ private enum MailPipe {
         return bytes
     }
 
-    private static func wait(_ file: Int32, _ events: Int32, until deadline: UInt64) -> Bool {
-        guard deadline < .max else { return true }
-        let now = Clock.kernelNanoseconds()
-        guard now < deadline else { return false }
+    private static func wait(_ file: Int32, _ events: Int32, until deadline: PipeDeadline?) -> Bool
+    {
+        guard let deadline else { return true }
         var entry = pollfd(fd: file, events: Int16(events), revents: 0)
-        let millis = Int32(clamping: (deadline - now) / 1_000_000 + 1)
-        // Interrupted, it looks at the clock again.
-        return unsafe poll(&entry, 1, millis) != 0
+        while !deadline.hasPassed {
+            if unsafe poll(&entry, 1, Int32(RunningClock.periodMilliseconds)) != 0 { return true }
+        }
+        return false
     }
 }

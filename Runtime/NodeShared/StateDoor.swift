@@ -13,8 +13,8 @@ import Synchronization
 
 /// Something for the state thread.
 package enum StateOrder: Sendable {
-    /// A loop's questions of one turn, and when it began to wait.
-    case take(loop: Int, number: UInt64, sinceNanos: UInt64, [StateTake])
+    /// A loop's questions of one turn.
+    case take(loop: Int, number: UInt64, [StateTake])
     /// Asks how many messages to a recipient are counted, for an access report.
     case count(loop: Int, Caller, Person)
     /// What happened between nodes, or on the disk.
@@ -38,6 +38,8 @@ package final class StateDoor: Sendable {
     private struct Content {
         var orders: [StateOrder] = []
         var isOpen = false
+        /// For each loop, the last number for which it no longer waits.
+        var abandoned: [Int: UInt64] = [:]
     }
 
     private let content = Mutex(Content())
@@ -62,6 +64,16 @@ package final class StateDoor: Sendable {
         }
         if rings { bell.signal() }
         return isTaken
+    }
+
+    /// Notes that a loop no longer waits for its questions up to this number.
+    package func abandon(loop: Int, through number: UInt64) {
+        content.withLock { $0.abandoned[loop] = max($0.abandoned[loop] ?? 0, number) }
+    }
+
+    /// Whether a loop still waits for the questions with this number.
+    package func isAwaited(loop: Int, number: UInt64) -> Bool {
+        content.withLock { number > $0.abandoned[loop] ?? 0 }
     }
 
     /// Waits for orders up to a time of the boot clock, and takes them all.

@@ -29,7 +29,7 @@ typealias FreshJobFactory = (ExportFreshness, _ completeUntilMillis: UInt64?) ->
 
 /// A request that waits for the voters' confirmation, and then replaces itself by its job.
 private final class ExportWait: StateJob {
-    private var wait = LeaseWait(askedNanos: Clock.bootNanoseconds())
+    private lazy var wait: LeaseWait = LeaseWait(askedNanos: askedNanos)
     private let jobs: JobQueue
     private let next: FreshJobFactory
     /// Nil if the route has no `allow_stale`.
@@ -48,7 +48,7 @@ private final class ExportWait: StateJob {
 
     override func lookAgain() { isWaiting = false }
 
-    override func isForgotten(atNanos now: UInt64) -> Bool { false }
+    override func isForgotten(at now: RunningTime) -> Bool { false }
 
     override func step(on worker: WorkerContext) -> Bool {
         let now: Instant = worker.now()
@@ -58,7 +58,7 @@ private final class ExportWait: StateJob {
         let completeUntilMillis: UInt64? = lease.stalenessNanos(now: now.bootNanos).map {
             now.wallMillis - min(now.wallMillis, $0 / 1_000_000 + 1)
         }
-        switch wait.step(lease, nowNanos: now.bootNanos) {
+        switch wait.step(lease, now: now.running) {
         case .current: freshness = .current
         case _ where cause == .closed || cause == .held: freshness = .restored
         case .waiting:

@@ -4,7 +4,6 @@
 // served by a node that is stale or waits for `quell recover accept`.
 
 import Cluster
-import EventLoop
 package import NodeAPI
 import NodeCatalog
 import NodeShared
@@ -15,7 +14,8 @@ package import WorkerCore
 
 /// Waits for the voters' confirmation, and then responds with the history.
 final class FreshHistoryJob: StateJob {
-    private var wait: LeaseWait = LeaseWait(askedNanos: Clock.bootNanoseconds())
+    private lazy var wait: LeaseWait = LeaseWait(askedNanos: askedNanos)
+    private var hasAskedAgain: Bool = false
     private let subject: RecordSubject
     private let asker: RecognisedKey
 
@@ -27,11 +27,17 @@ final class FreshHistoryJob: StateJob {
 
     override func lookAgain() { isWaiting = false }
 
-    override func isForgotten(atNanos now: UInt64) -> Bool { false }
+    override func isForgotten(at now: RunningTime) -> Bool { false }
 
     override func step(on worker: WorkerContext) -> Bool {
         let now: Instant = worker.now()
-        let outcome: LeaseWait.Outcome = wait.step(worker.view.lease, nowNanos: now.bootNanos)
+        var outcome: LeaseWait.Outcome = wait.step(worker.view.lease, now: now.running)
+        // A pause or a clock step may have aged the lease on its way.
+        if outcome == .current, !worker.view.mayAllow(now), !hasAskedAgain {
+            hasAskedAgain = true
+            wait = LeaseWait(askedNanos: now.bootNanos)
+            outcome = .waiting
+        }
         isWaiting = outcome == .waiting
         if isWaiting { return false }
         guard outcome == .current, worker.view.mayAllow(now) else {

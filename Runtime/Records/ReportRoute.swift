@@ -50,8 +50,8 @@ package final class ReportJob: StateJob {
     private let address: [UInt8]
     private let proves: Bool
     private let state: StateDoor
-    /// When the state thread was asked for `cappedCount`.
-    private var countAskedNanos: UInt64?
+    /// Set once the state thread has been asked for `cappedCount`.
+    private var countDeadline: Deadline?
     private var cappedCount: Int?
 
     init(_ exchange: Exchange, _ person: Person, address: [UInt8], proves: Bool, state: StateDoor) {
@@ -68,14 +68,17 @@ package final class ReportJob: StateJob {
         isWaiting = false
     }
 
-    override func isForgotten(atNanos now: UInt64) -> Bool {
-        guard let asked = countAskedNanos else { return super.isForgotten(atNanos: now) }
-        return cappedCount == nil && now > asked + NodeShared.Limits.answerDeadlineNanos
+    override func isForgotten(at now: RunningTime) -> Bool {
+        guard let countDeadline else { return super.isForgotten(at: now) }
+        return cappedCount == nil && countDeadline.hasPassed(at: now)
     }
 
     override func read(_ tenant: KnownTenant, on worker: WorkerContext) throws -> Bool {
-        if countAskedNanos == nil {
-            countAskedNanos = Clock.bootNanoseconds()
+        if countDeadline == nil {
+            countDeadline = Deadline(
+                after: NodeShared.Limits.answerDeadlineNanos,
+                from: worker.now().running
+            )
             let caller = Caller(door: .http, exchange: exchange)
             // The thread runs only while a function counts.
             if !state.post(.count(loop: worker.index, caller, person)) { cappedCount = 0 }

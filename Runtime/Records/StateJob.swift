@@ -2,7 +2,7 @@
 //
 // Every subclass is in this module, because other modules cannot subclass a `package` class.
 
-import Cluster
+package import Cluster
 import EventLoop
 import NodeAPI
 import NodeCatalog
@@ -26,7 +26,9 @@ package class StateJob: Job {
     private var waitsForState = true
     /// Some of the answer has left.
     package var hasBegun = false
+    /// When the request arrived, on the lease clock.
     let askedNanos = Clock.bootNanoseconds()
+    private var answerDeadline: Deadline?
 
     init(_ exchange: Exchange, _ tenant: TenantID) {
         self.exchange = exchange
@@ -34,6 +36,7 @@ package class StateJob: Job {
     }
 
     package func step(on worker: WorkerContext) -> Bool {
+        if answerDeadline == nil { _ = isOverdue(at: worker.clock.now) }
         guard let through else {
             isWaiting = true
             return false
@@ -59,9 +62,17 @@ package class StateJob: Job {
         return true
     }
 
+    /// Whether the node loop has had its time to answer, counted from the first look at this job.
+    final func isOverdue(at now: RunningTime) -> Bool {
+        let deadline: Deadline =
+            answerDeadline ?? Deadline(after: NodeShared.Limits.answerDeadlineNanos, from: now)
+        answerDeadline = deadline
+        return deadline.hasPassed(at: now)
+    }
+
     /// The node loop had no room for the question, or its answer had none here.
-    func isForgotten(atNanos now: UInt64) -> Bool {
-        through == nil && now - askedNanos > NodeShared.Limits.answerDeadlineNanos
+    func isForgotten(at now: RunningTime) -> Bool {
+        through == nil && isOverdue(at: now)
     }
 
     /// A turn may have brought what it waits for.
@@ -82,10 +93,10 @@ extension JobQueue {
     }
 
     /// Refuses the walks whose request for a checkpoint was never answered.
-    package func refuseOverdue(now: UInt64) {
+    package func refuseOverdue(now: RunningTime) {
         for case let walk as StateJob in jobs.values {
             walk.lookAgain()
-            guard walk.isForgotten(atNanos: now) else { continue }
+            guard walk.isForgotten(at: now) else { continue }
             self[walk.exchange] = nil
             worker.respond(to: walk.caller) {
                 $0.unavailable("This node is too busy; try again later.")
@@ -108,17 +119,17 @@ extension JobQueue {
 
 /// A webhook request that waits until a majority has confirmed that the node is up to date.
 package final class EchoWait: StateJob {
-    private var wait: LeaseWait = LeaseWait(askedNanos: Clock.bootNanoseconds())
+    private lazy var wait: LeaseWait = LeaseWait(askedNanos: askedNanos)
     package var resume: (_ isCurrent: Bool) -> Void = { _ in }
 
     package init(_ exchange: Exchange, of tenant: TenantID) { super.init(exchange, tenant) }
 
     override func lookAgain() { isWaiting = false }
 
-    override func isForgotten(atNanos now: UInt64) -> Bool { false }
+    override func isForgotten(at now: RunningTime) -> Bool { false }
 
     package override func step(on worker: WorkerContext) -> Bool {
-        let outcome = wait.step(worker.view.lease, nowNanos: worker.now().bootNanos)
+        let outcome = wait.step(worker.view.lease, now: worker.clock.now)
         isWaiting = outcome == .waiting
         if !isWaiting { resume(outcome == .current) }
         return !isWaiting

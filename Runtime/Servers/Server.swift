@@ -98,10 +98,8 @@ public class Server: ListenerOwner {
     public private(set) final var isDraining = false
 
     final let loop: Loop
-    /// The time of the last sweep in milliseconds; it omits stalls, so it matches no other clock.
-    private(set) final var now = Clock.bootNanoseconds() / 1_000_000
-    /// The kernel's boot clock when the timer last fired, in milliseconds.
-    private var timerMillis: UInt64 = Clock.kernelNanoseconds() / 1_000_000
+    /// The loop's running time at the last sweep, in milliseconds.
+    private(set) final var now: UInt64
 
     /// Nil for a server that neither counts nor logs its requests.
     package private(set) final var recorder: RequestRecorder?
@@ -125,23 +123,13 @@ public class Server: ListenerOwner {
     init(_ loop: Loop, _ bounds: ServerBounds) throws(LoopError) {
         self.loop = loop
         self.bounds = bounds
+        now = loop.clock.nanoseconds() / 1_000_000
         guard bounds.sweepMilliseconds > 0 else { return }
         timer = try Timer(
             on: loop,
             after: bounds.sweepMilliseconds,
             every: bounds.sweepMilliseconds
-        ) { [self] in sweepOnTimer() }
-    }
-
-    /// Advances `now` by the time since the last sweep, but by at most two timer periods.
-    ///
-    /// A longer gap means that this thread was suspended or busy. Counting it against the clients
-    /// would refuse requests that they are sending on time, including opt-outs.
-    private func sweepOnTimer() {
-        let millis: UInt64 = Clock.kernelNanoseconds() / 1_000_000
-        let elapsed: UInt64 = min(millis - timerMillis, 2 * bounds.sweepMilliseconds)
-        timerMillis = millis
-        sweep(now: now + elapsed)
+        ) { [self] in sweep(now: self.loop.clock.nanoseconds() / 1_000_000) }
     }
 
     /// Makes the connection that speaks the server's protocol.

@@ -50,6 +50,8 @@ package final class RecognisedKey {
 package final class WorkerContext {
     package let index: Int
     package let config: Config
+    /// The time for this thread's timeouts.
+    package let clock: RunningClock
     package let metrics: LoopMetrics
     /// The node loop's mailbox.
     package let node: Mailbox<NodeMessage>
@@ -82,10 +84,12 @@ package final class WorkerContext {
         nodeMetrics: NodeMetrics,
         functions: LoopFunctions,
         view: consuming View,
-        catalog: Catalog
+        catalog: Catalog,
+        clock: RunningClock = RunningClock()
     ) {
         self.index = index
         self.config = config
+        self.clock = clock
         self.metrics = metrics
         self.node = node
         readiness = nodeMetrics.readiness
@@ -93,7 +97,8 @@ package final class WorkerContext {
         writability = nodeMetrics.writability
         counts = nodeMetrics.counts
         self.functions = functions
-        cache = config.isCache ? LoopCache(loop: index, node, metrics, config.cacheBounds) : nil
+        cache =
+            config.isCache ? LoopCache(loop: index, node, metrics, config.cacheBounds, clock) : nil
         cache?.adopt(format: catalog.format)
         self.view = view
         self.catalog = catalog
@@ -111,11 +116,8 @@ package final class WorkerContext {
         cache?.adopt(format: newer.format)
     }
 
-    /// The two clocks, read now.
-    package func now() -> Instant {
-        let (bootNanos, wallMillis) = Clock.both()
-        return Instant(bootNanos: bootNanos, wallMillis: wallMillis)
-    }
+    /// The clocks, read now.
+    package func now() -> Instant { clock.instant }
 
     /// A cache node has no marks to show, count or export.
     package func needMarks() throws(Refused) {

@@ -48,7 +48,7 @@ extension Core {
         into effects: inout [Effect]
     ) {
         guard !hasFailed, let peer = spread.peer(node) else { return }
-        spread.heard(node, now: now.bootNanos)
+        spread.heard(node, now: now.running)
         switch message {
         case .changes(let changes): arrived(changes, from: node, now: now, into: &effects)
         case .relay(let message): received(message, from: node)
@@ -219,7 +219,7 @@ extension Core {
         let overdue = exchange.overdue(theirs, arrived: arrived, now: now.bootNanos) {
             isOverlaid || links.isLinked($0)
         }
-        guard !overdue.isEmpty, pulling.mayAsk(node, now: now.bootNanos) else { return }
+        guard !overdue.isEmpty, pulling.mayAsk(node, now: now.running) else { return }
         pull(overdue, from: node, now: now, into: &effects)
     }
 
@@ -235,7 +235,7 @@ extension Core {
             writes: bounds.pullDotsCount,
             hasRoom: hasRoomForLists,
             bytesPerSecond: bounds.pullBytesPerSecond,
-            now: now.bootNanos
+            now: now.running
         )
         carryOut(step, into: &effects)
     }
@@ -252,7 +252,7 @@ extension Core {
             settled: settledThrough,
             hasRoom: hasRoomForPage,
             bytesPerSecond: bounds.pullBytesPerSecond,
-            now: now.bootNanos
+            now: now.running
         )
         carryOut(step, into: &effects)
         let more = pulling.takeRest().subtracting(arrived)

@@ -7,15 +7,23 @@ public import Suppression
 
 /// The two clocks, read once a turn.
 public struct Instant: Equatable, Sendable {
-    /// CLOCK_BOOTTIME in nanoseconds: deadlines and freshness.
+    /// The lease clock in nanoseconds, which also counts pauses and forward clock steps.
     public let bootNanos: UInt64
     /// Wall clock in milliseconds since 1970: stamps for people and expiry, never a decision.
     public let wallMillis: UInt64
+    /// The time for timeouts.
+    public let running: RunningTime
 
-    /// Takes both readings.
-    public init(bootNanos: UInt64, wallMillis: UInt64) {
+    /// Takes the three readings.
+    public init(bootNanos: UInt64, wallMillis: UInt64, running: RunningTime) {
         self.bootNanos = bootNanos
         self.wallMillis = wallMillis
+        self.running = running
+    }
+
+    /// For a machine that has no timeouts, or a test in which no clock steps or pauses.
+    public init(bootNanos: UInt64, wallMillis: UInt64) {
+        self.init(bootNanos: bootNanos, wallMillis: wallMillis, running: .init(nanos: bootNanos))
     }
 }
 

@@ -134,7 +134,7 @@ final class FakeNode {
 
     /// Runs the key changes that wait, as the node's tick does.
     func tick(atNanos now: UInt64) {
-        service.retryKeyChanges(now: now)
+        service.retryKeyChanges(now: RunningTime(nanos: now))
         answerWrites()
     }
 

@@ -12,6 +12,8 @@ private let ms: UInt64 = 1_000_000
 /// One cache node with its callers.
 private struct Desk {
     var cache: Cache
+    /// Milliseconds by which steps have set the lease clock ahead.
+    var steppedMillis: UInt64 = 0
     var effects: [CacheEffect] = []
     private var ticketsCount: UInt64 = 0
 
@@ -31,8 +33,13 @@ private struct Desk {
         beats(0, over: link, at: millis)
     }
 
+    func instant(_ millis: UInt64) -> Instant {
+        let running: RunningTime = RunningTime(nanos: millis * ms)
+        return Instant(bootNanos: (millis + steppedMillis) * ms, wallMillis: 0, running: running)
+    }
+
     mutating func step(_ event: CacheEvent, at millis: UInt64) {
-        cache.step(event, now: millis * ms, into: &effects)
+        cache.step(event, now: instant(millis), into: &effects)
     }
 
     mutating func hears(_ message: CacheMessage, over link: UInt64 = 1, at millis: UInt64) {
@@ -425,5 +432,36 @@ private func consent(_ sequence: UInt64) -> KeyedMark {
         desk.answers(5, at: 21)
         desk.step(.ticked, at: 2_100)
         #expect(desk.cache.entries.isEmpty)
+    }
+
+    @Test(
+        "after a clock step a waiting check is looked up again, and the old answer allows nothing"
+    )
+    func clockStep() {
+        var desk = Desk()
+        desk.links(1, at: 0)
+        desk.asks(at: 10)
+        desk.steppedMillis = 3_600_000
+        desk.answers(1, at: 11)
+        desk.step(.ticked, at: 20)
+        // The clocks have jumped apart, so a lease from before this answer proves nothing.
+        desk.answers(2, stale: 100, at: 21)
+        desk.step(.turned, at: 21)
+        #expect(desk.told.isEmpty && desk.asked.count == 2)
+        desk.step(.ticked, at: 40)
+        desk.answers(3, stale: 10, at: 41)
+        #expect(desk.told == [.allow])
+    }
+
+    @Test("a check still times out after a clock step")
+    func timeoutAfterClockStep() {
+        var desk = Desk()
+        desk.links(1, at: 0)
+        desk.asks(at: 10)
+        desk.steppedMillis = 40_000
+        desk.step(.ticked, at: 20)
+        #expect(desk.told.isEmpty)
+        desk.step(.ticked, at: 521)
+        #expect(desk.told == [.unknown])
     }
 }

@@ -20,6 +20,8 @@ struct CacheWriter {
     var cache: Cache
     private var all: [CacheEffect] = []
     var promises: [CachePromise] = []
+    /// Milliseconds by which steps have set the lease clock ahead.
+    var steppedMillis: UInt64 = 0
 
     init(links: ClosedRange<UInt64> = 1...2, bounds: CacheBounds = CacheBounds()) {
         cache = Cache(bounds: bounds, bugs: CacheBugsTests.planted)
@@ -49,7 +51,12 @@ struct CacheWriter {
     /// What follows from one event; what the other loops hear stands in `promises`.
     mutating func step(_ event: CacheEvent, at millis: UInt64) -> [CacheEffect] {
         all.removeAll()
-        cache.step(event, now: millis * 1_000_000, into: &all)
+        let now: Instant = Instant(
+            bootNanos: (millis + steppedMillis) * 1_000_000,
+            wallMillis: 0,
+            running: RunningTime(nanos: millis * 1_000_000)
+        )
+        cache.step(event, now: now, into: &all)
         for case .promise(let promise) in all { promises.append(promise) }
         return all.filter { effect in
             switch effect {

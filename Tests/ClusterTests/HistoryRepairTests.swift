@@ -94,7 +94,11 @@ private struct HistoryPair {
             each(turn)
             for (at, node) in nodes.enumerated() {
                 let now: UInt64 = UInt64(turn) * 10_000_000
-                for effect in node.machine.work(node, committed: node.committed, now: now) {
+                for effect in node.machine.work(
+                    node,
+                    committed: node.committed,
+                    now: RunningTime(nanos: now)
+                ) {
                     if case .report(let report) = effect { result = report }
                     try execute(effect, at: at)
                 }

@@ -30,11 +30,15 @@ private struct Stage {
         let others = linked.sorted { $0.key < $1.key }.map {
             (node: node($0.key), isLinked: $0.value)
         }
-        return joining.ticked(held: held, others: others, now: seconds * 1_000_000_000)
+        return joining.ticked(
+            held: held,
+            others: others,
+            now: RunningTime(nanos: seconds * 1_000_000_000)
+        )
     }
 
     mutating func compared(_ n: UInt64, _ outcome: Joining.Outcome) {
-        joining.compared(node(n), outcome, now: seconds * 1_000_000_000)
+        joining.compared(node(n), outcome, now: RunningTime(nanos: seconds * 1_000_000_000))
     }
 }
 
@@ -123,16 +127,19 @@ private struct Stage {
         var stage = Stage(1)
         stage.joining.told(held(100), by: node(1))
         _ = stage.tick()
-        #expect(stage.joining.news(now: 0)?.percent == 0)
+        #expect(stage.joining.news(now: RunningTime(nanos: 0))?.percent == 0)
         stage.held = held(9)
         stage.joining.took(bytes: 3_000)
         _ = stage.tick(after: 1)
-        #expect(stage.joining.news(now: 0) == nil)
+        #expect(stage.joining.news(now: RunningTime(nanos: 0)) == nil)
         #expect(stage.joining.progress?.bytesPerSecond == 3_000)
         stage.held = held(10)
         _ = stage.tick()
-        #expect(stage.joining.news(now: 0)?.held == 10)
-        #expect(stage.joining.news(now: Limits.joinSilenceNanos)?.percent == 10, "long silence")
+        #expect(stage.joining.news(now: RunningTime(nanos: 0))?.held == 10)
+        #expect(
+            stage.joining.news(now: RunningTime(nanos: Limits.joinSilenceNanos))?.percent == 10,
+            "long silence"
+        )
     }
 }
 

@@ -44,9 +44,13 @@ private struct Crowd {
         // All join through the first, as `--join` does.
         var effects: [MemberEffect] = []
         for index in 1..<count {
-            machines[index].linked(.made(1), now: now, into: &effects)
+            machines[index].linked(.made(1), now: RunningTime(nanos: now), into: &effects)
             carry(&effects, of: index)
-            machines[0].linked(.made(UInt64(index) + 1), now: now, into: &effects)
+            machines[0].linked(
+                .made(UInt64(index) + 1),
+                now: RunningTime(nanos: now),
+                into: &effects
+            )
             carry(&effects, of: 0)
             machines[index].unlinked(NodeID(raw: 1))
             machines[0].unlinked(NodeID(raw: UInt64(index) + 1))
@@ -78,7 +82,7 @@ private struct Crowd {
     mutating func tick() throws {
         var effects: [MemberEffect] = []
         for index in machines.indices where !isDown[index] {
-            machines[index].ticked(now: now, into: &effects)
+            machines[index].ticked(now: RunningTime(nanos: now), into: &effects)
             carry(&effects, of: index)
         }
         let end = now + step
@@ -93,7 +97,12 @@ private struct Crowd {
                 now = max(now, flight.due)
                 let packet = try MemberPacket(decoding: flight.bytes.span)
                 let sender = NodeID(raw: UInt64(flight.from) + 1)
-                machines[flight.to].received(packet, from: sender, now: now, into: &effects)
+                machines[flight.to].received(
+                    packet,
+                    from: sender,
+                    now: RunningTime(nanos: now),
+                    into: &effects
+                )
                 carry(&effects, of: flight.to)
             }
         }
@@ -114,7 +123,7 @@ private struct Crowd {
     }
 
     func believes(_ index: Int, _ other: Int) -> MemberState? {
-        machines[index].state(of: NodeID(raw: UInt64(other) + 1), now: now)
+        machines[index].state(of: NodeID(raw: UInt64(other) + 1), now: RunningTime(nanos: now))
     }
 
     /// Everybody who is up knows everybody, and believes dead exactly who is down.

@@ -1,4 +1,4 @@
-// Stories of asking who answers: probes, relays, suspicions, streams, pauses.
+// Stories of asking who answers: probes, relays, suspicions, streams.
 
 import Suppression
 import Testing
@@ -61,7 +61,9 @@ struct MembershipProbeTests {
         #expect(requests.count == 6 && Set(requests.map(\.to)).count == 3)
         #expect(requests.allSatisfy { $0.packet.subject == pings[0].to && $0.to != pings[0].to })
         story.pass(100_000_000)
-        #expect(story.machine.state(of: pings[0].to, now: story.now) == .suspect)
+        #expect(
+            story.machine.state(of: pings[0].to, now: RunningTime(nanos: story.now)) == .suspect
+        )
         #expect(story.machine.counts.suspicions == 1)
     }
 
@@ -197,7 +199,7 @@ struct MembershipProbeTests {
                 records: []
             ),
             from: NodeID(raw: 3),
-            now: story.now,
+            now: RunningTime(nanos: story.now),
             into: &story.effects
         )
         let passed = story.effects.sent(.ack)

@@ -22,7 +22,12 @@ struct MemberStory {
     @discardableResult
     mutating func hear(_ packet: MemberPacket, from sender: UInt64) -> [MemberEffect] {
         effects = []
-        machine.received(packet, from: NodeID(raw: sender), now: now, into: &effects)
+        machine.received(
+            packet,
+            from: NodeID(raw: sender),
+            now: RunningTime(nanos: now),
+            into: &effects
+        )
         return effects
     }
 
@@ -38,7 +43,7 @@ struct MemberStory {
         for _ in 0..<(nanos / 100_000_000) {
             now += 100_000_000
             effects = []
-            machine.ticked(now: now, into: &effects)
+            machine.ticked(now: RunningTime(nanos: now), into: &effects)
             all += effects
         }
         return all
@@ -46,11 +51,13 @@ struct MemberStory {
 
     mutating func link(_ raw: UInt64) -> [MemberEffect] {
         effects = []
-        machine.linked(.made(raw), now: now, into: &effects)
+        machine.linked(.made(raw), now: RunningTime(nanos: now), into: &effects)
         return effects
     }
 
-    func state(_ raw: UInt64) -> MemberState? { machine.state(of: NodeID(raw: raw), now: now) }
+    func state(_ raw: UInt64) -> MemberState? {
+        machine.state(of: NodeID(raw: raw), now: RunningTime(nanos: now))
+    }
 
     func record(_ raw: UInt64) -> MemberRecord? {
         machine.members.first { $0.node == NodeID(raw: raw) }
@@ -158,7 +165,11 @@ struct MembershipBeliefTests {
         )
         story.tell(MemberRecord(successor, incarnation: 1))
         var effects: [MemberEffect] = []
-        let isKnown = story.machine.evict(NodeID(raw: 2), now: story.now, into: &effects)
+        let isKnown = story.machine.evict(
+            NodeID(raw: 2),
+            now: RunningTime(nanos: story.now),
+            into: &effects
+        )
         #expect(isKnown && story.state(2) == .evicted)
         #expect(!effects.contains(.forget("127.0.0.1:10002")))
     }

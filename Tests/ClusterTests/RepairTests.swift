@@ -42,7 +42,12 @@ private struct Pair {
             count += 1
             try #require(count < 200_000, "the machines talk for ever")
             var effects: [RepairEffect] = []
-            sides[at].machine.step(event, in: .withoutCuts, now: now, into: &effects)
+            sides[at].machine.step(
+                event,
+                in: .withoutCuts,
+                now: RunningTime(nanos: now),
+                into: &effects
+            )
             for effect in effects { try carryOut(effect, at, &events) }
         }
     }

@@ -107,7 +107,12 @@ private struct Trio {
                 usesCuts: true
             )
             var effects: [RepairEffect] = []
-            members[at].machine.step(event, in: context, now: now, into: &effects)
+            members[at].machine.step(
+                event,
+                in: context,
+                now: RunningTime(nanos: now),
+                into: &effects
+            )
             for effect in effects {
                 if case .lookUp = effect, delaysLookUps {
                     lookUps.append((effect, at))
@@ -325,7 +330,12 @@ private struct Trio {
         trio.apply(late, at: 1)
         trio.atTick = {
             var effects: [RepairEffect] = []
-            $0.members[0].machine.step(.damaged(true), in: .withoutCuts, now: 0, into: &effects)
+            $0.members[0].machine.step(
+                .damaged(true),
+                in: .withoutCuts,
+                now: RunningTime(nanos: 0),
+                into: &effects
+            )
             $0.apply(late, at: 0)
         }
         #expect(try trio.run().isEqual && trio.members[0].proved.isEmpty)
@@ -341,7 +351,7 @@ private struct Trio {
             .asked(peer: NodeID(raw: 2), isDry: false), .received(guest, .open(state)),
             .frozen(Sketch(), marksCount: 0),
         ] {
-            machine.step(event, in: .withoutCuts, now: 1, into: &effects)
+            machine.step(event, in: .withoutCuts, now: RunningTime(nanos: 1), into: &effects)
         }
         #expect(effects.count { $0 == .freeze } == 2)
         #expect(!effects.contains { if case .send(guest, _) = $0 { true } else { false } })

@@ -16,11 +16,15 @@ struct RolloutStory {
         var prepares = 0
         var reverts = 0
         var events: [RolloutEvent] = []
+        /// Whether the node has the key that signed the artifacts.
+        var hasKey = true
     }
 
     var sites: [Site] = []
     var links: Set<[Int]> = []
     var now: UInt64 = 1_000_000_000
+    /// The part of `now` that clock steps have added, which timeouts do not count.
+    var steppedNanos: UInt64 = 0
     /// Registers, as the majority's log has them.
     var registers: [String: (activation: Activation, generation: UInt64)] = [:]
     /// Digests that no node can prepare.
@@ -33,6 +37,8 @@ struct RolloutStory {
     var recordsCount = 0
     /// Whether what is ordered to be prepared is answered by itself.
     var preparesAtOnce = true
+    /// The other preparations, each with whether its node had the key when it began.
+    var preparations: [(site: Int, digest: ArtifactDigest, hadKey: Bool)] = []
     /// Messages under way: from, to, what.
     var mail: [(from: Int, to: Int, message: RolloutMessage)] = []
     var messagesCount = 0
@@ -167,7 +173,9 @@ struct RolloutStory {
         guard sites[n - 1].events.count == 1 else { return }
         while let next = sites[n - 1].events.first {
             var effects: [RolloutEffect] = []
-            sites[n - 1].machine.step(next, now: now, into: &effects)
+            let running: RunningTime = RunningTime(nanos: now - steppedNanos)
+            let instant: Instant = Instant(bootNanos: now, wallMillis: 0, running: running)
+            sites[n - 1].machine.step(next, now: instant, into: &effects)
             for effect in effects { carryOut(effect, n) }
             sites[n - 1].events.removeFirst()
         }
@@ -209,7 +217,10 @@ struct RolloutStory {
             )
         case .prepare(let digest):
             sites[n - 1].prepares += 1
-            if preparesAtOnce { step(n, .prepared(digest, failure: broken[digest])) }
+            guard !preparesAtOnce else {
+                return step(n, .prepared(digest, failure: broken[digest]))
+            }
+            preparations.append((n, digest, sites[n - 1].hasKey))
         case .drop(let digest): sites[n - 1].files[digest] = nil
         case .activate(let activation, let running):
             let name = activation.name
@@ -244,12 +255,14 @@ struct RolloutStory {
 
     mutating func deliver() {
         // Bounded: a story in which nodes talk for ever is a failed one.
-        while !mail.isEmpty, messagesCount < 20_000 {
-            let (from, to, message) = mail.removeFirst()
-            messagesCount += 1
-            guard links.contains([min(from, to), max(from, to)]) else { continue }
-            step(to, .received(NodeID(raw: UInt64(from)), message))
-        }
+        while !mail.isEmpty, messagesCount < 20_000 { deliverNext() }
+    }
+
+    mutating func deliverNext() {
+        let (from, to, message) = mail.removeFirst()
+        messagesCount += 1
+        guard links.contains([min(from, to), max(from, to)]) else { return }
+        step(to, .received(NodeID(raw: UInt64(from)), message))
     }
 
     func state(_ n: UInt8, at site: Int) -> ArtifactState? {

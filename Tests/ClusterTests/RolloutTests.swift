@@ -276,4 +276,17 @@ struct RolloutTests {
         #expect(story.registers.isEmpty)
         #expect(story.sites[0].refusals == [.noMajority])
     }
+
+    @Test("after a clock step the voters are polled again, because their promises may have ended")
+    func clockStep() {
+        var story = RolloutStory.linked(3)
+        story.publish(7, at: 1)
+        story.step(1, .asked(ticket: 1, name: "greet", .serve(RolloutStory.digest(7))))
+        story.now += 40_000_000_000
+        story.steppedNanos += 40_000_000_000
+        story.deliver()
+        #expect(story.recordsCount == 0)
+        story.pass(100)
+        #expect(story.recordsCount == 1 && story.sites[0].refusals.isEmpty)
+    }
 }

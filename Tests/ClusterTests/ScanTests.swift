@@ -28,6 +28,8 @@ private func batch(_ numbers: Range<UInt64>) -> [Query?] { numbers.map { query($
 /// One cache node and what it has sent and reported.
 private struct Node {
     var cache: Cache
+    /// Milliseconds by which steps have set the lease clock ahead.
+    var steppedMillis: UInt64 = 0
     var sent: [(link: UInt64, number: UInt64, scan: Scan)] = []
     var lookups: [(number: UInt64, count: Int)] = []
     var results: [ScanResult] = []
@@ -47,10 +49,15 @@ private struct Node {
         }
     }
 
+    func instant(_ millis: UInt64) -> Instant {
+        let running: RunningTime = RunningTime(nanos: millis * ms)
+        return Instant(bootNanos: (millis + steppedMillis) * ms, wallMillis: 0, running: running)
+    }
+
     mutating func step(_ event: CacheEvent, at millis: UInt64) {
         var effects: [CacheEffect] = []
-        cache.step(event, now: millis * ms, into: &effects)
-        cache.step(.turned, now: millis * ms, into: &effects)
+        cache.step(event, now: instant(millis), into: &effects)
+        cache.step(.turned, now: instant(millis), into: &effects)
         for effect in effects {
             switch effect {
             case .send(let link, .scan(let number, let scan)): sent.append((link.raw, number, scan))
@@ -346,5 +353,21 @@ private struct Node {
             guard round % 20 == 0 else { continue }
             #expect(table.count == model.count && people.allSatisfy { table[$0] == model[$0] })
         }
+    }
+
+    @Test("after a clock step a waiting scan is repeated, and the old answer allows nothing")
+    func clockStep() throws {
+        var node = Node()
+        let queries: [Query?] = [query(10), query(11)]
+        node.scan(queries, at: 2)
+        node.steppedMillis = 40_000
+        node.step(.ticked, at: 3)
+        try node.answer(0, at: 4)
+        node.step(.ticked, at: 220)
+        try node.answer(1, stale: 100, at: 221)
+        #expect(node.results.isEmpty)
+        node.step(.ticked, at: 240)
+        try node.answer(2, at: 241)
+        #expect(try node.judged(queries, at: 40_241).verdicts.decisions == [.deny, .allow])
     }
 }

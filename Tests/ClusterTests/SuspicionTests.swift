@@ -30,7 +30,12 @@ struct SuspicionTests {
 
     @Test("it falls from six times the least to the least, with each confirmation (Lifeguard IV.B)")
     func falls() {
-        var suspicion = Suspicion(by: node(1), members: 10, isOurs: true, now: 0)
+        var suspicion = Suspicion(
+            by: node(1),
+            members: 10,
+            isOurs: true,
+            now: RunningTime(nanos: 0)
+        )
         var before = suspicion.timeoutNanos(isDamped: false)
         #expect(before == 24_000_000_000)
         for accuser in [2, 3] as [UInt64] {
@@ -48,7 +53,12 @@ struct SuspicionTests {
 
     @Test("the same voice counts once, the first accuser's not at all")
     func voices() {
-        var suspicion = Suspicion(by: node(1), members: 10, isOurs: false, now: 0)
+        var suspicion = Suspicion(
+            by: node(1),
+            members: 10,
+            isOurs: false,
+            now: RunningTime(nanos: 0)
+        )
         let voice3 = suspicion.confirm(by: node(1))
         #expect(!voice3)
         let voice4 = suspicion.confirm(by: node(2))
@@ -62,16 +72,26 @@ struct SuspicionTests {
     @Test("nobody waits for confirmations that nobody is there to give (memberlist, suspectNode)")
     func few() {
         for members in 1...3 {
-            let suspicion = Suspicion(by: node(1), members: members, isOurs: true, now: 0)
+            let suspicion = Suspicion(
+                by: node(1),
+                members: members,
+                isOurs: true,
+                now: RunningTime(nanos: 0)
+            )
             #expect(suspicion.timeoutNanos(isDamped: false) == 4_000_000_000)
         }
-        let four = Suspicion(by: node(1), members: 4, isOurs: true, now: 0)
+        let four = Suspicion(by: node(1), members: 4, isOurs: true, now: RunningTime(nanos: 0))
         #expect(four.timeoutNanos(isDamped: false) == 24_000_000_000)
     }
 
     @Test("a refused connection needs no confirmation, not even of a flapping member")
     func certain() {
-        var suspicion = Suspicion(by: node(1), members: 10, isOurs: true, now: 0)
+        var suspicion = Suspicion(
+            by: node(1),
+            members: 10,
+            isOurs: true,
+            now: RunningTime(nanos: 0)
+        )
         suspicion.isCertain = true
         #expect(suspicion.timeoutNanos(isDamped: false) == 4_000_000_000)
         #expect(suspicion.timeoutNanos(isDamped: true) == 4_000_000_000)
@@ -79,7 +99,12 @@ struct SuspicionTests {
 
     @Test("a flapping member is waited for as long as there is, whoever confirms")
     func damped() {
-        var suspicion = Suspicion(by: node(1), members: 10, isOurs: true, now: 0)
+        var suspicion = Suspicion(
+            by: node(1),
+            members: 10,
+            isOurs: true,
+            now: RunningTime(nanos: 0)
+        )
         _ = suspicion.confirm(by: node(2))
         _ = suspicion.confirm(by: node(3))
         #expect(suspicion.timeoutNanos(isDamped: true) == 24_000_000_000)
@@ -100,26 +125,26 @@ struct SuspicionTests {
     func flaps() {
         let second: UInt64 = 1_000_000_000
         var flaps = Flaps()
-        flaps.troubled(now: 5 * second)
-        flaps.revived(now: 10 * second)
-        #expect(!flaps.isUnstable(now: 11 * second))
-        flaps.revived(now: 50 * second)
-        #expect(flaps.isUnstable(now: 51 * second))
-        #expect(flaps.isUnstable(now: 79 * second))
-        #expect(!flaps.isUnstable(now: 80 * second))
+        flaps.troubled(now: RunningTime(nanos: 5 * second))
+        flaps.revived(now: RunningTime(nanos: 10 * second))
+        #expect(!flaps.isUnstable(now: RunningTime(nanos: 11 * second)))
+        flaps.revived(now: RunningTime(nanos: 50 * second))
+        #expect(flaps.isUnstable(now: RunningTime(nanos: 51 * second)))
+        #expect(flaps.isUnstable(now: RunningTime(nanos: 79 * second)))
+        #expect(!flaps.isUnstable(now: RunningTime(nanos: 80 * second)))
     }
 
     @Test("an accusation, and the end of one, put the calm off; once it is calm they do not")
     func troubled() {
         let second: UInt64 = 1_000_000_000
         var flaps = Flaps()
-        flaps.revived(now: 10 * second)
-        flaps.revived(now: 50 * second)
-        flaps.troubled(now: 70 * second)
-        #expect(flaps.isUnstable(now: 99 * second))
-        #expect(!flaps.isUnstable(now: 100 * second))
-        flaps.troubled(now: 101 * second)
-        #expect(!flaps.isUnstable(now: 102 * second))
+        flaps.revived(now: RunningTime(nanos: 10 * second))
+        flaps.revived(now: RunningTime(nanos: 50 * second))
+        flaps.troubled(now: RunningTime(nanos: 70 * second))
+        #expect(flaps.isUnstable(now: RunningTime(nanos: 99 * second)))
+        #expect(!flaps.isUnstable(now: RunningTime(nanos: 100 * second)))
+        flaps.troubled(now: RunningTime(nanos: 101 * second))
+        #expect(!flaps.isUnstable(now: RunningTime(nanos: 102 * second)))
     }
 
     @Test("revivals far apart are forgotten by halves")
@@ -127,8 +152,8 @@ struct SuspicionTests {
         var flaps = Flaps()
         for hour in 1...20 as ClosedRange<UInt64> {
             let now = hour * 3_600_000_000_000
-            flaps.revived(now: now)
-            #expect(!flaps.isUnstable(now: now))
+            flaps.revived(now: RunningTime(nanos: now))
+            #expect(!flaps.isUnstable(now: RunningTime(nanos: now)))
         }
     }
 

@@ -135,7 +135,7 @@ struct CacheCrowd {
 
     private mutating func step(_ cache: Int, _ event: CacheEvent) {
         var effects: [CacheEffect] = []
-        caches[cache].step(event, now: now, into: &effects)
+        caches[cache].step(event, now: Instant(bootNanos: now, wallMillis: 0), into: &effects)
         for case .send(let link, let message) in effects {
             timeline.plan(.toHolder(holder(of: link), link, message), at: now + millisecond)
         }

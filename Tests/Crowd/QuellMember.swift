@@ -49,7 +49,7 @@ struct QuellMember: CrowdMachine {
 
     mutating func ticked(now: UInt64, into effects: inout [CrowdEffect<MemberPacket>]) {
         machine.adopt(held: 1)
-        machine.ticked(now: now, into: &said)
+        machine.ticked(now: RunningTime(nanos: now), into: &said)
         pass(into: &effects)
     }
 
@@ -61,7 +61,7 @@ struct QuellMember: CrowdMachine {
     ) {
         heard.insert(sender)
         let node = NodeID(raw: UInt64(sender) + 1)
-        machine.received(packet, from: node, now: now, into: &said)
+        machine.received(packet, from: node, now: RunningTime(nanos: now), into: &said)
         pass(into: &effects)
     }
 

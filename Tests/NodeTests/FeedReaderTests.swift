@@ -267,12 +267,12 @@ private func feed(
             principal: 1,
             form: .lines,
             reader: reader(.end),
-            askedNanos: 0,
-            endNanos: 10
+            askedAt: .distantPast,
+            endAt: RunningTime(nanos: 10)
         )
         let late = 11 + Limits.feedArrivalNanos
         func isOver(_ progress: FeedReader.Progress, _ isAhead: Bool, _ nanos: UInt64) -> Bool {
-            follower.isOver(after: progress, isAhead: isAhead, nowNanos: nanos)
+            follower.isOver(after: progress, isAhead: isAhead, now: RunningTime(nanos: nanos))
         }
         #expect(!isOver(.end, true, 9) && isOver(.end, false, 10))
         #expect(!isOver(.more, true, 10) && isOver(.more, true, late))

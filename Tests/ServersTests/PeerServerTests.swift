@@ -219,18 +219,6 @@ import Testing
         rig.close()
     }
 
-    @Test("a process that stood still does not take its own pause for its peers' silence")
-    func pause() throws {
-        let rig = try PeerRig()
-        let (a, b) = (try rig.node(1), try rig.node(2))
-        try rig.dial(a, b)
-        rig.until { a.link != nil && b.link != nil }
-        a.server?.sweep(now: rig.now + 60_000)
-        rig.pass()
-        #expect(a.ends.isEmpty && b.ends.isEmpty)
-        rig.close()
-    }
-
     @Test("drain says farewell, and is done when all have gone")
     func drain() throws {
         let rig = try PeerRig()

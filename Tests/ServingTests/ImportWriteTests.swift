@@ -33,7 +33,7 @@ import Testing
             origin: nil
         )
         let exchange = Exchange(slot: 0, generation: 0, request: 0)
-        let session = ImportSession(exchange, plan, nanos: 0)
+        let session = ImportSession(exchange, plan, now: .distantPast)
         let person = Person(tenant: tenant, recipient: Recipient(high: 1, low: 2))
         let key = MarkKey(person: person, scope: .tenant, reason: .imported)
         for ref in (0..<1_000).map({ "K\($0)" }) + [""] {

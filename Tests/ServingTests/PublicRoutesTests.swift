@@ -93,7 +93,9 @@ private let ada: String = "ada@example.com"
     @Test("a write that the node loop never answers ends in 503")
     func overdue() {
         #expect(suppress(ada, key: worker.key) == nil)
-        worker.service.writes.refuseOverdue(now: Clock.bootNanoseconds() + 3_600_000_000_000)
+        worker.service.writes.refuseOverdue(
+            now: worker.service.worker.clock.now + 3_600_000_000_000
+        )
         #expect(worker.deferred.map(\.status) == [503])
     }
 

@@ -52,7 +52,10 @@ extension World {
         case .siege: besiege(shell)
         // Dealt apart: Damage.swift, HolderFaults.swift.
         case .damage, .standStill, .isolate: break
-        case .clockJump: shell.wallMillis += Int64(dice.below(7_200_001)) - 3_600_000
+        case .clockJump:
+            let millis: Int64 = NodeClock.someStep(&dice)
+            shell.wallMillis += millis
+            if swarm.hasRunningClocks { shell.clock.step(byMillis: millis) }
         case .loopStall:
             let loop = dice.below(shell.loops.count)
             let end = now + dice.within(20...(3 * swarm.boundMillis)) * millisecond

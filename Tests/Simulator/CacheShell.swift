@@ -111,6 +111,7 @@ final class CacheShell {
     /// Callers who wait for a write.
     var writing: [Ticket: Recipient] = [:]
     var dice: Dice
+    var clock: NodeClock = NodeClock()
     private let clockPPM: Int64
 
     init(index: Int, seed: UInt64) {
@@ -122,8 +123,16 @@ final class CacheShell {
         isPersistent = (seed / 2 + UInt64(index)) % 2 == 0
     }
 
-    /// The node's own CLOCK_BOOTTIME.
-    func nanos(_ now: UInt64) -> UInt64 {
+    /// The node's own clocks; the state machine takes the time of day from its upstream nodes.
+    func instant(_ now: UInt64) -> Instant {
+        clock.instant(kernelNanos: kernelNanos(now), wallMillis: 0)
+    }
+
+    /// Its lease clock.
+    func nanos(_ now: UInt64) -> UInt64 { instant(now).bootNanos }
+
+    /// Its CLOCK_BOOTTIME.
+    func kernelNanos(_ now: UInt64) -> UInt64 {
         let drift = Int64(now / 1_000_000) * clockPPM
         return UInt64(Int64(now) + drift) + UInt64(index + 1) * 90_000_000_000
     }

@@ -67,7 +67,8 @@ extension World {
             }
             guard let dots else { return }
             ledger.told(dots, durability, at: Ledger.firstCache + cache.index, now: now)
-        case .refuse(let ticket, _):
+        case .refuse(let ticket, let refusal):
+            if refusal == .notDurable { reach(.answeredNotDurable) }
             if cache.writing.removeValue(forKey: ticket) == nil {
                 ledger.fail("two answers: a write at \(cache.name)")
             }

@@ -31,6 +31,7 @@ extension World {
         case .start(let index, let life): start(caches[index], life)
         case .tick(let index, let life):
             guard runs(action, caches[index], life) else { return }
+            if swarm.hasRunningClocks { caches[index].clock.tick(caches[index].kernelNanos(now)) }
             step(caches[index], .ticked)
             timeline.at(now + 20 * millisecond, .cache(.tick(index, life: life)))
         case .connect(let index, let life):
@@ -259,7 +260,7 @@ extension World {
     func step(_ cache: CacheShell, _ event: CacheEvent) {
         for event in [event, .turned] {
             var effects: [CacheEffect] = []
-            cache.cache?.step(event, now: cache.nanos(now), into: &effects)
+            cache.cache?.step(event, now: cache.instant(now), into: &effects)
             for effect in effects { carryOut(effect, cache) }
         }
     }
@@ -456,6 +457,7 @@ extension World {
     private func breakCache() {
         let faults = swarm.faults.filter {
             [.crash, .pause, .cutOneWay, .cutBoth, .linkReset, .wipe].contains($0)
+                || $0 == .clockJump && swarm.hasRunningClocks
         }
         guard !isHealing, !faults.isEmpty else { return }
         let number = nextCacheFault
@@ -477,6 +479,7 @@ extension World {
             if fault == .wipe { loseDisk(of: cache) }
             let start = CacheAction.start(cache.index, life: cache.life)
             timeline.at(now + dice.one(of: [5, 50, 500]) * millisecond, .cache(start))
+        case .clockJump: cache.clock.step(byMillis: NodeClock.someStep(&dice))
         case .pause:
             guard now >= cache.pausedUntil else { return }
             let millis = dice.one(of: [20, 300, swarm.boundMillis * 3 / 2])

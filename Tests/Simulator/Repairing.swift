@@ -55,14 +55,14 @@ extension World {
     func repair(_ shell: Shell, _ event: RepairEvent) {
         guard shell.isUp, shell.desk != nil, let core = shell.core else { return }
         var effects: [RepairEffect] = []
-        let nanos = shell.instant(now).bootNanos
+        let running: RunningTime = shell.instant(now).running
         let context = RepairContext(
             own: core.own,
             held: core.held,
             others: others(of: shell),
             usesCuts: swarm.usesCuts
         )
-        shell.desk?.machine.step(event, in: context, now: nanos, into: &effects)
+        shell.desk?.machine.step(event, in: context, now: running, into: &effects)
         for effect in effects where shell.isUp { carryOut(effect, shell) }
     }
 
@@ -236,8 +236,8 @@ extension World {
             return joined(shell)
         }
         let others = others(of: shell)
-        let nanos = shell.instant(now).bootNanos
-        switch shell.desk?.joining.ticked(held: core.held, others: others, now: nanos) {
+        let running: RunningTime = shell.instant(now).running
+        switch shell.desk?.joining.ticked(held: core.held, others: others, now: running) {
         case .compare(let node):
             shell.desk?.orders.append(RepairOrder(waiting: [node], isForJoining: true))
         case .joined:
@@ -255,8 +255,8 @@ extension World {
 
     private func compared(_ node: NodeID, isWhole: Bool, _ shell: Shell) {
         if !isWhole { reach(.donorFailed) }
-        let nanos = shell.instant(now).bootNanos
-        shell.desk?.joining.compared(node, isWhole ? .whole : .failed, now: nanos)
+        let running: RunningTime = shell.instant(now).running
+        shell.desk?.joining.compared(node, isWhole ? .whole : .failed, now: running)
     }
 
     // MARK: what must hold

@@ -96,7 +96,7 @@ private struct RuleWorld {
 
     private mutating func step(_ event: RolloutEvent) {
         var effects: [RolloutEffect] = []
-        node.step(event, now: now, into: &effects)
+        node.step(event, now: Instant(bootNanos: now, wallMillis: 0), into: &effects)
         for case .activate(_, let version) in effects { unposted = version }
     }
 

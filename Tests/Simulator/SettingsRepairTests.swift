@@ -128,7 +128,11 @@ private struct SettingsHistory {
         lossOdds: Int
     ) throws -> HistoryComparison? {
         let (settings, held): (Signatories, HeldSet) = (nodes[at].settings, nodes[at].held)
-        let steps = nodes[at].repair.work(settings, writes: (held, held), now: now) {
+        let steps = nodes[at].repair.work(
+            settings,
+            writes: (held, held),
+            now: RunningTime(nanos: now)
+        ) {
             $0.signature == signature
         }
         for step in steps {

@@ -118,6 +118,7 @@ final class Shell {
     var standsUntil: UInt64 = 0
     var stoodNanos: UInt64 = 0
     var wallMillis: Int64 = 0
+    var clock: NodeClock = NodeClock()
     var isDiskFull = false
     var failsNextCommit = false
     var slowUntil: UInt64 = 0
@@ -187,11 +188,15 @@ final class Shell {
 
     /// The node's own clocks.
     func instant(_ now: UInt64) -> Instant {
+        let wall = 1_700_000_000_000 + Int64(now / millisecond) + wallMillis
+        return clock.instant(kernelNanos: kernelNanos(now), wallMillis: UInt64(wall))
+    }
+
+    /// Its CLOCK_BOOTTIME.
+    func kernelNanos(_ now: UInt64) -> UInt64 {
         let stood = stoodNanos + min(max(now, standsFrom), standsUntil) - standsFrom
         let drift = Int64((now - stood) / 1_000_000) * clockPPM
-        let boot = UInt64(Int64(now - stood) + drift) + UInt64(index) * 7_000_000_000
-        let wall = 1_700_000_000_000 + Int64(now / millisecond) + wallMillis
-        return Instant(bootNanos: boot, wallMillis: UInt64(wall))
+        return UInt64(Int64(now - stood) + drift) + UInt64(index) * 7_000_000_000
     }
 
     /// The whole machine stands still from now on.

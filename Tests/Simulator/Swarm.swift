@@ -56,6 +56,8 @@ struct Swarm: CustomStringConvertible {
     var scans: Bool = false
     /// What besides happens to the nodes that they ask.
     var holderFaults: [Fault] = []
+    /// Whether steps reach the lease clock, and timeouts omit pauses, as in the product.
+    var hasRunningClocks: Bool = true
     var bounds = Bounds()
     var bugs: [SeededBugs.Bug] = []
 
@@ -95,7 +97,13 @@ struct Swarm: CustomStringConvertible {
         drawCaches(seed)
         drawStops(seed)
         drawCuts(seed)
+        hasRunningClocks = !Self.worldsBeforeRunningClocks.contains(seed)
     }
+
+    /// Seeds that failed before nodes had a running time: they keep the world that failed.
+    private static let worldsBeforeRunningClocks: Set<UInt64> = worldsBeforeScans.union([
+        5_006_979, 5_004_000, 5_012_719,
+    ])
 
     /// Seeds below this one keep the worlds in which they find the seeded bugs of Seeds.txt.
     static let firstSeedWithCuts: UInt64 = 1_000

@@ -116,6 +116,7 @@ extension Swarm {
             // The seeds that find the others were found in worlds without.
             let ofUndo: [SeededBugs.Bug] = [.undoCoversOlder, .undoForgetsRefused, .pauseEndsStop]
             undoes = undoes && ofUndo.contains(bug)
+            hasRunningClocks = false
             if !SeededBugs.Bug.ofCaches.contains(bug) { cachesCount = 0 }
             if SeededBugs.Bug.ofScans.contains(bug) { scans = true }
         }

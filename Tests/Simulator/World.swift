@@ -158,6 +158,7 @@ final class World {
         }
         switch action {
         case .tick(let index, let life):
+            if swarm.hasRunningClocks { shells[index].clock.tick(shells[index].kernelNanos(now)) }
             step(shells[index], .ticked)
             testify(at: shells[index])
             tickWitness(of: shells[index])

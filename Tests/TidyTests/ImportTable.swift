@@ -98,7 +98,8 @@ enum ImportTable {
         ],
         "Runtime/ChangeFeed": [
             "Cluster", "EventLoop", "Foundation", "FunctionHost", "NodeAPI", "NodeCatalog",
-            "NodeShared", "Records", "Servers", "Storage", "Suppression", "Wire", "WorkerCore",
+            "NodeConfig", "NodeShared", "Records", "Servers", "Storage", "Suppression", "Wire",
+            "WorkerCore",
         ],
         "Runtime/FunctionRoutes": [
             "Address", "Cluster", "FunctionHost", "FunctionKit", "Lists", "NodeAPI", "NodeCatalog",

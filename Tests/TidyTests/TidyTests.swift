@@ -60,6 +60,20 @@ struct TidyTests {
         }
     }
 
+    @Test("only the listed files read a clock directly")
+    func clocks() {
+        for file in production where file.isUnder("Runtime", "Sources/Cluster") {
+            expectNone(ClockReaders.findings(in: file))
+        }
+    }
+
+    @Test("the rule about clocks finds a new reader, and a listed file that reads none")
+    func clockRule() {
+        let reader = SourceFile(path: "Runtime/A.swift", text: "let t = Clock.bootNanoseconds()")
+        let former = SourceFile(path: "Runtime/EventLoop/RunningClock.swift", text: "let t = 1")
+        #expect([reader, former].allSatisfy { ClockReaders.findings(in: $0).count == 1 })
+    }
+
     @Test("names say what a thing is")
     func names() {
         for file in production { expectNone(Rule.names(file)) }

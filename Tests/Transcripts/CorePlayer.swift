@@ -56,7 +56,7 @@ struct CorePlayer: Player {
                 throw StoryError(why: "say `whole` or `failed`")
             }
             let outcome: Joining.Outcome = isWhole ? .whole : .failed
-            joining.compared(node, outcome, now: now.bootNanos)
+            joining.compared(node, outcome, now: now.running)
             return [progress]
         }
         let event: Event
@@ -108,7 +108,7 @@ struct CorePlayer: Player {
             joining.heard(message, from: node, held: core.held)
         case .ticked:
             let all = others.sorted { $0.key < $1.key }.map { (node: $0.key, isLinked: $0.value) }
-            switch joining.ticked(held: core.held, others: all, now: now.bootNanos) {
+            switch joining.ticked(held: core.held, others: all, now: now.running) {
             case .rest: return [progress]
             case .compare(let node): return [progress, "compare the marks with n\(node.raw)"]
             case .joined:

@@ -60,14 +60,15 @@ struct MemberPlayer: Player {
             guard words.takes("says") else { throw StoryError(why: "say what it `says`") }
             let record = try record(&words)
             let news = MemberPacket(.news, hash: machine.hash, records: [record])
-            machine.received(news, from: sender, now: nanos, into: &effects)
-        case "link": machine.linked(Self.facts(try words.origin()), now: nanos, into: &effects)
+            machine.received(news, from: sender, now: now.running, into: &effects)
+        case "link":
+            machine.linked(Self.facts(try words.origin()), now: now.running, into: &effects)
         case "unlink": machine.unlinked(try words.origin().node)
         case "refused":
             let address = Self.facts(try words.origin()).address
-            machine.refused(address: address, now: nanos, into: &effects)
-        case "speaks": machine.heard(from: try words.origin().node, now: nanos)
-        case "evict": _ = machine.evict(try words.origin().node, now: nanos, into: &effects)
+            machine.refused(address: address, now: now.running, into: &effects)
+        case "speaks": machine.heard(from: try words.origin().node, now: now.running)
+        case "evict": _ = machine.evict(try words.origin().node, now: now.running, into: &effects)
         case "leave": machine.leave(into: &effects)
         case "who": return believed(nanos)
         default: throw StoryError(why: "membership does not understand `\(word)`")
@@ -98,9 +99,14 @@ struct MemberPlayer: Player {
         while passedNanos + 100_000_000 <= end {
             passedNanos += 100_000_000
             var effects: [MemberEffect] = []
-            machine.ticked(now: passedNanos, into: &effects)
+            machine.ticked(now: RunningTime(nanos: passedNanos), into: &effects)
             for nack in nacks where nack.at <= passedNanos {
-                machine.received(nack.2, from: nack.from, now: passedNanos, into: &effects)
+                machine.received(
+                    nack.2,
+                    from: nack.from,
+                    now: RunningTime(nanos: passedNanos),
+                    into: &effects
+                )
             }
             nacks.removeAll { $0.at <= passedNanos }
             var at = 0
@@ -131,7 +137,12 @@ struct MemberPlayer: Player {
         case .request where silent.contains(packet.subject):
             nacks.append((passedNanos + Limits.relayNanos, node, reply(.nack)))
         case .ping, .request:
-            machine.received(reply(.ack), from: node, now: passedNanos, into: &effects)
+            machine.received(
+                reply(.ack),
+                from: node,
+                now: RunningTime(nanos: passedNanos),
+                into: &effects
+            )
         case .ack, .nack, .news: break
         }
     }
@@ -140,9 +151,11 @@ struct MemberPlayer: Player {
 
     private func believed(_ now: UInt64) -> [String] {
         machine.members.map { record in
-            let shown = machine.state(of: record.node, now: now) ?? record.state
+            let shown = machine.state(of: record.node, now: RunningTime(nanos: now)) ?? record.state
             let told = shown == record.state ? "" : ", though it is told to be \(word(record))"
-            let unsteady = machine.isUnstable(record.node, now: now) ? ", comes and goes" : ""
+            let unsteady =
+                machine.isUnstable(record.node, now: RunningTime(nanos: now))
+                ? ", comes and goes" : ""
             return "n\(record.node.raw) is \(shown.name)\(told)\(unsteady)"
         } + ["doubts itself: \(machine.localHealth) of 8"]
     }

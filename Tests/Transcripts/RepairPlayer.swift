@@ -151,7 +151,12 @@ struct RepairPlayer: Player {
         while !events.isEmpty {
             let (at, event) = events.removeFirst()
             var effects: [RepairEffect] = []
-            sides[at].machine.step(event, in: .withoutCuts, now: nanos, into: &effects)
+            sides[at].machine.step(
+                event,
+                in: .withoutCuts,
+                now: RunningTime(nanos: nanos),
+                into: &effects
+            )
             for effect in effects { carryOut(effect, at, &events) }
         }
     }

@@ -10,7 +10,7 @@ package struct FunctionProbe {
     package let name: String
     /// The version that is asked for; nil: what serves.
     package let digest: String?
-    package let startedNanos: UInt64
+    package let deadline: Deadline
     package var digests: [String?] = []
     package var isWell = true
 
@@ -18,14 +18,14 @@ package struct FunctionProbe {
         exchange: Exchange,
         name: String,
         digest: String?,
-        startedNanos: UInt64,
+        deadline: Deadline,
         digests: [String?] = [],
         isWell: Bool = true
     ) {
         self.exchange = exchange
         self.name = name
         self.digest = digest
-        self.startedNanos = startedNanos
+        self.deadline = deadline
         self.digests = digests
         self.isWell = isWell
     }

@@ -4,7 +4,7 @@
 // is not signed again would be lost. So it waits until the voters have vouched for a moment after
 // its request.
 
-import Cluster
+package import Cluster
 import EventLoop
 package import NodeAPI
 import NodeCatalog
@@ -17,6 +17,7 @@ import Wire
 /// A key change that waits until this node has all acknowledged settings.
 struct PendingKeyChange {
     let sinceNanos: UInt64
+    let deadline: Deadline
     let exchange: Exchange
     let admin: AdminKey
     /// A conflict may go by itself within a moment, and is tried again.
@@ -28,12 +29,12 @@ struct PendingKeyChange {
 
 extension AdminService {
     /// Runs the waiting key changes that can run now, and fails those that have waited too long.
-    package func retryKeyChanges(now: UInt64) {
+    package func retryKeyChanges(now: RunningTime) {
         let proven: UInt64 = store.provenNanos ?? 0
         let waiting = pendingKeyChanges
         pendingKeyChanges = []
         for one in waiting {
-            let isLate = now >= one.sinceNanos + Limits.keyChangeNanos
+            let isLate = one.deadline.hasPassed(at: now)
             guard let refused = attempt(one, isFresh: proven >= one.sinceNanos) else { continue }
             let mayPass =
                 refused.status == .unavailable || one.isPatient && refused.status == .conflict
@@ -78,6 +79,7 @@ extension AdminService {
         pendingKeyChanges.append(
             PendingKeyChange(
                 sinceNanos: Clock.bootNanoseconds(),
+                deadline: Deadline(after: Limits.keyChangeNanos, from: now().running),
                 exchange: exchange,
                 admin: admin,
                 isPatient: isPatient,

@@ -122,6 +122,9 @@ final class CacheUpstream: PeerService {
     /// Whether an upstream node has reached a majority lately.
     func isInContact(now: UInt64) -> Bool { machine.lease.isInContact(now: now) }
 
+    /// The freshest lease of the upstream nodes.
+    var lease: Lease { machine.lease }
+
     /// Age of what an answer would rest on.
     func reachNanos(now: UInt64) -> UInt64? { machine.reachNanos(now: now) }
 
@@ -335,7 +338,7 @@ final class CacheUpstream: PeerService {
 
     private func step(_ event: CacheEvent) {
         effects.removeAll(keepingCapacity: true)
-        machine.step(event, now: Clock.bootNanoseconds(), into: &effects)
+        machine.step(event, now: node.now(), into: &effects)
         for effect in effects {
             switch effect {
             case .send(let link, .write(var write, let isAgain)):

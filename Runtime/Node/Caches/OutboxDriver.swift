@@ -61,7 +61,7 @@ final class OutboxDriver {
     /// The IDs of entries whose outcome the state machine has not heard yet.
     private var unreported: Set<Recipient> = []
     /// The batch that is being committed, and those of its IDs that the file lacked.
-    private var batch: (ids: Set<Recipient>, added: Set<Recipient>, nanos: UInt64)?
+    private var batch: (ids: Set<Recipient>, added: Set<Recipient>, deadline: Deadline)?
     private var hasFile: Bool
     /// The last commit's error and time, if it failed.
     private(set) var failure: (error: StorageError, nanos: UInt64)?
@@ -96,7 +96,7 @@ final class OutboxDriver {
     /// Whether a new entry would reach the disk.
     var canCommit: Bool {
         let isHung: Bool =
-            batch.map { Clock.bootNanoseconds() > $0.nanos + Limits.stalledDiskNanos } ?? false
+            batch?.deadline.hasPassed(at: node.now().running) ?? false
         return node.catalog.has(.outbox) && failure == nil && found == nil && !isHung
     }
 
@@ -188,7 +188,7 @@ final class OutboxDriver {
             changes.append((key, value.isEmpty ? nil : value))
             if value.isEmpty { stored.remove(id) } else { stored.insert(id) }
         }
-        batch = (changed, added, Clock.bootNanoseconds())
+        batch = (changed, added, Deadline(after: Limits.stalledDiskNanos, from: node.now().running))
         (changed, unreported, hasFile) = ([], [], outbox.count > 0)
         let work: [(key: [UInt8], value: [UInt8]?)]? = hasFile ? changes : nil
         disk.queue.async { [disk, cluster, mailbox = node.mailbox] in

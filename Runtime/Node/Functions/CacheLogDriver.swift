@@ -17,7 +17,7 @@ import Suppression
 final class CacheLogDriver {
     private struct Pending {
         let exchange: Exchange
-        let deadlineNanos: UInt64
+        let deadline: Deadline
         var logs: [PeerLinkID: CacheLog]
         var awaited: Set<PeerLinkID>
     }
@@ -38,7 +38,10 @@ final class CacheLogDriver {
         }
         pending[requestsCount] = Pending(
             exchange: exchange,
-            deadlineNanos: asked.isEmpty ? 0 : node.now().bootNanos + Limits.cacheLogNanos,
+            deadline: Deadline(
+                after: asked.isEmpty ? 0 : Limits.cacheLogNanos,
+                from: node.now().running
+            ),
             logs: caches.mapValues {
                 CacheLog(name: String(decoding: $0.name, as: UTF8.self), id: $0.node.raw)
             },
@@ -53,8 +56,10 @@ final class CacheLogDriver {
         if pending[number]?.awaited.isEmpty == true { respond(number) }
     }
 
-    func tick(now: UInt64) {
-        for (number, request) in pending where now >= request.deadlineNanos { respond(number) }
+    func tick(now: RunningTime) {
+        for (number, request) in pending where request.deadline.hasPassed(at: now) {
+            respond(number)
+        }
     }
 
     /// On a cache node: sends the newest entries of all versions of a function.

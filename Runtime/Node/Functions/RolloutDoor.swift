@@ -48,6 +48,7 @@ final class RolloutDoor: FunctionDeployments {
     private(set) var machine: Rollout
     private let thread: FunctionThread
     private let log: NodeLog
+    private let clock: RunningClock
     private let metrics: NodeMetrics
     private let doors: [LoopDoor]
     /// What the node came with, to go back to.
@@ -105,6 +106,7 @@ final class RolloutDoor: FunctionDeployments {
             parts.mailbox
         )
         log = parts.log
+        clock = parts.loop.clock
         metrics = parts.metrics
         doors = parts.doors
         catalog = parts.catalog
@@ -143,7 +145,7 @@ final class RolloutDoor: FunctionDeployments {
         var effects: [RolloutEffect] = []
         while let next = events.first {
             effects.removeAll(keepingCapacity: true)
-            machine.step(next, now: Clock.bootNanoseconds(), into: &effects)
+            machine.step(next, now: clock.instant, into: &effects)
             for effect in effects { execute(effect) }
             events.removeFirst()
         }
@@ -221,7 +223,7 @@ final class RolloutDoor: FunctionDeployments {
         step(.ticked)
         for index in owed { postFunctions(to: index) }
         for (number, probe) in probes
-        where now >= probe.startedNanos + Limits.probeNanos {
+        where probe.deadline.hasPassed(at: clock.now) {
             probes[number] = nil
             tell(.probed(probe))
         }
@@ -544,7 +546,7 @@ final class RolloutDoor: FunctionDeployments {
             exchange: exchange,
             name: name,
             digest: digest,
-            startedNanos: Clock.bootNanoseconds()
+            deadline: Deadline(after: Limits.probeNanos, from: clock.now)
         )
         for door in doors {
             // A loop whose mailbox is full does not answer, and is counted so.

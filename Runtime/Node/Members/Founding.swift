@@ -27,8 +27,8 @@ final class ClusterBootstrap {
     private var hasFounded: Bool = false
     /// Nil on a node that never creates a cluster.
     private let founding: Founding?
-    /// Counted in ticks, so that time in which the process was stalled does not count.
-    private var listenedNanos: UInt64 = 0
+    /// When this node began to wait for peers.
+    private var listeningSince: RunningTime?
     private var hasRefused: Bool = false
     /// What the next start would find; nil until this node knows that its cluster exists.
     private var recorded: Founding.Evidence?
@@ -67,10 +67,12 @@ final class ClusterBootstrap {
             node.catalog.registers.isEmpty, node.identity.restored == nil,
             node.identity.damage.registers == 0
         else { return }
-        if listenedNanos == 0 {
+        let now: RunningTime = node.now().running
+        if listeningSince == nil {
+            listeningSince = now
             node.log.notice("the data directory is empty; awaiting peers", [:])
         }
-        listenedNanos += Limits.tickMillis * 1_000_000
+        let listenedNanos: UInt64 = now.nanos(since: listeningSince ?? now)
         let linked: [LinkedPeer] = node.peers.peers
         let others: [LinkedPeer] = node.config.voters.dropFirst().compactMap { name in
             linked.first { $0.name == name && $0.isEmpty }

@@ -41,7 +41,7 @@ final class JoinDriver {
             joining.end()
             return finishJoining()
         }
-        let now = Clock.bootNanoseconds()
+        let now = node.now().running
         joining.took(bytes: node.peers.pageBytes)
         // A cluster that nobody has founded yet has no marks to compare.
         let known = node.catalog.registers.isEmpty ? [] : node.repairPeers
@@ -69,7 +69,7 @@ final class JoinDriver {
         node.metrics.joiningLeft.set(0)
     }
 
-    private func beginComparing(_ id: NodeID, now: UInt64) {
+    private func beginComparing(_ id: NodeID, now: RunningTime) {
         guard let peer = node.repairPeers.first(where: { $0.node == id }) else {
             return joining.compared(id, .failed, now: now)
         }
@@ -80,11 +80,11 @@ final class JoinDriver {
 
     /// A comparison has ended; a peer that was lost meanwhile gives a report too.
     func compared(_ report: RepairReport) {
-        let now = Clock.bootNanoseconds()
+        let now = node.now().running
         joining.compared(report.peer, report.isWhole ? .whole : .failed, now: now)
     }
 
-    private func reportJoining(now: UInt64) {
+    private func reportJoining(now: RunningTime) {
         if let progress = joining.progress {
             node.metrics.joiningLeft.set(Int(clamping: progress.of - progress.held))
         }

@@ -33,7 +33,7 @@ extension NodeLoop {
             readKeyFile()
         }
         tellDoubted(before: provenNanos ?? 0)
-        adminService.retryKeyChanges(now: now)
+        adminService.retryKeyChanges(now: self.now().running)
     }
 
     /// Takes up what the operator has put into cluster.key; a file that has gone changes nothing.

@@ -22,7 +22,7 @@ private struct PendingLeave {
     let request: LeaveRequest
     let name: String
     let exchange: Exchange
-    let deadlineNanos: UInt64
+    let deadline: Deadline
 }
 
 /// Takes this node out of the cluster, and asks other nodes to leave.
@@ -56,9 +56,12 @@ final class LeaveCoordinator {
             origin: node.identity.nodeID,
             target: target
         )
-        let deadline: UInt64 = Clock.bootNanoseconds() + NodeShared.Limits.answerDeadlineNanos
+        let deadline = Deadline(
+            after: NodeShared.Limits.answerDeadlineNanos,
+            from: node.now().running
+        )
         pendingLeaves.append(
-            PendingLeave(request: request, name: name, exchange: exchange, deadlineNanos: deadline)
+            PendingLeave(request: request, name: name, exchange: exchange, deadline: deadline)
         )
         let isConnected: Bool = node.peers.peers.contains { $0.node == target }
         for next in isConnected ? [target] : node.core.votersInForce.slots.map(\.node) {
@@ -86,8 +89,8 @@ final class LeaveCoordinator {
     }
 
     /// Once a tick: fails the requests whose target has not responded in time.
-    func tick(now: UInt64) {
-        while let pending = pendingLeaves.first, now >= pending.deadlineNanos {
+    func tick(now: RunningTime) {
+        while let pending = pendingLeaves.first, pending.deadline.hasPassed(at: now) {
             pendingLeaves.removeFirst()
             let detail: String = Refused.silent(pending.name).detail
             node.complete(pending.exchange) { $0.unavailable(detail) }

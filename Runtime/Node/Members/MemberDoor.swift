@@ -23,6 +23,7 @@ import Suppression
 final class MemberDoor {
     private var machine: Membership
     private let log: NodeLog
+    private let clock: RunningClock
     private let keep: ([UInt8]) -> Void
     private let joined: Set<String>
     private var server: PeerServer?
@@ -45,10 +46,12 @@ final class MemberDoor {
         joined: [PeerAddress],
         seed: UInt64,
         log: NodeLog,
+        clock: RunningClock,
         keep: @escaping ([UInt8]) -> Void
     ) {
         precondition(Cluster.Limits.memberPacketBytes <= PeerServer.datagramBytes)
         self.log = log
+        self.clock = clock
         self.keep = keep
         self.joined = Set(joined.map { addressText($0.host, $0.port) })
         var known: MemberBook?
@@ -76,7 +79,7 @@ final class MemberDoor {
     /// - Parameter held: the hash of what is committed here.
     func tick(held: UInt64) {
         machine.adopt(held: held)
-        machine.ticked(now: Clock.bootNanoseconds(), into: &effects)
+        machine.ticked(now: clock.now, into: &effects)
         carryOut()
     }
 
@@ -90,13 +93,13 @@ final class MemberDoor {
             address: String(decoding: peer.address, as: UTF8.self),
             holds: peer.holdsAll ? .all : .cache
         )
-        machine.linked(facts, now: Clock.bootNanoseconds(), into: &effects)
+        machine.linked(facts, now: clock.now, into: &effects)
         carryOut()
     }
 
     /// Rules a member out, for ever.
     func evict(_ node: NodeID) {
-        guard machine.evict(node, now: Clock.bootNanoseconds(), into: &effects) else { return }
+        guard machine.evict(node, now: clock.now, into: &effects) else { return }
         carryOut()
     }
 
@@ -120,11 +123,11 @@ final class MemberDoor {
         machine.unlinked(node)
     }
 
-    func heard(from node: NodeID) { machine.heard(from: node, now: Clock.bootNanoseconds()) }
+    func heard(from node: NodeID) { machine.heard(from: node, now: clock.now) }
 
     func refused(address: [UInt8]) {
         let text = String(decoding: address, as: UTF8.self)
-        machine.refused(address: text, now: Clock.bootNanoseconds(), into: &effects)
+        machine.refused(address: text, now: clock.now, into: &effects)
         carryOut()
     }
 
@@ -153,7 +156,7 @@ final class MemberDoor {
     /// Steps the machine over the packets that came; part of the turn.
     func serveReady() {
         guard !packets.isEmpty else { return }
-        let now = Clock.bootNanoseconds()
+        let now = clock.now
         for (sender, packet) in packets {
             machine.received(packet, from: sender, now: now, into: &effects)
         }
@@ -239,7 +242,7 @@ final class MemberDoor {
     ///
     /// - Parameter ownRole: this node alone knows whether it has caught up with its seat.
     func rows(_ voters: VoterSet, ownRole: String, links: [LinkedPeer]) -> [MemberRow] {
-        let now = Clock.bootNanoseconds()
+        let now = clock.now
         return ([machine.own] + machine.members).map { record in
             let link = links.first { $0.node == record.node }
             return MemberRow(
@@ -254,7 +257,7 @@ final class MemberDoor {
 
     /// Once a tick.
     func count(into metrics: MemberMetrics) {
-        let now = Clock.bootNanoseconds()
+        let now = clock.now
         let members = machine.members
         let states = members.map { machine.state(of: $0.node, now: now) }
         let counts = machine.counts
@@ -287,7 +290,8 @@ extension NodeLoop {
             book: identity.members,
             joined: config.join,
             seed: identity.epoch.raw,
-            log: log
+            log: log,
+            clock: loop.clock
         ) { [store] in store.keep(members: $0) }
     }
 
@@ -324,7 +328,7 @@ extension NodeLoop {
             return metrics.peersLinked.set(holders.peers.count)
         }
         if hasGuests || metrics.guests.now > 0 { metrics.guests.set(guests.count) }
-        peers.tick(now: Clock.bootNanoseconds())
+        peers.tick(now: now().bootNanos)
         peers.members?.adopt(voters: Set(core.votersInForce.slots.map(\.node)))
         peers.members?.tick(held: core.held.fingerprint())
         step(.overlaid(peers.members?.isOverlaid ?? false))

@@ -340,11 +340,8 @@ final class NodeLoop: Turn {
         }
     }
 
-    /// The two clocks, read now.
-    func now() -> Instant {
-        let (bootNanos, wallMillis) = Clock.both()
-        return Instant(bootNanos: bootNanos, wallMillis: wallMillis)
-    }
+    /// The clocks, read now.
+    func now() -> Instant { loop.clock.instant }
 
     /// A number that names one request in this life of the node.
     func newTicket() -> Ticket {
@@ -359,7 +356,7 @@ final class NodeLoop: Turn {
 
     private func take(_ message: NodeMessage) {
         switch message {
-        case .write(let write) where holders == nil && earlyConsents.isEarly(write.drafts):
+        case .write(let write) where earlyConsents.mustWait(write):
             earlyConsents.postpone(write.drafts) { $0.requested(write) }
         case .write(let write): requested(write)
         case .checkpoint(let loop, let caller):
@@ -801,7 +798,8 @@ final class NodeLoop: Turn {
         metrics.filterBytes.set(keeper.bytes)
         tickPeers()
         handover.tick()
-        leaves.tick(now: now)
+        leaves.tick(now: loop.clock.now)
+        earlyConsents.tick()
         healthWatch.tick(committed: lastCommitted)
         // A restart cures a stalled thread, but would end the checks of a node whose disk hangs.
         if !healthWatch.isWorkerStalled { notifier.reportLife() }

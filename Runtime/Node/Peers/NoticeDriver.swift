@@ -106,7 +106,7 @@ final class NoticeDriver {
 
     /// Once a tick; `server` has the connections to members, or to a cache node's upstream nodes.
     func tick(now: UInt64, over server: PeerServer?) {
-        cacheLogs.tick(now: now)
+        cacheLogs.tick(now: node.now().running)
         guard now >= nextRoundNanos || node.isReady != wasReady else { return }
         wasReady = node.isReady
         nextRoundNanos = now + Limits.noticeRoundNanos

@@ -29,7 +29,7 @@ final class BackupDriver: BackupControl {
     private enum Phase {
         case idle
         /// Without a caller it is one of the node's own.
-        case asked(Exchange?, nanos: UInt64)
+        case asked(Exchange?, at: Instant)
         case settling(Exchange?, through: UInt64, wholeMillis: UInt64, isProved: Bool)
         case running(BackupRun, id: String)
     }
@@ -46,7 +46,7 @@ final class BackupDriver: BackupControl {
     /// The thread has given its last piece.
     private var isWhole = false
     private var failure: String?
-    private var heardNanos: UInt64 = 0
+    private var heardAt: RunningTime = .distantPast
     /// Nil where the configuration names no directory.
     private(set) var schedule: BackupSchedule?
     private let place: BackupPlace
@@ -112,8 +112,8 @@ final class BackupDriver: BackupControl {
         if let why = obstacle { throw Refused(.conflict, why) }
         node.adminService.linkSecretsGoIntoBackup()
         parent = isIncrement ? last : nil
-        heardNanos = Clock.kernelNanoseconds()
-        phase = .asked(exchange, nanos: Clock.bootNanoseconds())
+        heardAt = node.now().running
+        phase = .asked(exchange, at: node.now())
     }
 
     /// A setting has ended for ever, as a key does that is revoked, or other keys sign.
@@ -183,15 +183,16 @@ final class BackupDriver: BackupControl {
 
     /// Whether the backup has made no progress for too long.
     private var isStalled: Bool {
-        Clock.kernelNanoseconds() >= heardNanos + Limits.backupSilenceNanos
+        node.now().running >= heardAt + Limits.backupSilenceNanos
     }
 
     private func advance(now: UInt64, mayBegin: Bool) {
         switch phase {
         case .idle: if mayBegin { beginOwn(now: now) }
-        case .asked(let exchange, let nanos):
-            let isProved = node.proof.asOfNanos.map { $0 >= nanos } ?? false
-            guard isProved || now >= nanos + Limits.backupLeaseNanos else { return }
+        case .asked(let exchange, let asked):
+            let isProved = node.proof.asOfNanos.map { $0 >= asked.bootNanos } ?? false
+            let deadline = Deadline(after: Limits.backupLeaseNanos, from: asked.running)
+            guard isProved || deadline.hasPassed(at: node.now().running) else { return }
             if exchange == nil, !isProved {
                 preventedNanos = now
                 return ownFailed("no majority of voters has confirmed that this node is up to date")
@@ -228,7 +229,7 @@ final class BackupDriver: BackupControl {
     func refused() {
         interim?.refused()
         guard case .settling(let exchange, _, _, _) = phase else { return }
-        phase = .asked(exchange, nanos: Clock.bootNanoseconds())
+        phase = .asked(exchange, at: node.now())
     }
 
     /// Once a tick, while none is made.
@@ -250,8 +251,8 @@ final class BackupDriver: BackupControl {
         }
         isUrgent = self.schedule?.begin() ?? false
         parent = nil
-        heardNanos = Clock.kernelNanoseconds()
-        phase = .asked(nil, nanos: now)
+        heardAt = node.now().running
+        phase = .asked(nil, at: node.now())
     }
 
     private func ownFailed(_ why: String) {
@@ -329,7 +330,7 @@ final class BackupDriver: BackupControl {
         nextNumber = 0
         isWhole = false
         failure = nil
-        heardNanos = Clock.kernelNanoseconds()
+        heardAt = node.now().running
         guard let exchange else { return }
         node.log.notice("a backup begins")
         node.complete(exchange) { answer in
@@ -367,7 +368,7 @@ final class BackupDriver: BackupControl {
         guard piece != nil || isWhole || failure != nil, let exchange = waiting.take() else {
             return
         }
-        heardNanos = Clock.kernelNanoseconds()
+        heardAt = node.now().running
         node.complete(exchange) { answer in
             do throws(Refused) { try self.write(into: &answer) } catch { answer.refuse(error) }
         }
@@ -396,7 +397,7 @@ final class BackupDriver: BackupControl {
                 "Request the pieces in order. The current piece can be requested again."
             )
         }
-        heardNanos = Clock.kernelNanoseconds()
+        heardAt = node.now().running
         self.admin = admin
         // A caller that lost its connection asks again on another one.
         if let before = waiting.take() {

@@ -16,7 +16,7 @@ import Suppression
 final class DeepVerification {
     private struct Request {
         let number: UInt32
-        let deadlineNanos: UInt64
+        let deadline: Deadline
         var own: Audit?
         var awaited: Set<NodeID>
         var silent: Set<NodeID> = []
@@ -37,12 +37,13 @@ final class DeepVerification {
 
     /// Asks this node and these peers, on the first call; nil until all have answered.
     func result(among peers: [KnownPeer]) -> DeepResult? {
-        let now = Clock.bootNanoseconds()
+        let now = node.now().running
         guard let request else {
             begin(peers, now: now)
             return nil
         }
-        guard let own = request.own, request.awaited.isEmpty || now >= request.deadlineNanos else {
+        guard let own = request.own, request.awaited.isEmpty || request.deadline.hasPassed(at: now)
+        else {
             return nil
         }
         self.request = nil
@@ -50,13 +51,13 @@ final class DeepVerification {
         return DeepResult(own: own, peers: request.peers, silent: silent)
     }
 
-    private func begin(_ peers: [KnownPeer], now: UInt64) {
+    private func begin(_ peers: [KnownPeer], now: RunningTime) {
         requestsCount += 1
         let isUnderstood = node.catalog.has(.repairCuts)
         let others = isUnderstood ? peers : []
         request = Request(
             number: requestsCount,
-            deadlineNanos: now + Limits.deepVerificationNanos,
+            deadline: Deadline(after: Limits.deepVerificationNanos, from: now),
             awaited: Set(others.filter(\.isLinked).map(\.node)),
             silent: Set(others.filter { !$0.isLinked }.map(\.node))
         )

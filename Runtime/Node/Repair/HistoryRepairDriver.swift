@@ -41,7 +41,7 @@ final class HistoryRepairDriver {
     private unowned let node: NodeLoop
     private var machine: HistoryRepair = HistoryRepair()
     /// The report on the records, and who gets it once the running comparison has ended.
-    private var waiting: (report: RepairReport, beganNanos: UInt64, done: (RepairReport) -> Void)?
+    private var waiting: (report: RepairReport, began: RunningTime, done: (RepairReport) -> Void)?
 
     init(on node: NodeLoop) { self.node = node }
 
@@ -58,7 +58,7 @@ final class HistoryRepairDriver {
         // A damaged node retries every second, and its suppression records come first.
         if isScheduled, node.core.isDamaged { return done(report) }
         let share: Int = Cluster.Limits.historyScheduledRowsCount / max(order.all.count, 1)
-        waiting = (report, Clock.bootNanoseconds(), done)
+        waiting = (report, node.now().running, done)
         machine.begin(with: report.peer, isDry: order.isDry, rowsCount: isScheduled ? share : nil)
         node.loop.again()
     }
@@ -74,7 +74,7 @@ final class HistoryRepairDriver {
     /// Once a turn, after the events of the store and of peers.
     func turn() {
         guard !machine.isIdle else { return }
-        let now: UInt64 = Clock.bootNanoseconds()
+        let now: RunningTime = node.now().running
         let tables = StoredHistory(store: node.store)
         for effect in machine.work(tables, committed: node.core.held, now: now) { execute(effect) }
     }
@@ -110,13 +110,13 @@ final class HistoryRepairDriver {
     }
 
     private func finish(_ history: HistoryComparison) {
-        guard let (records, beganNanos, done) = waiting.take() else { return }
+        guard let (records, began, done) = waiting.take() else { return }
         var report: RepairReport = records
         report.history = history
         report.isEqual = records.isEqual && history.isEqual
         // A joining node accepts `incomplete`, so a worse failure must not hide behind it.
         report.failure = history.failure ?? records.failure
-        report.nanoseconds += Clock.bootNanoseconds() - beganNanos
+        report.nanoseconds += node.now().running.nanos(since: began)
         if history.differences > 0 {
             node.log.notice(
                 "history and evidence differed from a peer's",

@@ -95,7 +95,7 @@ final class RepairDoor: RepairControl {
         var effects: [RepairEffect] = []
         swap(&effects, &self.effects)
         effects.removeAll(keepingCapacity: true)
-        machine.step(event, in: context, now: Clock.bootNanoseconds(), into: &effects)
+        machine.step(event, in: context, now: node.loop.clock.now, into: &effects)
         for effect in effects { execute(effect) }
         swap(&effects, &self.effects)
     }

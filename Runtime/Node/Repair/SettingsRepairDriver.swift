@@ -23,7 +23,7 @@ final class SettingsRepairDriver {
     /// What follows each change that the store has yet to answer.
     private var storing: [(Int?) -> Void] = []
     /// A report that waits for artifacts to arrive.
-    private var waiting: (report: RepairReport, untilNanos: UInt64, done: (RepairReport) -> Void)?
+    private var waiting: (report: RepairReport, deadline: Deadline, done: (RepairReport) -> Void)?
     private var isVerifying: Bool = false
     private var retryNanos: UInt64 = 0
     private var retriesCount: Int = 0
@@ -60,7 +60,8 @@ final class SettingsRepairDriver {
             report.failure = settings.failure ?? records.failure
             node.metrics.repairDifferences.add(settings.differences)
             if order.isForJoining || report.failure != nil { return done(report) }
-            waiting = (report, Clock.bootNanoseconds() + Cluster.Limits.repairCatchUpNanos, done)
+            let now: RunningTime = node.now().running
+            waiting = (report, Deadline(after: Cluster.Limits.repairCatchUpNanos, from: now), done)
         }
     }
 
@@ -98,15 +99,17 @@ final class SettingsRepairDriver {
             let steps: [SettingsRepair.Step] = machine.work(
                 node.signatories,
                 writes: (node.core.held, node.core.shownOrArriving),
-                now: Clock.bootNanoseconds()
+                now: node.now().running
             ) { $0.isWhollySigned }
             for step in steps { execute(step) }
         }
         // The rollout fetches artifacts by itself; repair reports those that do not arrive.
-        guard let (compared, untilNanos, done) = waiting else { return }
+        guard let (compared, deadline, done) = waiting else { return }
         var report: RepairReport = compared
         report.artifactsCount = node.deploys.machine.differingArtifactsCount(with: report.peer)
-        guard report.artifactsCount == 0 || Clock.bootNanoseconds() >= untilNanos else { return }
+        guard report.artifactsCount == 0 || deadline.hasPassed(at: node.now().running) else {
+            return
+        }
         report.isEqual = report.isEqual && report.artifactsCount == 0
         waiting = nil
         done(report)

@@ -89,11 +89,9 @@ private struct StateWork {
             start.door.take(into: &orders, until: nextTick, now: now)
             for order in orders {
                 switch order {
-                case .take(let loop, let number, let since, let takes):
+                case .take(let loop, let number, let takes):
                     // Whoever has been refused meanwhile must not be counted.
-                    guard Clock.bootNanoseconds() < since + NodeShared.Limits.countNanos else {
-                        continue
-                    }
+                    guard start.door.isAwaited(loop: loop, number: number) else { continue }
                     step(.asked(UInt64(loop) << 48 | number, takes))
                 case .count(let loop, let caller, let person):
                     let millis: UInt64 = Clock.wallMilliseconds()

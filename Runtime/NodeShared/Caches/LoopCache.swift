@@ -57,6 +57,7 @@ package final class LoopCache {
     private let loop: Int
     private let node: Mailbox<NodeMessage>
     private let metrics: LoopMetrics
+    private let clock: RunningClock
     private var machine: Cache
     private var effects: [CacheEffect] = []
     private var askings: [Caller: Asking] = [:]
@@ -68,7 +69,7 @@ package final class LoopCache {
     /// The requests whose scan has not ended.
     private var scanning: Set<Caller> = []
     private var scanTickets: [Ticket: Caller] = [:]
-    private var scanned: [Caller: (result: ScanResult, nanos: UInt64)] = [:]
+    private var scanned: [Caller: (result: ScanResult, at: RunningTime)] = [:]
     private var waiting: [Caller: any CacheWaiter] = [:]
     /// Those who have heard about everybody.
     private var ready: [Caller] = []
@@ -85,11 +86,13 @@ package final class LoopCache {
         loop: Int,
         _ node: Mailbox<NodeMessage>,
         _ metrics: LoopMetrics,
-        _ bounds: CacheBounds
+        _ bounds: CacheBounds,
+        _ clock: RunningClock
     ) {
         self.loop = loop
         self.node = node
         self.metrics = metrics
+        self.clock = clock
         machine = Cache(bounds: bounds)
     }
 
@@ -218,7 +221,7 @@ package final class LoopCache {
             }
             return false
         }
-        let now = Clock.bootNanoseconds()
+        let now: Instant = clock.instant
         metrics.cacheMisses.add(UInt64(missed.count))
         askings[caller, default: Asking()].missingCount = missed.count
         for query in missed {
@@ -245,11 +248,11 @@ package final class LoopCache {
         let miss: CacheMiss = CacheMiss(query, resume)
         let queries: [Query?] = [query]
         guard mayScan, policy.choosesScan(queries, missed: [0], in: machine, now: now.bootNanos)
-        else { return lookUp(miss, now.bootNanos) }
+        else { return lookUp(miss, now) }
         metrics.cacheMisses.add()
         metrics.cacheScanned.add()
         let ticket: Ticket = newTicket(for: miss, .scan)
-        step(.scan(ticket, queries, positions: [0], wantsReasons: true), now.bootNanos)
+        step(.scan(ticket, queries, positions: [0], wantsReasons: true), now)
     }
 
     /// Resumes the checks whose answers have arrived.
@@ -280,11 +283,11 @@ package final class LoopCache {
             now: now.bootNanos
         )
         if found.missed.isEmpty { return (found.verdicts[0], found.stalenessNanos) }
-        lookUp(miss, now.bootNanos)
+        lookUp(miss, now)
         return nil
     }
 
-    private func lookUp(_ miss: CacheMiss, _ now: UInt64) {
+    private func lookUp(_ miss: CacheMiss, _ now: Instant) {
         step(.missed(newTicket(for: miss, .own), miss.query.ofRecipient), now)
         guard let domain = miss.query.ofDomain else { return metrics.cacheMisses.add() }
         step(.missed(newTicket(for: miss, .domain), domain), now)
@@ -301,7 +304,7 @@ package final class LoopCache {
 
     // MARK: the machine
 
-    package func take(_ event: CacheEvent) { step(event, Clock.bootNanoseconds()) }
+    package func take(_ event: CacheEvent) { step(event, clock.instant) }
 
     /// Something that the node loop had for this one found no room.
     package func resume(after other: Cache) {
@@ -315,16 +318,18 @@ package final class LoopCache {
     }
 
     package func tick() {
-        let now: UInt64 = Clock.bootNanoseconds()
+        let now: Instant = clock.instant
         step(.ticked, now)
-        if !scanned.isEmpty { scanned = scanned.filter { now < $1.nanos + Self.scanKeptNanos } }
+        if !scanned.isEmpty {
+            scanned = scanned.filter { now.running < $1.at + Self.scanKeptNanos }
+        }
     }
 
     /// Whoever was missed in this turn is asked about together.
     ///
     /// - Returns: true when some request can go on at once.
     package func endTurn() -> Bool {
-        step(.turned, Clock.bootNanoseconds())
+        step(.turned, clock.instant)
         let singlesCount: Int = misses.values.count(where: { $0.part != .scan })
         metrics.cacheWaiting.set(tickets.count + singlesCount + machine.scanningCount)
         metrics.cachePeople.set(machine.peopleCount)
@@ -337,7 +342,7 @@ package final class LoopCache {
         scanned[caller] = nil
     }
 
-    private func step(_ event: CacheEvent, _ now: UInt64) {
+    private func step(_ event: CacheEvent, _ now: Instant) {
         effects.removeAll(keepingCapacity: true)
         machine.step(event, now: now, into: &effects)
         for effect in effects {
@@ -354,10 +359,10 @@ package final class LoopCache {
                 }
                 guard let caller = scanTickets.removeValue(forKey: ticket) else { continue }
                 scanning.remove(caller)
-                scanned[caller] = (result, now)
+                scanned[caller] = (result, now.running)
                 ready.append(caller)
             case .answer(let ticket, let verdict, let staleness):
-                heard(ticket, verdict, staleness.map { now - min(now, $0) })
+                heard(ticket, verdict, staleness.map { now.bootNanos - min(now.bootNanos, $0) })
             // The node loop hears the same messages, and has a machine for these.
             case .send, .end, .set, .promise, .acknowledge, .refuse, .keep, .forget: break
             }

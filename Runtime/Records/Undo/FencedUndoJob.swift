@@ -59,7 +59,7 @@ package class FencedUndoJob: RemovalJob {
     }
 
     final override func read(_ tenant: KnownTenant, on worker: WorkerContext) throws -> Bool {
-        let now: UInt64 = Clock.bootNanoseconds()
+        let now: Instant = worker.now()
         guard !isWriting, try worker.view.shows(through ?? .max) else {
             isWaiting = true
             return false
@@ -68,14 +68,14 @@ package class FencedUndoJob: RemovalJob {
         switch phase {
         case .fencing where part.isEmpty:
             _ = worker.node.post(.durability(loop: worker.index, caller, HeldSet()))
-            phase = .catchingUp(LeaseWait(askedNanos: now))
+            phase = .catchingUp(LeaseWait(askedNanos: now.bootNanos))
         case .fencing:
-            if hasBeenOffered, now - askedNanos > NodeShared.Limits.answerDeadlineNanos {
+            if hasBeenOffered, isOverdue(at: now.running) {
                 return refuse(on: worker)
             }
             offerPart()
         case .catchingUp(var wait):
-            let outcome: LeaseWait.Outcome = wait.step(worker.view.lease, nowNanos: now)
+            let outcome: LeaseWait.Outcome = wait.step(worker.view.lease, now: now.running)
             if outcome == .stale { return refuse(on: worker) }
             phase = .catchingUp(wait)
             if outcome == .current, worker.node.post(.checkpoint(loop: worker.index, caller)) {

@@ -1,7 +1,6 @@
 // A walk over a tenant's records that removes suppressions, one durable part at a time.
 
 import Cluster
-import EventLoop
 import NodeAPI
 import NodeShared
 import Servers
@@ -15,8 +14,8 @@ package class RemovalJob: StateJob {
     /// The drafts that are written next; emptied when they are durable.
     var part: [Draft] = []
     private(set) var isWriting: Bool = false
-    /// When the part was first offered.
-    private var offeredNanos: UInt64?
+    /// Until when a refused part is offered again; nil before its first refusal.
+    private var patience: Deadline?
 
     init(_ exchange: Exchange, _ tenant: TenantID, writes: WriteQueue) {
         self.writes = writes
@@ -27,11 +26,10 @@ package class RemovalJob: StateJob {
     var title: String { "undo" }
 
     /// Whether the part has been refused before.
-    var hasBeenOffered: Bool { offeredNanos != nil }
+    var hasBeenOffered: Bool { patience != nil }
 
     /// Sends the part to the node loop.
     func offerPart() {
-        offeredNanos = offeredNanos ?? Clock.kernelNanoseconds()
         isWriting = true
         let caller = Caller(door: .undo, exchange: exchange)
         writes.send(part, policy: .strict, caller: caller, pending: .undone)
@@ -43,11 +41,13 @@ package class RemovalJob: StateJob {
         switch outcome {
         case .durable:
             part = []
-            offeredNanos = nil
+            patience = nil
             isWaiting = false
         case .refused(let refusal)
         where (refusal == .busy || refusal == .notDurable)
-            && Clock.kernelNanoseconds() < (offeredNanos ?? 0) + Limits.undoPatienceNanos:
+            && patience?.hasPassed(at: worker.now().running) != true:
+            patience =
+                patience ?? Deadline(after: Limits.undoPatienceNanos, from: worker.now().running)
             isWaiting = true
         case .refused:
             jobs[exchange] = nil

@@ -9,7 +9,6 @@
 // and with the reason `manual`, wrong blocks (BlockUndo.swift).
 
 import Cluster
-import EventLoop
 package import NodeAPI
 import NodeCatalog
 import NodeShared
@@ -167,7 +166,7 @@ final class UndoJob: RemovalJob {
         let waited = now.bootNanos - askedNanos
         if worker.view.stalenessNanos(now: now) ?? .max < waited {
             worker.completeHTTP(exchange) { self.write(into: &$0) }
-        } else if waited > NodeShared.Limits.answerDeadlineNanos {
+        } else if isOverdue(at: now.running) {
             worker.completeHTTP(exchange) {
                 $0.unavailable("This node cannot reach a majority of the voters.")
             }

@@ -87,9 +87,6 @@ extension Limits {
     /// Between two looks at all deadlines and at who is to be dialed again.
     static let peerSweepMilliseconds: UInt64 = 100
 
-    /// Longer between two looks means that this process stood still; such time is nobody's silence.
-    static let peerPauseMilliseconds: UInt64 = 1_000
-
     /// Before the first new dial: a restarting node listens again within about this.
     static let peerRedialLeastMilliseconds: UInt64 = 100
 

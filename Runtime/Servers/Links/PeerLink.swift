@@ -223,13 +223,6 @@ final class PeerLink {
         }
     }
 
-    /// Our own process stood still: that time is not the peer's silence.
-    func forgive(_ milliseconds: UInt64) {
-        heard += milliseconds
-        deadline += milliseconds
-        challenge?.deadline += milliseconds
-    }
-
     /// Another life or place of the peer asks for this link's place: is this one alive?
     func challenge(by other: PeerIdentity) {
         guard isLinked, challenge == nil else { return }

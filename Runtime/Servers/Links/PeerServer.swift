@@ -34,8 +34,8 @@ public final class PeerServer {
     let service: any PeerService
     let options: PeerOptions
     var pairs: PeerPairs
-    /// Milliseconds of the last sweep.
-    private(set) var now = Clock.bootNanoseconds() / 1_000_000
+    /// The loop's running time at the last sweep, in milliseconds.
+    private(set) var now: UInt64
 
     var targets: [PeerTarget] = []
     var byID: [PeerLinkID: PeerLink] = [:]
@@ -71,6 +71,7 @@ public final class PeerServer {
         self.keys = keys
         self.service = service
         self.options = options
+        now = loop.clock.nanoseconds() / 1_000_000
         pairs = PeerPairs(own: identity.node)
         jitter = SplitMix(seed: options.seed ^ identity.node.raw)
         guard options.sweepMilliseconds > 0 else { return }
@@ -78,7 +79,7 @@ public final class PeerServer {
             on: loop,
             after: options.sweepMilliseconds,
             every: options.sweepMilliseconds
-        ) { [self] in sweep(now: Clock.bootNanoseconds() / 1_000_000) }
+        ) { [self] in sweep(now: self.loop.clock.nanoseconds() / 1_000_000) }
     }
 
     /// Opens the peer port, TCP and UDP, shared with nobody. Once.
@@ -292,14 +293,10 @@ public final class PeerServer {
 
     /// Ends what is over time, pings, and dials what is due. The server's own timer calls it.
     ///
-    /// - Parameter milliseconds: CLOCK_BOOTTIME; an argument, so that tests pass time by numbers.
+    /// - Parameter milliseconds: the new `now`; an argument, so that tests pass time by numbers.
     public func sweep(now milliseconds: UInt64) {
-        let passed = milliseconds > now ? milliseconds - now : 0
         now = milliseconds
-        for link in byID.values {
-            if passed > Limits.peerPauseMilliseconds { link.forgive(passed) }
-            link.sweep()
-        }
+        for link in byID.values { link.sweep() }
         if keys.other != nil { showKeys() }
         for index in targets.indices {
             if let dial = targets[index].dial {

@@ -487,10 +487,7 @@ final class PublicService: HTTPService {
 
     private func ready(_ call: Call, into answer: inout HTTPAnswer) {
         let forOptOuts = call.parameter("for") == Array("unsubscribe".utf8)
-        let now = Instant(
-            bootNanos: Clock.bootNanoseconds(),
-            wallMillis: Clock.wallMilliseconds()
-        )
+        let now: Instant = worker.now()
         var cause = (forOptOuts ? worker.writability : worker.readiness)
             .unready(now: now.bootNanos)
         // The node loop may have renewed the lease and this loop missed what it vouches for.

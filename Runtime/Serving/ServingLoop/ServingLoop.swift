@@ -70,7 +70,8 @@ final class ServingLoop: Turn {
                 stalenessBoundNanos: config.stalenessBoundNanos
             ),
             view: view,
-            catalog: start.catalog
+            catalog: start.catalog,
+            clock: loop.clock
         )
         http = PublicService(worker: worker, state: start.state, loop: loop)
         let (writes, checks) = (http.writes, http.checks)
@@ -323,13 +324,14 @@ final class ServingLoop: Turn {
     private func refuseOverdue() {
         resp.reviewTracked()
         let now = Clock.bootNanoseconds()
-        http.writes.refuseOverdue(now: now)
-        http.checks.refuseUncounted(now: now)
-        inbound.refuseOverdueMails(now: now)
+        let running: RunningTime = worker.clock.now
+        http.writes.refuseOverdue(now: running)
+        http.checks.refuseUncounted(now: running)
+        inbound.refuseOverdueMails(now: running)
         http.forgetFinishedRequests()
         http.reviewRunningRequests()
-        http.jobs.refuseOverdue(now: now)
-        relayed.jobs.refuseOverdue(now: now)
+        http.jobs.refuseOverdue(now: running)
+        relayed.jobs.refuseOverdue(now: running)
         if lastTurnNanos > 0 {
             let due = lastTurnNanos + Limits.overdueSweepMillis * 1_000_000
             door.metrics.loopLag.record(nanoseconds: now - min(now, due))

@@ -72,7 +72,7 @@ struct CountedChecks {
 /// What one loop has asked.
 struct Counting {
     fileprivate struct Turn {
-        let askedNanos: UInt64
+        let deadline: Deadline
         let checks: [CountedChecks]
     }
 
@@ -125,12 +125,12 @@ extension CheckService {
         guard !counting.checks.isEmpty else { return }
         counting.lastNumber += 1
         let number = counting.lastNumber
-        let now = Clock.bootNanoseconds()
-        counting.turns[number] = Counting.Turn(askedNanos: now, checks: counting.checks)
+        let deadline = Deadline(after: NodeShared.Limits.countNanos, from: worker.clock.now)
+        counting.turns[number] = Counting.Turn(deadline: deadline, checks: counting.checks)
         let takes = counting.takes
         counting.checks = []
         counting.takes = []
-        if !state.post(.take(loop: worker.index, number: number, sinceNanos: now, takes)) {
+        if !state.post(.take(loop: worker.index, number: number, takes)) {
             refuseCounts(number)
         }
     }
@@ -183,9 +183,9 @@ extension CheckService {
     }
 
     /// Refuses what nobody has answered in time.
-    package func refuseUncounted(now: UInt64) {
-        for (number, turn) in counting.turns
-        where now > turn.askedNanos + NodeShared.Limits.countNanos {
+    package func refuseUncounted(now: RunningTime) {
+        for (number, turn) in counting.turns where turn.deadline.hasPassed(at: now) {
+            state.abandon(loop: worker.index, through: number)
             refuseCounts(number)
         }
     }

@@ -42,7 +42,7 @@ package struct PendingWrite {
     }
 
     let answer: Answer
-    let startedNanos: UInt64
+    let started: Instant
 }
 
 /// Sends writes to the node loop, and responds to their callers.
@@ -91,10 +91,7 @@ package final class WriteQueue {
         )
         message.starts = starts
         unsent.append(.write(message))
-        pending[caller] = PendingWrite(
-            answer: answer,
-            startedNanos: Clock.bootNanoseconds()
-        )
+        pending[caller] = PendingWrite(answer: answer, started: worker.now())
     }
 
     /// Posts this turn's writes, and refuses those for which the node loop has no room.
@@ -113,7 +110,9 @@ package final class WriteQueue {
         _ dots: DotRange?,
         undoable: [Int]
     ) {
-        complete(caller) { outcome(of: $0.answer, durability, dots, undoable, $0.startedNanos) }
+        complete(caller) {
+            outcome(of: $0.answer, durability, dots, undoable, $0.started.bootNanos)
+        }
     }
 
     /// Responds to a write that is not.
@@ -122,9 +121,9 @@ package final class WriteQueue {
     }
 
     /// Refuses the writes that the node loop has not answered in time.
-    package func refuseOverdue(now: UInt64) {
+    package func refuseOverdue(now: RunningTime) {
         let overdue = pending.filter {
-            now - $0.value.startedNanos > NodeShared.Limits.answerDeadlineNanos
+            now.nanos(since: $0.value.started.running) > NodeShared.Limits.answerDeadlineNanos
         }
         for caller in overdue.keys { refuse(caller, .notDurable) }
     }

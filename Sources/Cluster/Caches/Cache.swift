@@ -118,6 +118,8 @@ public struct Cache: Sendable {
         /// Leases from before that reading are ignored, because the upstream node may have been
         /// paused unnoticed.
         var watchedNanos: UInt64?
+        /// Whether the clocks have jumped apart, and no later lease has been reported yet.
+        var awaitsLease: Bool = false
         /// When the upstream node last reported a valid lease; if it never has, when it connected
         /// or last sent part of its initial settings.
         var provedNanos: UInt64
@@ -139,6 +141,7 @@ public struct Cache: Sendable {
         /// at the time of sending.
         let voucher: Voucher
         var isHedged: Bool
+        let sentAt: RunningTime
     }
 
     private(set) var entries: PersonTable<CacheEntry> = PersonTable(
@@ -158,6 +161,10 @@ public struct Cache: Sendable {
     /// bits free, so that the runtime can add the index of the thread that sent the lookup.
     private var proofsCount: UInt64 = 1 << 37
     private var missed: [Person] = []
+    /// The recipients to look up again at the next tick.
+    private var postponed: [Person] = []
+    /// The time of the present step, for timeouts; each `now` is on the lease clock.
+    private(set) var runningTime: RunningTime = .distantPast
     /// The writes whose clients wait for a response, oldest first.
     var owed: [OwedWrite] = []
     /// The opt-outs that this node resends until they are durable.
@@ -204,9 +211,11 @@ public struct Cache: Sendable {
     /// Handles one event, and appends the resulting effects.
     public mutating func step(
         _ event: CacheEvent,
-        now: UInt64,
+        now instant: Instant,
         into effects: inout [CacheEffect]
     ) {
+        let now: UInt64 = instant.bootNanos
+        runningTime = instant.running
         switch event {
         case .linked(let link, let node, let distance):
             guard links.count < Limits.holdersCount else { return effects.append(.end(link)) }
@@ -360,7 +369,8 @@ public struct Cache: Sendable {
                 .answer(ticket, known.verdict, stalenessNanos: known.stalenessNanos)
             )
         }
-        let waiter = Waiter(ticket: ticket, query: query, sinceNanos: now)
+        let deadline: Deadline = Deadline(after: bounds.lookupNanos, from: runningTime)
+        let waiter = Waiter(ticket: ticket, query: query, deadline: deadline)
         guard links.contains(where: \.isFed), makeRoom(for: query.person) else {
             return effects.append(.answer(ticket, .unknown, stalenessNanos: nil))
         }
@@ -447,8 +457,7 @@ public struct Cache: Sendable {
             entries[person]?.isMissed = false
             // Answer `unknown` to the checks that have waited too long, or to all waiting checks if
             // no upstream connection is usable.
-            let sinceNanos = link == nil ? now : now - min(now, bounds.lookupNanos)
-            giveUp(person, since: sinceNanos, &effects)
+            giveUp(person, onlyOverdue: link != nil, &effects)
             if entries[person]?.waiters.isEmpty == false {
                 people.append(person)
             } else {
@@ -478,7 +487,8 @@ public struct Cache: Sendable {
                 people: people,
                 sentNanos: now,
                 voucher: link.voucher,
-                isHedged: isHedged
+                isHedged: isHedged,
+                sentAt: runningTime
             )
         )
         for person in people { entries[person]?.questionsCount += 1 }
@@ -508,31 +518,34 @@ public struct Cache: Sendable {
                 people: [],
                 sentNanos: now,
                 voucher: link.voucher,
-                isHedged: true
+                isHedged: true,
+                sentAt: runningTime
             )
         )
         asks(link.link, at: now)
         effects.append(.send(link.link, .lookup(number: proofsCount, [])))
     }
 
-    /// Answers `unknown` to the recipient's checks that began to wait at or before `nanos`.
+    /// Answers `unknown` to the recipient's waiting checks.
     private mutating func giveUp(
         _ person: Person,
-        since nanos: UInt64,
+        onlyOverdue: Bool,
         _ effects: inout [CacheEffect]
     ) {
-        for waiter in entries[person]?.waiters ?? [] where waiter.sinceNanos <= nanos {
+        let now: RunningTime = runningTime
+        func isOver(_ waiter: Waiter) -> Bool { !onlyOverdue || waiter.deadline.hasPassed(at: now) }
+        for waiter in entries[person]?.waiters ?? [] where isOver(waiter) {
             effects.append(.answer(waiter.ticket, .unknown, stalenessNanos: nil))
         }
-        entries[person]?.waiters.removeAll { $0.sinceNanos <= nanos }
+        entries[person]?.waiters.removeAll(where: isOver)
     }
 
     /// Handles the end of a recipient's lookup, and schedules another if checks still wait.
-    private mutating func ended(_ person: Person, _ now: UInt64) {
+    private mutating func ended(_ person: Person, isPostponed: Bool = false, _ now: UInt64) {
         guard let entry = entries[person], !entry.isAsked else { return }
         if entry.waiters.isEmpty { return forget(person, now) }
         entries[person]?.isMissed = true
-        missed.append(person)
+        if isPostponed { postponed.append(person) } else { missed.append(person) }
     }
 
     /// Drops a recipient's entry if it has expired or was never filled, unless a lookup for it is
@@ -635,6 +648,7 @@ public struct Cache: Sendable {
             links[at].asOfNanos = nil
             return nil
         }
+        links[at].awaitsLease = false
         guard let ownNanos else { return staleness }
         let asOf = ownNanos - min(ownNanos, staleness)
         links[at].asOfNanos = max(links[at].asOfNanos ?? 0, asOf)
@@ -671,9 +685,23 @@ public struct Cache: Sendable {
         case .holder:
             links[at].gaps &+= 1
             links[at].watchedNanos = holderNanos
+            links[at].awaitsLease = true
         case .none: break
         }
         return true
+    }
+
+    /// Whether an answer from an upstream node with a lease may be too old only because of a pause
+    /// or a clock step, so that asking again is better than answering `unknown`.
+    func isSpoiledByClock(
+        _ stalenessNanos: UInt64?,
+        sent: (nanos: UInt64, at: RunningTime),
+        _ at: Int,
+        _ now: UInt64
+    ) -> Bool {
+        let waitedNanos: UInt64 = runningTime.nanos(since: sent.at)
+        let hasAged: Bool = now > sent.nanos + waitedNanos + bounds.hedgeNanos
+        return stalenessNanos != nil && (hasAged || links[at].awaitsLease)
     }
 
     /// Records that change notifications were lost if the upstream node's total (`count`) differs
@@ -709,6 +737,8 @@ public struct Cache: Sendable {
         let question = questions.remove(at: which)
         let proved = prove(answer.stalenessNanos, holderNanos, since: sentNanos, at, now)
         links[at].stalenessNanos = proved
+        let sent: (nanos: UInt64, at: RunningTime) = (sentNanos, question.sentAt)
+        let mayRetry: Bool = isSpoiledByClock(answer.stalenessNanos, sent: sent, at, now)
         let isProof = proved.map { $0 <= bounds.stalenessNanos } ?? false
         let partial = Set(answer.partial)
         let unproved = question.people.indices.filter { !isProof || partial.contains($0) }
@@ -722,8 +752,13 @@ public struct Cache: Sendable {
                 let seconds = answer.wallMillis / 1_000
                 let found = marks[person] ?? []
                 take(found, of: person, staleness, seconds, question, at, now, &effects)
+                // If no other lookup is pending, the checks that the answer has left undecided
+                // get `unknown`.
+                if !mayRetry, entries[person]?.isAsked == false {
+                    giveUp(person, onlyOverdue: false, &effects)
+                }
             }
-            ended(person, now)
+            ended(person, isPostponed: mayRetry, now)
         }
     }
 
@@ -803,11 +838,6 @@ public struct Cache: Sendable {
             }
         }
         entries[person]?.waiters = left
-        // If no fresh data has arrived and no other lookup is pending, answer the remaining checks
-        // with `unknown`.
-        if !mayAllow, entries[person]?.isAsked == false {
-            giveUp(person, since: now, &effects)
-        }
     }
 
     // MARK: time
@@ -830,6 +860,8 @@ public struct Cache: Sendable {
         for at in links.indices { askForProof(at, now, &effects) }
         handOver(now, &effects)
         promises.expire(now)
+        missed += postponed
+        postponed = []
         ask(now, &effects)
         reviewScans(now, &effects)
         sendScans(now, &effects)

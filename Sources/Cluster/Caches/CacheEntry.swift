@@ -63,7 +63,7 @@ struct Voucher: Equatable, Sendable {
 struct Waiter: Sendable {
     let ticket: Ticket
     let query: Query
-    let sinceNanos: UInt64
+    let deadline: Deadline
 }
 
 /// A cached verdict for one stream, topic and class of mail.

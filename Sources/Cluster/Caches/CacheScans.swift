@@ -42,6 +42,7 @@ struct Scans: Sendable {
         let number: UInt64
         let link: CacheLink
         let sentNanos: UInt64
+        let sentAt: RunningTime
     }
 
     /// The queries of one message, which may belong to several requests.
@@ -50,7 +51,7 @@ struct Scans: Sendable {
         /// The requests in this batch, in order, each with the range of its queries that the batch
         /// contains.
         let parts: [(ticket: Ticket, range: Range<Int>)]
-        let startNanos: UInt64
+        let startedAt: RunningTime
         var questions: [Question] = []
         var isRepeated: Bool = false
         var isProved: Bool = false
@@ -63,7 +64,7 @@ struct Scans: Sendable {
     fileprivate var queue: [Ticket] = []
     fileprivate var batches: [Batch] = []
     fileprivate var flyingCount: Int = 0
-    fileprivate var answeredNanos: UInt64 = 0
+    fileprivate var answeredAt: RunningTime = .distantPast
     /// The number of recipients that wait for a verdict.
     fileprivate(set) var waitingCount: Int = 0
 
@@ -95,7 +96,7 @@ struct Scans: Sendable {
 
     /// Fills a batch from the front of the queue; a request that fits only partly moves to the back
     /// with its remaining queries.
-    fileprivate mutating func addBatch(ofAtMost limit: Int, now: UInt64) -> Bool {
+    fileprivate mutating func addBatch(ofAtMost limit: Int, now: RunningTime) -> Bool {
         guard let wantsReasons = queue.first.flatMap({ requests[$0]?.wantsReasons }) else {
             return false
         }
@@ -119,7 +120,7 @@ struct Scans: Sendable {
             if end < positions.count { queue.append(ticket) }
         }
         let scan: Scan = Scan(queries: queries, wantsReasons: wantsReasons)
-        let batch: Batch = Batch(scan: scan, parts: parts, startNanos: now)
+        let batch: Batch = Batch(scan: scan, parts: parts, startedAt: now)
         flyingCount += batch.hashesCount
         batches.append(batch)
         return true
@@ -212,7 +213,7 @@ extension Cache {
             return scans.abandonQueue(&effects)
         }
         while scans.flyingCount < bounds.scanWindowCount,
-            scans.addBatch(ofAtMost: bounds.scanQueriesCount, now: now)
+            scans.addBatch(ofAtMost: bounds.scanQueriesCount, now: runningTime)
         {}
         for at in scans.batches.indices where scans.batches[at].questions.isEmpty {
             send(batch: at, over: link, now, &effects)
@@ -222,9 +223,9 @@ extension Cache {
     /// Resends a batch once if its answer is slow, and gives up on batches that have timed out.
     mutating func reviewScans(_ now: UInt64, _ effects: inout [CacheEffect]) {
         for at in scans.batches.indices.reversed() {
-            let age: UInt64 = now - min(now, scans.batches[at].startNanos)
+            let age: UInt64 = runningTime.nanos(since: scans.batches[at].startedAt)
             if age > bounds.lookupNanos {
-                if scans.answeredNanos <= scans.batches[at].startNanos {
+                if scans.answeredAt <= scans.batches[at].startedAt {
                     scans.abandonQueue(&effects)
                 }
                 scans.finish(at, &effects)
@@ -265,11 +266,16 @@ extension Cache {
         if bugs.has(.scanStalenessLeftOut) { staleness = 0 }
         var asOf: UInt64? = staleness.map { sent - min(sent, $0) }
         if let moment = asOf, now > moment + bounds.stalenessNanos { asOf = nil }
-        scans.answeredNanos = now
-        scans.batches[at].questions.removeAll(where: isMeant)
+        scans.answeredAt = runningTime
         guard scans.merge(answer.verdicts, into: at, asOfNanos: asOf) else {
             return scans.finish(at, &effects)
         }
+        let times: (nanos: UInt64, at: RunningTime) = (question.sentNanos, question.sentAt)
+        if asOf == nil, isSpoiledByClock(answer.stalenessNanos, sent: times, linkAt, now) {
+            // The question counts as unanswered, so `reviewScans` repeats it.
+            return scans.batches[at].isRepeated = false
+        }
+        scans.batches[at].questions.removeAll(where: isMeant)
         if !scans.batches[at].isRepeated, let other = best(except: link, now) {
             scans.batches[at].isRepeated = true
             send(batch: at, over: other.link, now, &effects)
@@ -285,7 +291,12 @@ extension Cache {
         _ effects: inout [CacheEffect]
     ) {
         questionsCount += 1
-        let question = Scans.Question(number: questionsCount, link: link, sentNanos: now)
+        let question = Scans.Question(
+            number: questionsCount,
+            link: link,
+            sentNanos: now,
+            sentAt: runningTime
+        )
         scans.batches[at].questions.append(question)
         asks(link, at: now)
         effects.append(.send(link, .scan(number: questionsCount, scans.batches[at].scan)))

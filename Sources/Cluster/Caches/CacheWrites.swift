@@ -30,9 +30,11 @@ struct OwedWrite: Sendable {
 
     let write: HandedWrite
     var tickets: [Ticket]
+    /// When the request arrived: on the lease clock, which orders the outbox, and in running time.
     let sinceNanos: UInt64
-    /// The deadline after which the waiting requests are refused.
-    var dueNanos: UInt64
+    let since: RunningTime
+    /// The time after which the waiting requests are refused.
+    var dueAt: RunningTime
     var attempt: WriteAttempt = WriteAttempt()
     /// Whether the write went to a second upstream node because the first one made no progress.
     var hasMoved: Bool = false
@@ -59,8 +61,16 @@ extension Cache {
             }
             return owed[at].tickets.append(ticket)
         }
-        let dueNanos: UInt64 = now + 2 * bounds.handoverNanos
-        owed.append(OwedWrite(write: write, tickets: [ticket], sinceNanos: now, dueNanos: dueNanos))
+        let dueAt: RunningTime = runningTime + 2 * bounds.handoverNanos
+        owed.append(
+            OwedWrite(
+                write: write,
+                tickets: [ticket],
+                sinceNanos: now,
+                since: runningTime,
+                dueAt: dueAt
+            )
+        )
         let at: Int = owed.count - 1
         guard at < Limits.owedWritesCount else {
             keep(at, now, &effects)
@@ -142,7 +152,7 @@ extension Cache {
         // Restart the write's deadline the first time that it moves, and only then.
         if !owed[at].hasMoved, isStuck(owed[at].attempt, now) {
             owed[at].hasMoved = true
-            owed[at].dueNanos = now + 2 * bounds.handoverNanos
+            owed[at].dueAt = runningTime + 2 * bounds.handoverNanos
         }
         let link: Link? = upstream(for: owed[at].write.id, owed[at].attempt, now)
         owed[at].attempt.send(to: link?.node, now: now)
@@ -269,7 +279,8 @@ extension Cache {
         }
         // A disk that hangs gets as long as one more attempt would take.
         let patience: UInt64 = keeping == .committing ? bounds.handoverNanos : 0
-        guard now > owed[at].dueNanos + patience || owed[at].refusal != nil && patience == 0 else {
+        guard runningTime > owed[at].dueAt + patience || owed[at].refusal != nil && patience == 0
+        else {
             return
         }
         refuse(at, keeping == .refused ? .busy : owed[at].refusal ?? .notDurable, now, &effects)
@@ -297,8 +308,8 @@ extension Cache {
     mutating func handOver(_ now: UInt64, _ effects: inout [CacheEffect]) {
         for at in owed.indices.reversed() {
             let attempt: WriteAttempt = owed[at].attempt
-            if now > owed[at].sinceNanos + bounds.handoverNanos { keep(at, now, &effects) }
-            if now <= owed[at].dueNanos, owed[at].refusal == nil {
+            if runningTime > owed[at].since + bounds.handoverNanos { keep(at, now, &effects) }
+            if runningTime <= owed[at].dueAt, owed[at].refusal == nil {
                 if now > attempt.triedNanos + bounds.handoverNanos / 4,
                     let link = links.firstIndex(where: { $0.node == attempt.holder })
                 {

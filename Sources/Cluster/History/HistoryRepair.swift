@@ -69,7 +69,7 @@ public struct HistoryRepair: Sendable {
     public mutating func work(
         _ tables: any HistoryTables,
         committed: HeldSet,
-        now: UInt64
+        now: RunningTime
     ) -> [HistoryEffect] {
         var step = HistoryStep(
             tables: tables,
@@ -128,8 +128,8 @@ private struct PeerRequest: Sendable {
             let read = try step.rows(in: ranges, isDry: isDry)
             answer = .rows(read.rows, end: read.end, held: try step.shownWrites())
         case .offer(let rows, let held, let isDry):
-            let deadline: UInt64 = step.now + Limits.repairCatchUpNanos
-            if wait == nil { wait = HistoryWait(for: held, deadlineNanos: deadline) }
+            let end: RunningTime = step.now + Limits.repairCatchUpNanos
+            if wait == nil { wait = HistoryWait(for: held, until: end) }
             guard ticket == nil, try wait?.isOver(&step) == true else { return }
             ticket = step.merge(rows, isDry: isDry)
         default: answer = .failed
@@ -147,7 +147,7 @@ private struct PeerRequest: Sendable {
             awaitsPeer = try step.tables.historyFromMillis() ?? .max < peerFromMillis
             var writes: HeldSet = step.committed
             if awaitsPeer { writes.formUnion(held) }
-            wait = HistoryWait(for: writes, deadlineNanos: step.now + Limits.repairCutNanos)
+            wait = HistoryWait(for: writes, until: step.now + Limits.repairCutNanos)
         }
         guard try wait?.isOver(&step) == true else { return }
         let isCovered: Bool = awaitsPeer && wait?.isExact == true

@@ -35,7 +35,7 @@ struct HistoryRun: Sendable {
     private(set) var resume: [UInt8]?
 
     private var phase: Phase = .starting
-    private var sinceNanos: UInt64 = 0
+    private var since: RunningTime = .distantPast
     private var pending: [(range: HistoryRange, level: Level)]
     private var rowsLeft: Int
     private let isFromStart: Bool
@@ -96,7 +96,7 @@ struct HistoryRun: Sendable {
             let held: HeldSet = isSmall ? step.committed : HeldSet()
             ask(.open(fromMillis: fromMillis.own, held: held), &step)
         case .asking, .merging:
-            if step.now >= sinceNanos + Limits.repairSilenceNanos { fail(.silent) }
+            if step.now >= since + Limits.repairSilenceNanos { fail(.silent) }
         case .answered(let request, let answer):
             phase = .working
             try take(answer, to: request, &step)
@@ -104,7 +104,7 @@ struct HistoryRun: Sendable {
         case .waiting(var wait, let rows):
             guard try wait.isOver(&step) else { return phase = .waiting(wait, rows) }
             isExact = isExact && wait.isExact
-            sinceNanos = step.now
+            since = step.now
             phase = .working
             if rows.isEmpty { return step.effects.append(.again) }
             phase = .merging(ticket: step.merge(rows, isDry: report.isDry))
@@ -114,15 +114,15 @@ struct HistoryRun: Sendable {
 
     private mutating func ask(_ request: HistoryMessage, _ step: inout HistoryStep) {
         number = (number + 1) % (1 << 31)  // `SettingsRepair` uses the highest bit
-        sinceNanos = step.now
+        since = step.now
         phase = .asking(request)
         step.effects.append(.send(to: peer, number: number, request))
     }
 
     private mutating func wait(toMerge rows: [HistoryRow], _ step: inout HistoryStep) {
-        let deadline: UInt64 = step.now + Limits.repairCatchUpNanos
+        let end: RunningTime = step.now + Limits.repairCatchUpNanos
         let writes: HeldSet = isExact ? awaited : HeldSet()
-        phase = .waiting(HistoryWait(for: writes, deadlineNanos: deadline), rows)
+        phase = .waiting(HistoryWait(for: writes, until: end), rows)
         step.effects.append(.again)
     }
 

@@ -82,7 +82,7 @@ struct HistoryStep {
     let tables: any HistoryTables
     /// The writes that the log has committed.
     let committed: HeldSet
-    let now: UInt64
+    let now: RunningTime
     var lastTicket: UInt64
     var effects: [HistoryEffect] = []
 
@@ -136,27 +136,27 @@ struct HistoryStep {
 /// row, the row is missing and not merely in flight.
 struct HistoryWait: Sendable {
     private var writes: HeldSet
-    private let deadlineNanos: UInt64
+    private let end: RunningTime
     private var isCheckpointOrdered: Bool = false
     /// False once the wait has given up on some writes.
     private(set) var isExact: Bool = true
 
-    /// The writes may arrive in the log until the deadline.
-    init(for writes: HeldSet, deadlineNanos: UInt64) {
+    /// The writes may arrive in the log until `end`.
+    init(for writes: HeldSet, until end: RunningTime) {
         self.writes = writes
-        self.deadlineNanos = deadlineNanos
+        self.end = end
     }
 
     mutating func isOver(_ step: inout HistoryStep) throws -> Bool {
         if !step.committed.isSuperset(of: writes) {
-            guard step.now >= deadlineNanos else { return false }
+            guard step.now >= end else { return false }
             writes = writes.intersection(step.committed)
             isExact = false
         }
         if try step.tables.checkpointedWrites().isSuperset(of: writes) { return true }
         if !isCheckpointOrdered { step.effects.append(.checkpoint) }
         isCheckpointOrdered = true
-        guard step.now >= deadlineNanos + Limits.historyCheckpointNanos else { return false }
+        guard step.now >= end + Limits.historyCheckpointNanos else { return false }
         isExact = false
         return true
     }

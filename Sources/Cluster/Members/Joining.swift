@@ -60,7 +60,7 @@ public struct Joining: Sendable {
     fileprivate struct Donor {
         let node: NodeID
         var failures = 0
-        var nextNanos: UInt64 = 0
+        var nextAt: RunningTime = .distantPast
         var isWhole = false
 
         /// Whether it is still waited for.
@@ -77,10 +77,10 @@ public struct Joining: Sendable {
     private var compared: NodeID?
     /// Of the target, not held; nil before it was counted.
     private var leftCount: UInt64?
-    private var movedNanos: UInt64 = 0
+    private var movedAt: RunningTime = .distantPast
     private var bytes: UInt64 = 0
-    private var meter = (nanos: UInt64(0), bytes: UInt64(0), rate: UInt64(0))
-    private var said = (percent: -1, nanos: UInt64(0))
+    private var meter = (at: RunningTime.distantPast, bytes: UInt64(0), rate: UInt64(0))
+    private var said = (percent: -1, at: RunningTime.distantPast)
 
     /// - Parameter isJoining: the directory was empty, in this life or an earlier one, and has not
     ///   been found whole since.
@@ -118,17 +118,17 @@ public struct Joining: Sendable {
     public mutating func ticked(
         held: HeldSet,
         others: [(node: NodeID, isLinked: Bool)],
-        now: UInt64
+        now: RunningTime
     ) -> Step {
         guard !isOver, !told.isEmpty else { return .rest }
         measure(now)
         let left = target.subtracting(held)
         if left.count != leftCount {
             leftCount = left.count
-            movedNanos = now
+            movedAt = now
         }
         // A link that is up gives within a moment; what stays away is with nobody who is there.
-        let isStuck = now >= movedNanos + Limits.joinPatienceNanos
+        let isStuck = now >= movedAt + Limits.joinPatienceNanos
         guard left.isEmpty || isStuck else { return .rest }
         missing = left
         return compare(others, now)
@@ -136,7 +136,7 @@ public struct Joining: Sendable {
 
     private mutating func compare(
         _ others: [(node: NodeID, isLinked: Bool)],
-        _ now: UInt64
+        _ now: RunningTime
     ) -> Step {
         donors.removeAll { donor in !others.contains { $0.node == donor.node } }
         for other in others where !donors.contains(where: { $0.node == other.node }) {
@@ -149,7 +149,7 @@ public struct Joining: Sendable {
             isOver = true
             return .joined
         }
-        for at in donors.indices where !donors[at].isWhole && now >= donors[at].nextNanos {
+        for at in donors.indices where !donors[at].isWhole && now >= donors[at].nextAt {
             let isLinked = others.contains { $0.node == donors[at].node && $0.isLinked }
             guard isLinked else {
                 donors[at].failed(now)
@@ -162,7 +162,7 @@ public struct Joining: Sendable {
     }
 
     /// The comparison that was asked for has ended.
-    public mutating func compared(_ node: NodeID, _ outcome: Outcome, now: UInt64) {
+    public mutating func compared(_ node: NodeID, _ outcome: Outcome, now: RunningTime) {
         guard compared == node else { return }
         compared = nil
         guard let at = donors.firstIndex(where: { $0.node == node }) else { return }
@@ -184,26 +184,26 @@ public struct Joining: Sendable {
     }
 
     /// The progress, when a line about it is due: at each tenth, and when long nothing was said.
-    public mutating func news(now: UInt64) -> Progress? {
+    public mutating func news(now: RunningTime) -> Progress? {
         guard let progress, progress.of > 0 else { return nil }
         let isTenth = progress.percent / 10 != said.percent / 10 || said.percent < 0
-        guard isTenth || now >= said.nanos + Limits.joinSilenceNanos else { return nil }
+        guard isTenth || now >= said.at + Limits.joinSilenceNanos else { return nil }
         said = (progress.percent, now)
         return progress
     }
 
-    private mutating func measure(_ now: UInt64) {
-        if meter.nanos == 0 { meter = (now, bytes, 0) }
-        let nanos = now - min(now, meter.nanos)
+    private mutating func measure(_ now: RunningTime) {
+        if meter.at == .distantPast { meter = (now, bytes, 0) }
+        let nanos = now.nanos(since: meter.at)
         guard nanos >= Limits.joinMeterNanos else { return }
         meter = (now, bytes, (bytes - meter.bytes) * 1_000_000_000 / nanos)
     }
 }
 
 extension Joining.Donor {
-    fileprivate mutating func failed(_ now: UInt64) {
+    fileprivate mutating func failed(_ now: RunningTime) {
         failures += 1
-        nextNanos = now + Limits.joinPauseNanos
+        nextAt = now + Limits.joinPauseNanos
     }
 }
 

@@ -42,8 +42,6 @@ extension Limits {
     public static let localHealthMost = 8
     /// Nanoseconds for which a frame or packet proves that its sender lives: two periods.
     public static let lifeNanos: UInt64 = 2_000_000_000
-    /// Longer between two ticks means that this node stood still: ten ticks.
-    public static let memberPauseNanos: UInt64 = 1_000_000_000
 
     /// Periods of the shortest suspicion, times log10 of the members (DESIGN 7).
     public static let suspicionPeriodsCount: UInt64 = 4

@@ -62,9 +62,9 @@ struct Member: Sendable {
     /// A refusal has accused it, and it has not been linked since.
     var hasRefused = false
     /// When something came from it the last time.
-    var heardNanos: UInt64?
+    var heardAt: RunningTime?
     /// When something came over its stream the last time.
-    var streamNanos: UInt64?
+    var streamAt: RunningTime?
     var roundTripNanos: UInt64?
 }
 
@@ -92,14 +92,13 @@ public struct Membership: Sendable {
     /// crowd of a thousand most are.
     var usualTripNanos: UInt64?
     var lastNumber: UInt32 = 0
-    var probeDueNanos: UInt64 = 0
-    var newsDueNanos: UInt64 = 0
-    var tableDueNanos: UInt64 = 0
+    var probeDueAt: RunningTime = .distantPast
+    var newsDueAt: RunningTime = .distantPast
+    var tableDueAt: RunningTime = .distantPast
     var tableAt = 0
-    var lastTickNanos: UInt64?
     var sharesOfOthers: UInt64 = 0
     var owesBook = true
-    var bookDueNanos: UInt64 = 0
+    var bookDueAt: RunningTime = .distantPast
     var dialedCount = 0
     /// Whom to keep linked where not everybody can be; nil while everybody is.
     var wanted: Set<NodeID>?
@@ -108,7 +107,7 @@ public struct Membership: Sendable {
     /// calls it a voter.
     @usableFromInline var isTurnedAway = false
     var owesLinks = false
-    var linksDueNanos: UInt64 = 0
+    var linksDueAt: RunningTime = .distantPast
     var booked: [MemberRecord]
 
     /// Begins a life.
@@ -133,11 +132,11 @@ public struct Membership: Sendable {
     /// What this node believes of a member; nil for a stranger.
     ///
     /// A stream that speaks proves life, whatever is told; farewells are believed all the same.
-    public func state(of node: NodeID, now: UInt64) -> MemberState? {
+    public func state(of node: NodeID, now: RunningTime) -> MemberState? {
         if node == own.node { return own.state }
         guard let member = table[node] else { return nil }
         let state = member.record.state
-        guard state.isAccusation, member.isLinked, isFresh(member.streamNanos, now)
+        guard state.isAccusation, member.isLinked, isFresh(member.streamAt, now)
         else { return state }
         return .alive
     }
@@ -146,7 +145,7 @@ public struct Membership: Sendable {
     public func roundTripNanos(of node: NodeID) -> UInt64? { table[node]?.roundTripNanos }
 
     /// How often a member came back too often to be trusted now.
-    public func isUnstable(_ node: NodeID, now: UInt64) -> Bool {
+    public func isUnstable(_ node: NodeID, now: RunningTime) -> Bool {
         table[node]?.flaps.isUnstable(now: now) ?? false
     }
 
@@ -164,9 +163,9 @@ public struct Membership: Sendable {
         1 + table.values.count { $0.record.state == .alive || $0.record.state == .suspect }
     }
 
-    func isFresh(_ nanos: UInt64?, _ now: UInt64) -> Bool {
-        guard let nanos else { return false }
-        return nanos + Limits.lifeNanos >= now
+    func isFresh(_ time: RunningTime?, _ now: RunningTime) -> Bool {
+        guard let time else { return false }
+        return time + Limits.lifeNanos >= now
     }
 
     /// The hash of what this node has committed, for pings and acks from now on.
@@ -177,7 +176,7 @@ public struct Membership: Sendable {
     /// A link to a life of a node came up: it lives, and each side tells the other its table.
     public mutating func linked(
         _ facts: MemberFacts,
-        now: UInt64,
+        now: RunningTime,
         into effects: inout [MemberEffect]
     ) {
         guard facts.node != own.node else { return }
@@ -187,8 +186,8 @@ public struct Membership: Sendable {
         table[facts.node]?.isLinked = true
         owesLinks = true
         table[facts.node]?.hasRefused = false
-        table[facts.node]?.heardNanos = now
-        table[facts.node]?.streamNanos = now
+        table[facts.node]?.heardAt = now
+        table[facts.node]?.streamAt = now
         if isTurnedAway {
             isTurnedAway = false
             effects.append(.turned(own.node, from: .evicted, to: own.state))
@@ -203,9 +202,9 @@ public struct Membership: Sendable {
     }
 
     /// Something came over a member's stream.
-    public mutating func heard(from node: NodeID, now: UInt64) {
-        table[node]?.heardNanos = now
-        table[node]?.streamNanos = now
+    public mutating func heard(from node: NodeID, now: RunningTime) {
+        table[node]?.heardAt = now
+        table[node]?.streamAt = now
     }
 
     /// A dialed address refused: nobody listens there, so whoever lived there is suspect now.
@@ -214,7 +213,7 @@ public struct Membership: Sendable {
     /// others, the next refusals say nothing.
     public mutating func refused(
         address: String,
-        now: UInt64,
+        now: RunningTime,
         into effects: inout [MemberEffect]
     ) {
         for node in ring {
@@ -253,7 +252,7 @@ public struct Membership: Sendable {
     /// - Returns: false if it is not known, or is this node.
     public mutating func evict(
         _ node: NodeID,
-        now: UInt64,
+        now: RunningTime,
         into effects: inout [MemberEffect]
     ) -> Bool {
         guard var record = table[node]?.record else { return false }

@@ -16,7 +16,7 @@ extension Membership {
     /// - Returns: the answers.
     mutating func learn(
         _ records: [MemberRecord],
-        now: UInt64,
+        now: RunningTime,
         into effects: inout [MemberEffect]
     ) -> [MemberRecord] {
         var answers: [MemberRecord] = []
@@ -94,7 +94,7 @@ extension Membership {
 
     mutating func insert(
         _ record: MemberRecord,
-        now: UInt64,
+        now: RunningTime,
         into effects: inout [MemberEffect]
     ) {
         guard table.count < Limits.membersCount else {
@@ -112,7 +112,7 @@ extension Membership {
     /// Takes a record that says more than the one held.
     mutating func believe(
         _ record: MemberRecord,
-        now: UInt64,
+        now: RunningTime,
         into effects: inout [MemberEffect]
     ) {
         guard var member = table[record.node] else { return }
@@ -159,7 +159,7 @@ extension Membership {
         }
     }
 
-    private mutating func beginSuspicion(of node: NodeID, by accuser: NodeID, now: UInt64) {
+    private mutating func beginSuspicion(of node: NodeID, by accuser: NodeID, now: RunningTime) {
         let suspicion = Suspicion(
             by: accuser,
             members: liveCount,
@@ -182,7 +182,7 @@ extension Membership {
     mutating func accuse(
         _ node: NodeID,
         isCertain: Bool,
-        now: UInt64,
+        now: RunningTime,
         into effects: inout [MemberEffect]
     ) {
         guard let record = table[node]?.record else { return }
@@ -207,7 +207,7 @@ extension Membership {
     // MARK: the book
 
     /// Takes in what the life before knew, as if somebody told it now.
-    mutating func readBook(now: UInt64, into effects: inout [MemberEffect]) {
+    mutating func readBook(now: RunningTime, into effects: inout [MemberEffect]) {
         guard !booked.isEmpty else { return }
         var records: [MemberRecord] = []
         swap(&records, &booked)
@@ -230,10 +230,10 @@ extension Membership {
     }
 
     /// Writes the book, if what it says has changed.
-    mutating func keepBook(now: UInt64, into effects: inout [MemberEffect]) {
-        guard owesBook, now >= bookDueNanos else { return }
+    mutating func keepBook(now: RunningTime, into effects: inout [MemberEffect]) {
+        guard owesBook, now >= bookDueAt else { return }
         owesBook = false
-        bookDueNanos = now + Limits.bookNanos
+        bookDueAt = now + Limits.bookNanos
         let records = members.filter { $0.incarnation > 0 }
         effects.append(.keep(MemberBook(incarnation: own.incarnation, records: records)))
     }

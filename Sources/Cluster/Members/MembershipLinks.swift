@@ -23,12 +23,12 @@ extension Membership {
     public var isOverlaid: Bool { wanted != nil }
 
     /// Chooses the links anew, if something has changed.
-    mutating func relink(now: UInt64, into effects: inout [MemberEffect]) {
-        guard owesLinks, now >= linksDueNanos else { return }
+    mutating func relink(now: RunningTime, into effects: inout [MemberEffect]) {
+        guard owesLinks, now >= linksDueAt else { return }
         owesLinks = false
         let present = table.values.filter { !$0.record.state.isGone }
         guard wanted != nil || Overlay.isNeeded(nodes: present.count + 1) else { return }
-        linksDueNanos = now + Limits.relinkNanos
+        linksDueAt = now + Limits.relinkNanos
         let all = present.map { Place(node: $0.record.node, zone: $0.record.facts.zone) }
         if Overlay.isNeeded(nodes: all.count + 1) {
             wanted = overlaid(all, now: now)
@@ -50,7 +50,7 @@ extension Membership {
         for node in reached.keys.sorted() where !known.contains(node) { enterRing(node) }
     }
 
-    private func overlaid(_ all: [Place], now: UInt64) -> Set<NodeID> {
+    private func overlaid(_ all: [Place], now: RunningTime) -> Set<NodeID> {
         let place = Place(node: own.node, zone: own.facts.zone)
         let living = all.filter { table[$0.node].map { isSteady($0, now) } ?? false }
         var wanted = voters.intersection(all.map(\.node))
@@ -61,7 +61,7 @@ extension Membership {
         return wanted
     }
 
-    private func isSteady(_ member: Member, _ now: UInt64) -> Bool {
+    private func isSteady(_ member: Member, _ now: RunningTime) -> Bool {
         member.record.state != .unreachable && !member.flaps.isUnstable(now: now)
     }
 

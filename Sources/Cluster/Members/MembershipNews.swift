@@ -9,9 +9,9 @@
 internal import Suppression
 
 extension Membership {
-    mutating func tellNews(now: UInt64, into effects: inout [MemberEffect]) {
-        guard !rumors.isEmpty, now >= newsDueNanos else { return }
-        newsDueNanos = now + Limits.newsNanos
+    mutating func tellNews(now: RunningTime, into effects: inout [MemberEffect]) {
+        guard !rumors.isEmpty, now >= newsDueAt else { return }
+        newsDueAt = now + Limits.newsNanos
         for node in listeners() where !rumors.isEmpty {
             effects.append(.send(to: node, packed(.news, 0, NodeID(raw: 0), [])))
         }
@@ -36,12 +36,12 @@ extension Membership {
     mutating func tellTableIfOther(
         _ packet: MemberPacket,
         to sender: NodeID,
-        now: UInt64,
+        now: RunningTime,
         into effects: inout [MemberEffect]
     ) {
         // Rumors under way explain a difference, and soon end it.
-        guard packet.hash != hash, rumors.isEmpty, now >= tableDueNanos else { return }
-        tableDueNanos = now + Limits.tableNanos
+        guard packet.hash != hash, rumors.isEmpty, now >= tableDueAt else { return }
+        tableDueAt = now + Limits.tableNanos
         tellTable(to: sender, into: &effects)
     }
 

@@ -14,7 +14,7 @@ public import Suppression
 struct Probe: Sendable {
     let target: NodeID
     let number: UInt32
-    var startedNanos: UInt64
+    let startedAt: RunningTime
     let timeoutNanos: UInt64
     let periodNanos: UInt64
     var shots = 0
@@ -30,17 +30,15 @@ struct RelayedProbe: Sendable {
     let requested: UInt32
     let target: NodeID
     let number: UInt32
-    var dueNanos: UInt64
+    let dueAt: RunningTime
     var shots = 1
 }
 
 extension Membership {
     /// Time went by: probes go on, suspicions run out, news are told.
     ///
-    /// - Parameter now: CLOCK_BOOTTIME in nanoseconds; ten times a second is enough.
-    public mutating func ticked(now: UInt64, into effects: inout [MemberEffect]) {
-        forgivePause(now: now)
-        lastTickNanos = now
+    /// - Parameter now: the running time; ten times a second is enough.
+    public mutating func ticked(now: RunningTime, into effects: inout [MemberEffect]) {
         readBook(now: now, into: &effects)
         // Before anybody is probed: a packet to who is not linked is nobody's silence.
         relink(now: now, into: &effects)
@@ -55,10 +53,10 @@ extension Membership {
     public mutating func received(
         _ packet: MemberPacket,
         from sender: NodeID,
-        now: UInt64,
+        now: RunningTime,
         into effects: inout [MemberEffect]
     ) {
-        table[sender]?.heardNanos = now
+        table[sender]?.heardAt = now
         if let held = packet.held { effects.append(.holds(sender, held)) }
         let answers = learn(packet.records, now: now, into: &effects)
         switch packet.kind {
@@ -84,13 +82,13 @@ extension Membership {
 
     // MARK: probes
 
-    private mutating func goOnProbing(now: UInt64, into effects: inout [MemberEffect]) {
-        if let running = probe, now - running.startedNanos >= running.periodNanos {
+    private mutating func goOnProbing(now: RunningTime, into effects: inout [MemberEffect]) {
+        if let running = probe, now.nanos(since: running.startedAt) >= running.periodNanos {
             end(running, now: now, into: &effects)
         }
-        if probe == nil, now >= probeDueNanos { begin(now: now, into: &effects) }
+        if probe == nil, now >= probeDueAt { begin(now: now, into: &effects) }
         guard var running = probe else { return }
-        let passed = now - running.startedNanos
+        let passed = now.nanos(since: running.startedAt)
         let shot = running.timeoutNanos / UInt64(Limits.probeShotsCount)
         while running.shots < Limits.probeShotsCount, passed >= shot * UInt64(running.shots),
             passed < running.timeoutNanos
@@ -113,7 +111,7 @@ extension Membership {
         probe = running
     }
 
-    private mutating func begin(now: UInt64, into effects: inout [MemberEffect]) {
+    private mutating func begin(now: RunningTime, into effects: inout [MemberEffect]) {
         pingUnreachable(into: &effects)
         guard let target = nextTarget() else { return }
         let known = table[target]?.roundTripNanos ?? usualTripNanos
@@ -124,11 +122,11 @@ extension Membership {
         probe = Probe(
             target: target,
             number: lastNumber,
-            startedNanos: now,
+            startedAt: now,
             timeoutNanos: timeout * health.factor,
             periodNanos: Limits.probeNanos * health.factor
         )
-        probeDueNanos = now + Limits.probeNanos * health.factor
+        probeDueAt = now + Limits.probeNanos * health.factor
     }
 
     /// The next of the round that may be probed; a round visits each once (SWIM, 4.3).
@@ -161,14 +159,14 @@ extension Membership {
 
     private mutating func end(
         _ running: Probe,
-        now: UInt64,
+        now: RunningTime,
         into effects: inout [MemberEffect]
     ) {
         probe = nil
-        if let heard = table[running.target]?.heardNanos, heard >= running.startedNanos {
+        if let heard = table[running.target]?.heardAt, heard >= running.startedAt {
             return health.add(-1)
         }
-        if isFresh(table[running.target]?.streamNanos, now) { return health.add(-1) }
+        if isFresh(table[running.target]?.streamAt, now) { return health.add(-1) }
         counts.failedProbes += 1
         // Relays that say "not me either" show that this node is heard: then it is the target
         // (Lifeguard, IV.A, as memberlist counts it).
@@ -180,12 +178,12 @@ extension Membership {
     private mutating func answered(
         _ ack: MemberPacket,
         by sender: NodeID,
-        now: UInt64,
+        now: RunningTime,
         into effects: inout [MemberEffect]
     ) {
         if let running = probe, running.number == ack.number, running.target == ack.subject {
             if sender == running.target, running.shots == 1 {
-                let trip = now - running.startedNanos
+                let trip = now.nanos(since: running.startedAt)
                 let smooth = table[sender]?.roundTripNanos.map { $0 - $0 / 8 + trip / 8 }
                 table[sender]?.roundTripNanos = smooth ?? trip
                 usualTripNanos = usualTripNanos.map { $0 - $0 / 8 + trip / 8 } ?? trip
@@ -206,7 +204,7 @@ extension Membership {
 
     /// Three that answer, one of them in another zone where there is one: a cut is often between
     /// zones. Those that come and go are asked only if nobody else is left.
-    private mutating func relays(around target: NodeID, now: UInt64) -> [NodeID] {
+    private mutating func relays(around target: NodeID, now: RunningTime) -> [NodeID] {
         var steady: [NodeID] = []
         var unsteady: [NodeID] = []
         let near = neighbours(of: target)
@@ -231,7 +229,7 @@ extension Membership {
     private mutating func relay(
         _ request: MemberPacket,
         for sender: NodeID,
-        now: UInt64,
+        now: RunningTime,
         into effects: inout [MemberEffect]
     ) {
         guard table[request.subject] != nil, request.subject != sender else { return }
@@ -248,37 +246,37 @@ extension Membership {
                 requested: request.number,
                 target: request.subject,
                 number: lastNumber,
-                dueNanos: now + Limits.relayNanos
+                dueAt: now + Limits.relayNanos
             )
         )
         ping(request.subject, lastNumber, into: &effects)
     }
 
-    private mutating func goOnRelaying(now: UInt64, into effects: inout [MemberEffect]) {
+    private mutating func goOnRelaying(now: RunningTime, into effects: inout [MemberEffect]) {
         let shot = Limits.relayNanos / UInt64(Limits.relayShotsCount)
         for at in relayed.indices where relayed[at].shots < Limits.relayShotsCount {
             let left = shot * UInt64(Limits.relayShotsCount - relayed[at].shots)
-            guard now + left >= relayed[at].dueNanos else { continue }
+            guard now + left >= relayed[at].dueAt else { continue }
             relayed[at].shots += 1
             ping(relayed[at].target, relayed[at].number, into: &effects)
         }
-        guard relayed.contains(where: { now >= $0.dueNanos }) else { return }
-        for done in relayed where now >= done.dueNanos {
+        guard relayed.contains(where: { now >= $0.dueAt }) else { return }
+        for done in relayed where now >= done.dueAt {
             let nack = packed(.nack, done.requested, done.target, [])
             effects.append(.send(to: done.requester, nack))
         }
-        relayed.removeAll { now >= $0.dueNanos }
+        relayed.removeAll { now >= $0.dueAt }
     }
 
     // MARK: suspicions
 
-    private mutating func endSuspicions(now: UInt64, into effects: inout [MemberEffect]) {
+    private mutating func endSuspicions(now: RunningTime, into effects: inout [MemberEffect]) {
         for node in suspects {
             guard let member = table[node], let suspicion = member.suspicion else { continue }
             let isDamped = member.flaps.isUnstable(now: now)
             guard now >= suspicion.since + suspicion.timeoutNanos(isDamped: isDamped)
             else { continue }
-            if member.isLinked, isFresh(member.streamNanos, now) {
+            if member.isLinked, isFresh(member.streamAt, now) {
                 // Its stream speaks: not dead, but it has not heard of the accusation. Once more.
                 table[node]?.suspicion?.since = now
                 tell(member.record, to: node, into: &effects)
@@ -287,16 +285,5 @@ extension Membership {
             let verdict = member.record.accusing(.unreachable, by: own.node)
             believe(verdict, now: now, into: &effects)
         }
-    }
-
-    /// A gap between two ticks is this node's own: nobody had a chance to answer in it.
-    private mutating func forgivePause(now: UInt64) {
-        guard let last = lastTickNanos, now > last, now - last > Limits.memberPauseNanos
-        else { return }
-        let gap = now - last
-        health.add(1)
-        probe?.startedNanos += gap
-        for index in relayed.indices { relayed[index].dueNanos += gap }
-        for node in suspects { table[node]?.suspicion?.since += gap }
     }
 }

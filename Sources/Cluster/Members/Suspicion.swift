@@ -26,7 +26,7 @@ struct LocalHealth: Equatable, Sendable {
 /// A suspicion that runs: who shares it, and until when it may be taken back.
 struct Suspicion: Equatable, Sendable {
     /// Nanoseconds at which it began here.
-    var since: UInt64
+    var since: RunningTime
     /// Different accusers, the first one first.
     private(set) var accusers: [NodeID]
     /// Confirmations after which the shortest time is enough.
@@ -40,7 +40,7 @@ struct Suspicion: Equatable, Sendable {
     /// Begins one.
     ///
     /// - Parameter members: those that are alive or suspect, this node included.
-    init(by accuser: NodeID, members: Int, isOurs: Bool, now: UInt64) {
+    init(by accuser: NodeID, members: Int, isOurs: Bool, now: RunningTime) {
         since = now
         accusers = [accuser]
         self.members = members
@@ -90,12 +90,12 @@ struct Suspicion: Equatable, Sendable {
 /// How often a member came back from the dead lately.
 struct Flaps: Equatable, Sendable {
     private var count = 0
-    private var countedAt: UInt64 = 0
-    private var calmAt: UInt64 = 0
+    private var countedAt: RunningTime = .distantPast
+    private var calmAt: RunningTime = .distantPast
 
     /// It came back.
-    mutating func revived(now: UInt64) {
-        let passed = now > countedAt ? now - countedAt : 0
+    mutating func revived(now: RunningTime) {
+        let passed = now.nanos(since: countedAt)
         count >>= Int(min(passed / Limits.flapHalfLifeNanos, 8))
         count += 1
         countedAt = now
@@ -103,12 +103,12 @@ struct Flaps: Equatable, Sendable {
     }
 
     /// It was accused, or took that back: no calm yet.
-    mutating func troubled(now: UInt64) {
+    mutating func troubled(now: RunningTime) {
         if isUnstable(now: now) { calmAt = now + Limits.flapCalmNanos }
     }
 
     /// It came back too often to be believed dead or well for now.
-    func isUnstable(now: UInt64) -> Bool { now < calmAt }
+    func isUnstable(now: RunningTime) -> Bool { now < calmAt }
 }
 
 /// log2 in 1,024ths, by squaring the mantissa once a bit; 0 for 0 and 1.

@@ -21,12 +21,12 @@ public struct Repair: Sendable {
         var report: RepairReport
         let isDry: Bool
         let roundsMost: Int
-        let beganNanos: UInt64
+        let beganAt: RunningTime
         var roundsCount = 0
-        var nextNanos: UInt64
+        var nextAt: RunningTime
         var id: RepairID?
         /// The sketch is still being read: tried again until then.
-        var patienceNanos: UInt64
+        var patience: Deadline
     }
 
     private let own: NodeID
@@ -72,7 +72,7 @@ public struct Repair: Sendable {
     public mutating func step(
         _ event: RepairEvent,
         in context: RepairContext,
-        now: UInt64,
+        now: RunningTime,
         into effects: inout [RepairEffect]
     ) {
         switch event {
@@ -92,7 +92,7 @@ public struct Repair: Sendable {
             let held = isDamaged ? context.held.only(context.own) : context.held
             let told = held.prefix(intervals: Limits.heldMessageIntervalsCount)
             effects.append(.send(id, .held(nonce, told, isDamaged: isDamaged)))
-            with(id) { $0.heardNanos = now }
+            with(id) { $0.heardAt = now }
         case .received(let id, .held(let nonce, let held, let isDamaged)):
             for at in sessions.indices {
                 sessions[at].judge?.told(held, by: id.peer, isDamaged: isDamaged, nonce: nonce)
@@ -154,21 +154,21 @@ public struct Repair: Sendable {
 
     // MARK: the run
 
-    private mutating func begin(_ peer: NodeID, _ isDry: Bool, _ rounds: Int, now: UInt64) {
+    private mutating func begin(_ peer: NodeID, _ isDry: Bool, _ rounds: Int, now: RunningTime) {
         precondition(run == nil, "one run at a time")
         run = Run(
             report: RepairReport(peer: peer),
             isDry: isDry,
             roundsMost: rounds,
-            beganNanos: now,
-            nextNanos: now,
-            patienceNanos: now + Limits.repairSilenceNanos
+            beganAt: now,
+            nextAt: now,
+            patience: Deadline(after: Limits.repairSilenceNanos, from: now)
         )
     }
 
     /// The next conversation of the run, when it is time.
-    private mutating func goOn(_ now: UInt64, usesCuts: Bool) {
-        guard let current = run, current.id == nil, now >= current.nextNanos else { return }
+    private mutating func goOn(_ now: RunningTime, usesCuts: Bool) {
+        guard let current = run, current.id == nil, now >= current.nextAt else { return }
         nextNumber += 1
         let peer = current.report.peer
         let id = RepairID(peer: peer, number: nextNumber * 2 + (own < peer ? 0 : 1))
@@ -203,7 +203,7 @@ public struct Repair: Sendable {
         _ at: Int,
         _ sketch: Sketch?,
         _ marksCount: UInt64,
-        now: UInt64,
+        now: RunningTime,
         _ effects: inout [RepairEffect]
     ) {
         guard let sketch else {
@@ -213,7 +213,7 @@ public struct Repair: Sendable {
             if isAwaited { sessions[at].send(.refused(.notReady), &effects) }
             return
         }
-        sessions[at].heardNanos = now
+        sessions[at].heardAt = now
         sessions[at].ours = sketch
         sessions[at].mine = RepairState(
             digest: sketch.digest,
@@ -235,7 +235,7 @@ public struct Repair: Sendable {
     private mutating func received(
         _ id: RepairID,
         _ message: RepairMessage,
-        now: UInt64,
+        now: RunningTime,
         _ effects: inout [RepairEffect]
     ) {
         if case .open(let state) = message {
@@ -268,7 +268,7 @@ public struct Repair: Sendable {
     private mutating func opened(
         _ id: RepairID,
         _ state: RepairState,
-        now: UInt64,
+        now: RunningTime,
         _ effects: inout [RepairEffect]
     ) {
         // A guest that begins anew has given up what it began before.
@@ -310,15 +310,15 @@ public struct Repair: Sendable {
 
     // MARK: ends
 
-    private mutating func giveUpSilent(_ now: UInt64) {
+    private mutating func giveUpSilent(_ now: RunningTime) {
         for at in sessions.indices
-        where now >= sessions[at].heardNanos + Limits.repairSilenceNanos {
+        where now >= sessions[at].heardAt + Limits.repairSilenceNanos {
             sessions[at].failure = .silent
             sessions[at].phase = .ended
         }
     }
 
-    private mutating func settleEnded(_ now: UInt64, _ effects: inout [RepairEffect]) {
+    private mutating func settleEnded(_ now: RunningTime, _ effects: inout [RepairEffect]) {
         let ended = sessions.filter { $0.phase == .ended }
         guard !ended.isEmpty else { return }
         sessions.removeAll { $0.phase == .ended }
@@ -337,13 +337,13 @@ public struct Repair: Sendable {
     /// A conversation of the run has ended: was that all?
     private mutating func settle(
         _ session: RepairSession,
-        _ now: UInt64,
+        _ now: RunningTime,
         _ effects: inout [RepairEffect]
     ) {
         guard var current = run else { return }
         current.id = nil
-        if session.failure == .notReady, now < current.patienceNanos {
-            current.nextNanos = now + Limits.repairPauseNanos
+        if session.failure == .notReady, !current.patience.hasPassed(at: now) {
+            current.nextAt = now + Limits.repairPauseNanos
             current.roundsCount -= 1
             run = current
             return
@@ -356,7 +356,7 @@ public struct Repair: Sendable {
         current.report.missing = gaps.missing
         current.report.isEqual = session.isEqual && session.failure == nil
         current.report.isDoubted = session.theirs?.isDamaged ?? false
-        current.nextNanos = now + (current.roundsCount > 1 ? Limits.repairPauseNanos : 0)
+        current.nextAt = now + (current.roundsCount > 1 ? Limits.repairPauseNanos : 0)
         run = current
         let mayFindMore = gaps.isCapped && current.report.differences == 0
         let isOver =
@@ -367,12 +367,12 @@ public struct Repair: Sendable {
 
     private mutating func finish(
         _ failure: RepairFailure?,
-        _ now: UInt64,
+        _ now: RunningTime,
         _ effects: inout [RepairEffect]
     ) {
-        guard var report = run?.report, let began = run?.beganNanos else { return }
+        guard var report = run?.report, let began = run?.beganAt else { return }
         report.failure = failure
-        report.nanoseconds = now - min(now, began)
+        report.nanoseconds = now.nanos(since: began)
         run = nil
         effects.append(.report(report))
     }

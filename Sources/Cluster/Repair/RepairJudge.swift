@@ -90,9 +90,9 @@ struct RepairJudge: Sendable {
     private var nonce: UInt64 = 0
     private var unanswered: [NodeID] = []
     private var cut: [(node: NodeID, held: HeldSet)] = []
-    private var deadlineNanos: UInt64 = 0
+    private var deadline: Deadline = Deadline(after: 0, from: .distantPast)
     /// Writes of the cut that were still missing when they last became fewer, and when that was.
-    private var progress: (count: UInt64, nanos: UInt64) = (.max, 0)
+    private var progress: (count: UInt64, at: RunningTime) = (.max, .distantPast)
     /// Nodes that this conversation does not wait for again.
     private var missing: Set<NodeID> = []
     /// Nodes that were damaged when they reported their writes.
@@ -124,17 +124,17 @@ struct RepairJudge: Sendable {
         _ id: RepairID,
         _ context: RepairContext,
         cuts: inout RepairCuts,
-        now: UInt64,
+        now: RunningTime,
         _ effects: inout [RepairEffect]
     ) {
         if phase == .idle, !arrived.isEmpty || bugs.has(.cutBeforeRows) && nonce == 0 {
             cuts.nonce += 1
             ask(id, context, nonce: cuts.nonce, now: now, &effects)
         }
-        if phase == .asking, unanswered.isEmpty || now >= deadlineNanos {
+        if phase == .asking, unanswered.isEmpty || deadline.hasPassed(at: now) {
             missing.formUnion(unanswered)
             phase = .catchingUp
-            deadlineNanos = now + Limits.repairCatchUpNanos
+            deadline = Deadline(after: Limits.repairCatchUpNanos, from: now)
             progress = (.max, now)
         }
         if phase == .catchingUp {
@@ -142,7 +142,7 @@ struct RepairJudge: Sendable {
             cut.removeAll { $0.held.isEmpty || bugs.has(.cutNotAwaited) }
             let count = cut.reduce(UInt64(0)) { $0 &+ $1.held.count }
             if count < progress.count { progress = (count, now) }
-            let isLate = now >= min(deadlineNanos, progress.nanos + Limits.repairStallNanos)
+            let isLate = deadline.hasPassed(at: now) || now >= progress.at + Limits.repairStallNanos
             if !cut.allSatisfy({ cuts.overdue.isSuperset(of: $0.held) }) {
                 guard isLate else { return }
                 cuts.overdue = cut.reduce(into: HeldSet()) { $0.formUnion($1.held) }
@@ -156,7 +156,7 @@ struct RepairJudge: Sendable {
         _ id: RepairID,
         _ context: RepairContext,
         nonce: UInt64,
-        now: UInt64,
+        now: RunningTime,
         _ effects: inout [RepairEffect]
     ) {
         batch = arrived[...]
@@ -165,7 +165,7 @@ struct RepairJudge: Sendable {
         phase = .asking
         if bugs.has(.cutBeforeRows), self.nonce > 0 { return }
         self.nonce = nonce
-        deadlineNanos = now + Limits.repairCutNanos
+        deadline = Deadline(after: Limits.repairCutNanos, from: now)
         let asked = context.others.filter { !bugs.has(.cutOfTwo) || $0.node == id.peer }
         missing.formUnion(asked.filter { !$0.isLinked }.map(\.node))
         unanswered = asked.map(\.node).filter { !missing.contains($0) }

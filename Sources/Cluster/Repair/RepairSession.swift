@@ -33,7 +33,7 @@ struct RepairSession: Sendable {
     var isFreezeOrdered = false
     /// Damage was found here after it began, so its result proves nothing.
     var isOutdated = false
-    var heardNanos: UInt64
+    var heardAt: RunningTime
     var ours: Sketch?
     var mine = RepairState(digest: MarkDigest(), marksCount: 0, isDamaged: false, isDry: false)
     var theirs: RepairState?
@@ -64,7 +64,7 @@ struct RepairSession: Sendable {
         isInitiator: Bool,
         isDry: Bool,
         usesCuts: Bool,
-        now: UInt64,
+        now: RunningTime,
         bugs: SeededBugs
     ) {
         judge = usesCuts ? RepairJudge(bugs: bugs) : nil
@@ -72,7 +72,7 @@ struct RepairSession: Sendable {
         self.bugs = bugs
         self.isInitiator = isInitiator
         self.isDry = isDry
-        heardNanos = now
+        heardAt = now
     }
 
     /// Whether both sides have the same marks, writes in flight aside.
@@ -150,7 +150,7 @@ struct RepairSession: Sendable {
     mutating func judgeOn(
         _ context: RepairContext,
         cuts: inout RepairCuts,
-        now: UInt64,
+        now: RunningTime,
         _ effects: inout [RepairEffect]
     ) {
         guard phase == .comparing else { return }
@@ -212,8 +212,8 @@ struct RepairSession: Sendable {
     }
 
     /// Counts a message. The peer answers questions in their order.
-    mutating func heard(_ message: RepairMessage, now: UInt64) {
-        heardNanos = now
+    mutating func heard(_ message: RepairMessage, now: RunningTime) {
+        heardAt = now
         bytesReceived += UInt64(message.encodedBytes)
         if message == .took { inFlight = max(0, inFlight - 1) }
         if message.isLastAnswer, !askedDepths.isEmpty { depth = askedDepths.removeFirst() }
@@ -301,8 +301,8 @@ struct RepairSession: Sendable {
     }
 
     /// This node's marks for the keys that the judge asked for were read.
-    mutating func read(_ ours: [Mark?], now: UInt64, _ effects: inout [RepairEffect]) {
-        heardNanos = now
+    mutating func read(_ ours: [Mark?], now: RunningTime, _ effects: inout [RepairEffect]) {
+        heardAt = now
         if !isDry, !isOutdated, !mine.isDamaged, theirs?.isDamaged == true,
             let consents = judge?.unconfirmed(by: ours, of: id.peer), !consents.isEmpty
         {
@@ -312,9 +312,9 @@ struct RepairSession: Sendable {
     }
 
     /// What was merged is committed.
-    mutating func stored(now: UInt64, _ effects: inout [RepairEffect]) {
+    mutating func stored(now: RunningTime, _ effects: inout [RepairEffect]) {
         guard storing > 0 else { return }
-        heardNanos = now
+        heardAt = now
         storing -= 1
         if judge == nil { send(.took, &effects) }
     }
@@ -335,7 +335,7 @@ struct RepairSession: Sendable {
     mutating func found(
         _ found: [RepairFound],
         _ gaps: RepairGaps,
-        now: UInt64,
+        now: RunningTime,
         _ effects: inout [RepairEffect]
     ) {
         let rows = found.map(\.row)
@@ -355,7 +355,7 @@ struct RepairSession: Sendable {
         default: return
         }
         reading = nil
-        heardNanos = now
+        heardAt = now
         judge?.gaps.formUnion(gaps)
     }
 
@@ -387,10 +387,10 @@ struct RepairSession: Sendable {
     }
 
     /// The ids of a partition were read.
-    mutating func listed(_ ids: [UInt64], now: UInt64, _ effects: inout [RepairEffect]) {
+    mutating func listed(_ ids: [UInt64], now: RunningTime, _ effects: inout [RepairEffect]) {
         guard case .ids(let partition)? = reading else { return }
         reading = nil
-        heardNanos = now
+        heardAt = now
         if peeling != nil {
             guard let step = peeling?.listed(ours: ids, partition) else { return }
             return carryOut(step, &effects)

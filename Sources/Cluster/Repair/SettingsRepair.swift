@@ -91,7 +91,7 @@ public struct SettingsRepair: Sendable {
     public mutating func work(
         _ signatories: Signatories,
         writes: (committed: HeldSet, shown: HeldSet),
-        now: UInt64,
+        now: RunningTime,
         isSigned: (Register) -> Bool
     ) -> [Step] {
         table.update(outdated ?? Set(signatories.believed.keys), from: signatories.believed)

@@ -34,7 +34,7 @@ public struct Rollout: Sendable {
         let notice: ArtifactNotice
         let from: NodeID
         var bytes: [UInt8] = []
-        var askedNanos: UInt64
+        var deadline: Deadline
     }
 
     let own: NodeID
@@ -67,6 +67,8 @@ public struct Rollout: Sendable {
     /// What each node has seen of the versions on trial.
     var reports = TrialReports()
     private var asOfNanos: UInt64?
+    /// The time of the present step, for timeouts; each `now` is on the lease clock.
+    private(set) var runningTime: RunningTime = .distantPast
     /// What was said last, so that nothing is said twice.
     private var said: [ArtifactNotice] = []
 
@@ -138,9 +140,11 @@ public struct Rollout: Sendable {
     /// Takes one event and appends what must be done.
     public mutating func step(
         _ event: RolloutEvent,
-        now: UInt64,
+        now instant: Instant,
         into effects: inout [RolloutEffect]
     ) {
+        let now: UInt64 = instant.bootNanos
+        runningTime = instant.running
         switch event {
         case .linked(let node):
             peers[node] = peers[node] ?? [:]
@@ -176,7 +180,8 @@ public struct Rollout: Sendable {
         case .banned(let digests): ban(digests, into: &effects)
         case .voters(let set): voters = set
         case .asked(let ticket, let name, let proposal):
-            ask(ticket, name, proposal, now: now, into: &effects)
+            let deadline: Deadline = Deadline(after: Limits.pollNanos, from: runningTime)
+            ask(ticket, name, proposal, until: deadline, now: now, into: &effects)
         case .ticked: ticked(now: now, into: &effects)
         }
         // Reports are frequent, and with hundreds of artifacts the rest of a step takes long.
@@ -190,7 +195,7 @@ public struct Rollout: Sendable {
 
     private mutating func ticked(now: UInt64, into effects: inout [RolloutEffect]) {
         endPolls(now: now, into: &effects)
-        if let asked = fetch?.askedNanos, now >= asked + Limits.pieceDeadlineNanos {
+        if fetch?.deadline.hasPassed(at: runningTime) == true {
             if let fetch { spoilers[fetch.notice.digest, default: []].insert(fetch.from) }
             fetch = nil
         }
@@ -232,7 +237,7 @@ public struct Rollout: Sendable {
         judge(now: now, into: &effects)
         guard mayChangeArtifacts || effects.count > effectsBefore else { return }
         forget(into: &effects)
-        fetchNext(now: now, into: &effects)
+        fetchNext(into: &effects)
         let notices = announced
         guard notices != said else { return }
         said = notices
@@ -289,7 +294,7 @@ public struct Rollout: Sendable {
             guard let notice = artifacts[digest], offset < notice.bytes else { return }
             effects.append(.sendPiece(node, digest, offset: offset))
         case .piece(let digest, let offset, let total, let bytes):
-            took(digest, offset, total, bytes, from: node, now: now, into: &effects)
+            took(digest, offset, total, bytes, from: node, into: &effects)
         case .poll(let poll):
             let answer = answer(to: poll, from: node, now: now)
             effects.append(.send(node, .vote(number: poll.number, answer)))

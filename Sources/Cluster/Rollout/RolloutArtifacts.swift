@@ -186,8 +186,12 @@ extension Rollout {
         }
     }
 
+    private var pieceDeadline: Deadline {
+        Deadline(after: Limits.pieceDeadlineNanos, from: runningTime)
+    }
+
     /// Asks for the first artifact that is lacking and that some peer has.
-    mutating func fetchNext(now: UInt64, into effects: inout [RolloutEffect]) {
+    mutating func fetchNext(into effects: inout [RolloutEffect]) {
         guard fetch == nil else { return }
         var known = Array(artifacts.values)
         var holders: [ArtifactDigest: [NodeID]] = [:]
@@ -212,7 +216,7 @@ extension Rollout {
             let bad = spoilers[notice.digest] ?? []
             guard let from = holders[notice.digest]?.first(where: { !bad.contains($0) })
             else { continue }
-            fetch = Fetch(notice: notice, from: from, askedNanos: now)
+            fetch = Fetch(notice: notice, from: from, deadline: pieceDeadline)
             return effects.append(.send(from, .want(notice.digest, offset: 0)))
         }
     }
@@ -223,7 +227,6 @@ extension Rollout {
         _ total: UInt32,
         _ bytes: [UInt8],
         from node: NodeID,
-        now: UInt64,
         into effects: inout [RolloutEffect]
     ) {
         // Late, twice or from somebody else: the answer to no question of ours.
@@ -231,7 +234,7 @@ extension Rollout {
             total == current.notice.bytes, Int(offset) == current.bytes.count
         else { return }
         current.bytes += bytes
-        current.askedNanos = now
+        current.deadline = pieceDeadline
         guard current.bytes.count == Int(total) else {
             fetch = current
             let next = UInt32(current.bytes.count)

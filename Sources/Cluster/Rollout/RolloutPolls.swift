@@ -18,7 +18,9 @@ extension Rollout {
         let ticket: UInt64
         let question: RolloutPoll
         let proposal: RolloutRequest
+        /// On the lease clock, because the voters' promises expire in real time.
         let startedNanos: UInt64
+        let deadline: Deadline
         var ready: Set<NodeID> = []
         /// Who has promised its vote to somebody else.
         var taken: Set<NodeID> = []
@@ -46,6 +48,7 @@ extension Rollout {
         _ ticket: UInt64,
         _ name: String,
         _ proposal: RolloutRequest,
+        until deadline: Deadline,
         now: UInt64,
         into effects: inout [RolloutEffect]
     ) {
@@ -60,7 +63,13 @@ extension Rollout {
         )
         nextPoll += 1
         polls.append(
-            Poll(ticket: ticket, question: question, proposal: proposal, startedNanos: now)
+            Poll(
+                ticket: ticket,
+                question: question,
+                proposal: proposal,
+                startedNanos: now,
+                deadline: deadline
+            )
         )
         polls[polls.count - 1].ready.insert(own)
         promises[name] = Promise(
@@ -148,14 +157,33 @@ extension Rollout {
         polls.removeAll { isOver.contains($0.question.number) }
     }
 
+    /// Ends the polls whose votes are too old, and repeats those that a pause or a clock step has
+    /// cut short.
     mutating func endPolls(now: UInt64, into effects: inout [RolloutEffect]) {
-        for poll in polls where now >= poll.startedNanos + Limits.pollNanos {
-            release(poll)
-            effects.append(
-                .refuse(ticket: poll.ticket, poll.taken.isEmpty ? .noMajority : .raced)
-            )
+        let ended: [Poll] = polls.filter {
+            now >= $0.startedNanos + Limits.pollNanos || $0.deadline.hasPassed(at: runningTime)
         }
-        polls.removeAll { now >= $0.startedNanos + Limits.pollNanos }
+        polls.removeAll { ended.contains($0) }
+        for poll in ended {
+            release(poll)
+            let name: String = poll.question.name
+            if poll.deadline.hasPassed(at: runningTime) {
+                effects.append(
+                    .refuse(ticket: poll.ticket, poll.taken.isEmpty ? .noMajority : .raced)
+                )
+            } else if generation(of: name) != poll.question.base {
+                effects.append(.refuse(ticket: poll.ticket, .raced))
+            } else {
+                ask(
+                    poll.ticket,
+                    name,
+                    poll.proposal,
+                    until: poll.deadline,
+                    now: now,
+                    into: &effects
+                )
+            }
+        }
     }
 
     /// What came to nothing needs the own vote no longer.

@@ -105,7 +105,7 @@ struct Proposal: Sendable {
     let ticket: Ticket?
     /// What this node wants.
     let wanted: VoterSet
-    let deadlineNanos: UInt64
+    let deadline: Deadline
     private(set) var ballot: Ballot
     private(set) var phase = Phase.preparing
     /// The slots that have answered in this phase.
@@ -114,12 +114,12 @@ struct Proposal: Sendable {
     /// When to say it again, or to try a higher ballot.
     var nextNanos: UInt64
 
-    init(_ wanted: VoterSet, ticket: Ticket?, ballot: Ballot, now: UInt64) {
+    init(_ wanted: VoterSet, ticket: Ticket?, ballot: Ballot, now: Instant) {
         self.wanted = wanted
         self.ticket = ticket
         self.ballot = ballot
-        deadlineNanos = now + Limits.proposalNanos
-        nextNanos = now + Limits.proposalRepeatNanos
+        deadline = Deadline(after: Limits.proposalNanos, from: now.running)
+        nextNanos = now.bootNanos + Limits.proposalRepeatNanos
     }
 
     /// The value that must be proposed.

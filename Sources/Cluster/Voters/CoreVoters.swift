@@ -64,7 +64,7 @@ extension Core {
             return
         }
         let ballot = Ballot(round: choosing.highest.round + 1, node: own.node)
-        choosing.proposal = Proposal(wanted, ticket: ticket, ballot: ballot, now: now.bootNanos)
+        choosing.proposal = Proposal(wanted, ticket: ticket, ballot: ballot, now: now)
         choosing.highest = ballot
         sayProposal(now: now, into: &effects)
     }
@@ -89,7 +89,7 @@ extension Core {
         guard let proposal = choosing.proposal else {
             return proposeByItself(now: now, into: &effects)
         }
-        if now.bootNanos >= proposal.deadlineNanos {
+        if proposal.deadline.hasPassed(at: now.running) {
             choosing.proposal = nil
             if let ticket = proposal.ticket { effects.append(.refuse(ticket, .notChosen)) }
         } else if now.bootNanos >= proposal.nextNanos {

@@ -18,7 +18,7 @@ public struct AckGate: Sendable {
         let ticket: Ticket
         let dots: DotRange
         let policy: Policy
-        let deadlineNanos: UInt64
+        let deadline: Deadline
         /// It was waiting when this node found damage, so its record may be gone.
         var mayBeLost: Bool = false
     }
@@ -125,7 +125,7 @@ public struct AckGate: Sendable {
                 ticket: ticket,
                 dots: dots,
                 policy: policy,
-                deadlineNanos: now.bootNanos + Limits.acknowledgeDeadlineNanos
+                deadline: Deadline(after: Limits.acknowledgeDeadlineNanos, from: now.running)
             )
         )
     }
@@ -232,7 +232,7 @@ public struct AckGate: Sendable {
     /// - Parameter isAlone: no other node can be reached.
     public mutating func tick(now: Instant, isAlone: Bool, into effects: inout [Effect]) {
         answer(&effects) { gate, one in
-            guard now.bootNanos >= one.deadlineNanos else { return nil }
+            guard one.deadline.hasPassed(at: now.running) else { return nil }
             let safe = gate.isHeldHere(one.dots) && (isAlone || gate.isHeldByAnother(one.dots))
             return one.policy == .available && safe && !one.mayBeLost
                 ? .acknowledge(one.ticket, .local, one.dots) : .refuse(one.ticket, .notDurable)

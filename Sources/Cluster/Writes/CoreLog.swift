@@ -156,7 +156,7 @@ extension Core {
         guard !hasFailed else { return }
         renewLease(now: now, into: &effects)
         driveVoters(now: now, into: &effects)
-        gate.tick(now: now, isAlone: spread.isAlone(now: now.bootNanos), into: &effects)
+        gate.tick(now: now, isAlone: spread.isAlone(now: now.running), into: &effects)
         for node in exchange.due(among: spread.holders, now: now.bootNanos) {
             effects.append(.send(to: node, .heldHash(gate.held.fingerprint())))
         }

@@ -24,7 +24,7 @@ struct Dissemination: Sendable {
         var isBehind = false
         var isReading = false
         /// When it last said anything; 0 since the link came up.
-        var heardNanos: UInt64 = 0
+        var heardAt: RunningTime = .distantPast
     }
 
     private var links: [Link] = []
@@ -43,14 +43,14 @@ struct Dissemination: Sendable {
 
     /// Whether no node can be reached: a stopped one keeps its link for a while and says nothing,
     /// where a living one says something every 200 ms.
-    func isAlone(now: UInt64) -> Bool {
-        links.allSatisfy { now >= $0.heardNanos + Limits.silenceNanos }
+    func isAlone(now: RunningTime) -> Bool {
+        links.allSatisfy { now >= $0.heardAt + Limits.silenceNanos }
     }
 
     /// A node said something.
-    mutating func heard(_ node: NodeID, now: UInt64) {
+    mutating func heard(_ node: NodeID, now: RunningTime) {
         guard let at = links.firstIndex(where: { $0.peer.origin.node == node }) else { return }
-        links[at].heardNanos = now
+        links[at].heardAt = now
     }
 
     /// The fullest window, in changes.

@@ -18,21 +18,22 @@ public struct LeaseWait: Sendable {
 
     private let askedNanos: UInt64
     private var newestNanos: UInt64 = 0
-    private var deadlineNanos: UInt64
+    private var deadline: Deadline?
 
-    /// Starts the wait for a request that arrived at this time.
+    /// Starts the wait for a request that arrived at this time on the lease clock.
     public init(askedNanos: UInt64) {
         self.askedNanos = askedNanos
-        deadlineNanos = askedNanos + Limits.leaseWaitNanos
     }
 
-    /// Looks at the node's lease.
-    public mutating func step(_ lease: Lease, nowNanos: UInt64) -> Outcome {
+    /// Looks at the node's lease; the timeout starts with the first look.
+    public mutating func step(_ lease: Lease, now: RunningTime) -> Outcome {
         if let asOf = lease.asOfNanos, asOf > newestNanos {
             if asOf >= askedNanos { return .current }
             newestNanos = asOf
-            deadlineNanos = nowNanos + Limits.leaseWaitNanos
+            deadline = nil
         }
-        return nowNanos < deadlineNanos ? .waiting : .stale
+        let end: Deadline = deadline ?? Deadline(after: Limits.leaseWaitNanos, from: now)
+        deadline = end
+        return end.hasPassed(at: now) ? .stale : .waiting
     }
 }

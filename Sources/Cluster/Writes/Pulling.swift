@@ -20,7 +20,7 @@ struct Pulling: Sendable {
         case idle
         /// The next page will be asked for when there is room and the last ones are paid for.
         case due
-        case asked(deadlineNanos: UInt64)
+        case asked(Deadline)
         case storing(through: UInt64, isLast: Bool)
         case closing(through: UInt64)
     }
@@ -43,15 +43,15 @@ struct Pulling: Sendable {
     private var rest = HeldSet()
     private var after: Dot?
     private var avoided = NodeID(raw: 0)
-    private var avoidedUntilNanos: UInt64 = 0
+    private var avoidedUntil: RunningTime = .distantPast
     private var pace = Pace()
 
     /// Whether nothing is being pulled.
     var isIdle: Bool { phase == .idle }
 
     /// Whether a donor may be asked.
-    func mayAsk(_ peer: NodeID, now: UInt64) -> Bool {
-        isIdle && (peer != avoided || now >= avoidedUntilNanos)
+    func mayAsk(_ peer: NodeID, now: RunningTime) -> Bool {
+        isIdle && (peer != avoided || now >= avoidedUntil)
     }
 
     /// Begins, and says what to ask.
@@ -66,7 +66,7 @@ struct Pulling: Sendable {
         writes: UInt64,
         hasRoom: Bool,
         bytesPerSecond: UInt64 = .max,
-        now: UInt64
+        now: RunningTime
     ) -> Step {
         precondition(isIdle, "one pull at a time")
         self.donor = donor
@@ -78,9 +78,9 @@ struct Pulling: Sendable {
         return hasRoom ? ask(bytesPerSecond, now: now) : .rest
     }
 
-    private mutating func ask(_ bytesPerSecond: UInt64, now: UInt64) -> Step {
+    private mutating func ask(_ bytesPerSecond: UInt64, now: RunningTime) -> Step {
         guard pace.isPaid(bytesPerSecond, now: now) else { return .rest }
-        phase = .asked(deadlineNanos: now + Limits.pageDeadlineNanos)
+        phase = .asked(Deadline(after: Limits.pageDeadlineNanos, from: now))
         return .ask(donor, number: number, wanted, after: after)
     }
 
@@ -119,15 +119,15 @@ struct Pulling: Sendable {
         settled: UInt64,
         hasRoom: Bool,
         bytesPerSecond: UInt64 = .max,
-        now: UInt64
+        now: RunningTime
     ) -> Step {
         switch phase {
         case .idle: return .rest
         case .due: return hasRoom ? ask(bytesPerSecond, now: now) : .rest
-        case .asked(let deadlineNanos):
-            if now >= deadlineNanos {
+        case .asked(let deadline):
+            if deadline.hasPassed(at: now) {
                 avoided = donor
-                avoidedUntilNanos = now + Limits.pageDeadlineNanos
+                avoidedUntil = now + Limits.pageDeadlineNanos
                 abandon()
             }
             return .rest
@@ -137,7 +137,7 @@ struct Pulling: Sendable {
                 if wanted.isEmpty {
                     // The donor could give nothing: somebody else may.
                     avoided = donor
-                    avoidedUntilNanos = now + Limits.exchangeNanos
+                    avoidedUntil = now + Limits.exchangeNanos
                     abandon()
                     return .rest
                 }
@@ -181,19 +181,19 @@ struct Pulling: Sendable {
 /// Bytes that came, against bytes that may come: a bucket of one second's worth.
 private struct Pace: Sendable {
     private var debt: UInt64 = 0
-    private var paidNanos: UInt64 = 0
+    private var paidAt: RunningTime = .distantPast
 
     mutating func spend(_ bytes: Int) { debt += UInt64(bytes) }
 
     /// Whether less than a second's worth is owed now.
-    mutating func isPaid(_ bytesPerSecond: UInt64, now: UInt64) -> Bool {
+    mutating func isPaid(_ bytesPerSecond: UInt64, now: RunningTime) -> Bool {
         guard bytesPerSecond < .max else { return true }
         // A second pays all that is ever owed: a page may cross the line, a second one not.
-        let nanos = min(now - min(now, paidNanos), 1_000_000_000)
+        let nanos = min(now.nanos(since: paidAt), 1_000_000_000)
         let paid = bytesPerSecond * nanos / 1_000_000_000
         guard paid > 0 else { return debt < bytesPerSecond }
         debt -= min(debt, paid)
-        paidNanos = now
+        paidAt = now
         return debt < bytesPerSecond
     }
 }

@@ -1,5 +1,6 @@
-"""Timeouts ignore a forward step of the time of day. Those of connections also ignore SIGSTOP."""
+"""Timeouts ignore a forward step of the time of day, and SIGSTOP."""
 
+import json
 import re
 import signal
 from concurrent.futures import ThreadPoolExecutor
@@ -14,10 +15,13 @@ from api import FORM, ONE_CLICK, Api
 from clock import Steps
 from cluster import DEADLINE, address, call, eventually, outlast, split
 from increments import AGE, NONE, uploading
+from planted import linked
 
 DAY = 86_400
 # A node sweeps for timeouts every 0.5 s, and allows a request's body 10 s.
 TWO_SWEEPS, BEYOND_BODY_TIMEOUT = 1.2, 12
+# A write waits 2 s for the voters, and an export 3 s.
+BEFORE_DISTURBANCE, ONE_SWEEP, BEYOND_REQUEST_TIMEOUTS = 0.2, 0.5, 3.5
 
 
 def restart_with(clock, node):
@@ -88,6 +92,55 @@ def test_an_import_keeps_waiting_for_the_voters(fresh, tmp_path):
             for other in others:
                 other.signal(signal.SIGCONT)
         assert running.result()
+
+
+@pytest.mark.alone
+def test_waiting_requests_outlast_a_step_and_a_pause(fresh, tmp_path):
+    three, clock = fresh(nodes=3), Steps(tmp_path)
+    node, others = three.node, three.nodes[1:]
+    restart_with(clock, node)
+    api = Api(node)
+    admin = {"Authorization": f"Bearer {three.admin_key}", "Content-Type": "application/json"}
+
+    def failures(name, disturb):
+        person = address()
+        topic = json.dumps({"tenant": "demo", "stream": "marketing", "name": name})
+        write = {"address": person, "stream": "marketing", "topic": "news"}
+        requests = {
+            "export": lambda: api.send("GET", "/v1/export"),
+            "history": lambda: api.send("GET", f"/v1/history?address={person}&fresh=true"),
+            "feed": lambda: api.send("GET", "/v1/changes"),
+            "setting": lambda: call(node.admin, "POST", "/v1/topics", topic, admin),
+            "repair": lambda: call(node.admin, "POST", "/v1/repair", "{}", admin),
+            "write": lambda: api.send("POST", "/v1/suppressions", write),
+        }
+        linked(*three.nodes)
+        eventually(lambda: api.decision(person) == "allow", "a lease")
+        with ThreadPoolExecutor(len(requests)) as pool:
+            try:
+                for other in others:
+                    other.pause()
+                running = {what: pool.submit(request) for what, request in requests.items()}
+                eventually(lambda: api.decision(person) == "deny", "the waiting write")
+                outlast(BEFORE_DISTURBANCE)
+                disturb()
+            finally:
+                for one in three.nodes:
+                    one.signal(signal.SIGCONT)
+        answers = {what: one.result() for what, one in running.items()}
+        return {what: answer.text for what, answer in answers.items()
+                if answer.status != 200 or '"equal":false' in answer.text}
+
+    def step():
+        set_forward(clock, node)
+        outlast(ONE_SWEEP)
+
+    def pause():
+        node.pause()
+        outlast(BEYOND_REQUEST_TIMEOUTS)
+
+    assert failures("stepped", step) == {}
+    assert failures("paused", pause) == {}
 
 
 def test_a_backup_upload_is_not_stopped(fresh, tmp_path):

@@ -37,7 +37,7 @@ enum FuzzCache {
         let query = Query(person: person, stream: .any, topic: .any, streamClass: .marketing)
         var machine = Cache()
         var effects: [CacheEffect] = []
-        var now = 100 * second
+        var now = Instant(bootNanos: 100 * second, wallMillis: 0)
         machine.step(.linked(link, NodeID(raw: 2)), now: now, into: &effects)
         machine.step(
             .received(link, .registers(count: 0, [], isLast: true)),
@@ -73,10 +73,15 @@ enum FuzzCache {
                 machine.step(.received(link, message), now: now, into: &effects)
                 machine.step(.turned, now: now, into: &effects)
             }
-            var said = [machine.answer(query, now: now)?.verdict.decision]
+            var said = [machine.answer(query, now: now.bootNanos)?.verdict.decision]
             for case .answer(_, let verdict, _) in effects { said.append(verdict.decision) }
             for case .scanned(_, let result) in effects {
-                let found = machine.judge([query], scan: result, wantsReasons: true, now: now)
+                let found = machine.judge(
+                    [query],
+                    scan: result,
+                    wantsReasons: true,
+                    now: now.bootNanos
+                )
                 said.append(found.verdicts[0].decision)
             }
             if said.contains(.allow), !isProved { return "allowed, and nothing proves it" }
@@ -85,7 +90,7 @@ enum FuzzCache {
             }
             for case .acknowledge in effects where !isTaken { return "a yes on one disk" }
             effects.removeAll()
-            now += second
+            now = Instant(bootNanos: now.bootNanos + second, wallMillis: 0)
             machine.step(.ticked, now: now, into: &effects)
         }
         return nil

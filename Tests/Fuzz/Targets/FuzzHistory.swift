@@ -30,12 +30,16 @@ struct FuzzHistory: HistoryTables {
         var machine = HistoryRepair()
         var now: UInt64 = 0
         machine.begin(with: peer, isDry: false)
-        _ = machine.work(FuzzHistory(), committed: HeldSet(), now: now)
+        _ = machine.work(FuzzHistory(), committed: HeldSet(), now: RunningTime(nanos: now))
         for case .history(let number, let message) in messages {
             machine.received(message, number: number, from: peer)
             for _ in 0..<5 {
                 now += 3_000_000_000
-                let effects = machine.work(FuzzHistory(), committed: HeldSet(), now: now)
+                let effects = machine.work(
+                    FuzzHistory(),
+                    committed: HeldSet(),
+                    now: RunningTime(nanos: now)
+                )
                 for case .merge(let ticket, let rows, _) in effects {
                     var erased: HistoryGroup = own
                     erased.erasures = nil

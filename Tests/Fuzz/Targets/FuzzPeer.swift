@@ -146,6 +146,10 @@ enum FuzzPeer {
         }
     }
 
+    private static func at(seconds: UInt64) -> Instant {
+        Instant(bootNanos: seconds * second, wallMillis: 0)
+    }
+
     /// Comparisons of marks and function versions, which stand beside the Core.
     private static func beside(_ messages: [Message]) -> String? {
         var repair = Repair(own: own.node, isDamaged: false)
@@ -153,8 +157,9 @@ enum FuzzPeer {
         var (asked, said): ([RepairEffect], [RolloutEffect]) = ([], [])
         let peer = NodeID(raw: 2)
         let near = RepairContext(own: own, held: HeldSet(), others: [(peer, true)], usesCuts: true)
-        var now = 10 * second
-        rollout.step(.linked(peer), now: now, into: &said)
+        var now = RunningTime(nanos: 10 * second)
+        var instant: Instant = at(seconds: 10)
+        rollout.step(.linked(peer), now: instant, into: &said)
         repair.step(.asked(peer: peer, isDry: false), in: near, now: now, into: &asked)
         for _ in 0..<3 {
             repair.step(.frozen(Sketch(), marksCount: 9), in: near, now: now, into: &asked)
@@ -167,12 +172,13 @@ enum FuzzPeer {
                     repair.step(.stored(id), in: near, now: now, into: &asked)
                 }
                 if case .rollout(let message) = message {
-                    rollout.step(.received(peer, message), now: now, into: &said)
+                    rollout.step(.received(peer, message), now: instant, into: &said)
                 }
             }
-            now += second
+            now = now + second
+            instant = at(seconds: instant.bootNanos / second + 1)
             repair.step(.ticked, in: near, now: now, into: &asked)
-            rollout.step(.ticked, now: now, into: &said)
+            rollout.step(.ticked, now: instant, into: &said)
         }
         // Whoever names an equal digest counts as equal, and for itself alone.
         var unshared = HeldSet()
@@ -245,11 +251,15 @@ enum FuzzPeer {
         let alone = VoterSet(generation: 1, slots: [voters.slots[0]])
         var rollout = Rollout(own: own.node, voters: alone)
         var effects: [RolloutEffect] = []
-        rollout.step(.registered(activation, generation: generation), now: second, into: &effects)
-        rollout.step(.vouched(asOfNanos: 2 * second), now: 2 * second, into: &effects)
+        rollout.step(
+            .registered(activation, generation: generation),
+            now: at(seconds: 1),
+            into: &effects
+        )
+        rollout.step(.vouched(asOfNanos: 2 * second), now: at(seconds: 2), into: &effects)
         rollout.step(
             .asked(ticket: 1, name: activation.name, .endTrial),
-            now: 3 * second,
+            now: at(seconds: 3),
             into: &effects
         )
         if let trial = activation.trial {
@@ -259,9 +269,9 @@ enum FuzzPeer {
                 digest: trial.digest
             )
             report.isBroken = true
-            rollout.step(.observed([report]), now: 4 * second, into: &effects)
+            rollout.step(.observed([report]), now: at(seconds: 4), into: &effects)
         }
-        rollout.step(.ticked, now: 5 * second, into: &effects)
+        rollout.step(.ticked, now: at(seconds: 5), into: &effects)
         return nil
     }
 
@@ -275,7 +285,7 @@ enum FuzzPeer {
         }
         var machine = Membership(own: facts(1), book: book, seed: 1)
         var effects: [MemberEffect] = []
-        var now = 10 * second
+        var now = RunningTime(nanos: 10 * second)
         for node in 2...5 as ClosedRange<UInt64> {
             machine.linked(facts(node), now: now, into: &effects)
         }
@@ -286,7 +296,7 @@ enum FuzzPeer {
                     machine.received(packet, from: NodeID(raw: 2), now: now, into: &effects)
                 } catch { continue }
             }
-            now += second
+            now = now + second
             machine.ticked(now: now, into: &effects)
         }
         machine.leave(into: &effects)
