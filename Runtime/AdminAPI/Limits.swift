@@ -8,8 +8,6 @@ package enum Limits {
     /// Nanoseconds between two words of a node that it is held or in doubt, and three times as long
     /// one of them counts.
     package static let doubtWordNanos: UInt64 = 1_000_000_000
-    /// Milliseconds by which a clock may be set back without a doubt.
-    package static let clockSlackMillis: UInt64 = 10_000
     /// API keys kept for whoever asks again after a 503: somebody makes one, or a script some.
     static let unsaidKeysCount = 64
     /// Milliseconds by which the expiry of such a repeat may differ: `90d` is a new time each run.

@@ -86,8 +86,8 @@ package protocol RecoveryState: AnyObject {
     var isClosed: Bool { get }
     /// The node was offline for long, and is configured to wait for an operator.
     var isHeld: Bool { get }
-    /// No majority will confirm a lease until an operator acts.
-    var isStuck: Bool { get }
+    /// The most urgent state of distrust, with its exit.
+    var distrust: Distrust? { get }
     var isJoining: Bool { get }
     /// The offline periods that no operator has accepted yet.
     var dark: DarkTime? { get }

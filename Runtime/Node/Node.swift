@@ -87,6 +87,7 @@ struct NodeParts {
         life = DowntimeGuard(
             last: identity.lastNote,
             nowMillis: Clock.wallMilliseconds(),
+            kernelNanos: Clock.kernelNanoseconds(),
             holds: config.holdsAfterDark,
             isAlone: voters.slots.count < 2,
             darkNanos: config.darkAfterNanos

@@ -98,6 +98,8 @@ public struct Core: Sendable {
     public internal(set) var isDoubted: Bool
     /// Set while that is so only because it was off for long.
     var dark: Dark?
+    /// This run has cleared its doubt because it is no voter (Dark.swift).
+    var hasClearedDoubt: Bool = false
     /// The state may lack what the held set names.
     public private(set) var isDamaged: Bool
     /// The state does not have yet what others hold.
@@ -194,8 +196,10 @@ public struct Core: Sendable {
                 let acceptor = try Acceptor(decoding: note.bytes.span)
                 if acceptor.generation == decree { choosing.acceptor = acceptor }
                 if acceptor.generation > decree { laterVote = acceptor }
+                dark?.storedVote = acceptor
             } catch {
                 isDoubted = true  // a vote that nobody can read: this life votes no more
+                dark = nil
             }
         }
     }
@@ -231,6 +235,9 @@ public struct Core: Sendable {
         return isInDoubt && !bugs.has(.damagedVouches) ? .void : freshness.lease
     }
 
+    /// The lease for checks, which may still be one of the previous voters.
+    var readLease: Lease { isDamaged || isJoining ? lease : freshness.readLease }
+
     /// Writes without an answer yet.
     public var waitingCount: Int { gate.waitingCount }
 
@@ -260,11 +267,13 @@ public struct Core: Sendable {
             isDamaged = true
             gate.damaged()
             freshness.forget(own.node)
+            freshness.discardKept()
             effects.append(.vouch(lease))
         case .repaired:
             isDamaged = false
             gate.repaired(into: &effects)
         case .joined: isJoining = false
+        case .downtimeRefuted: if isDark { resumeVoting(into: &effects) }
         case .overlaid(let isOverlaid): overlaid(isOverlaid)
         case .handedOver(let changes): handedOver(changes, now: now, into: &effects)
         case .acknowledgedLocally(let note): if !hasFailed { persist(note, into: &effects) }

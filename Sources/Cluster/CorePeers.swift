@@ -16,7 +16,7 @@ extension Core {
         if asking.isAnotherLife(peer.origin) {
             // A new life: nothing that the one before said vouches for anything any more.
             freshness.forget(node)
-            effects.append(.vouch(lease))
+            effects.append(.vouch(readLease))
         }
         asking.linked(peer.origin)
         let before = gate.begins(peer.origin)

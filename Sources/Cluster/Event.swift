@@ -200,6 +200,8 @@ public enum Event: Equatable, Sendable {
     case repaired
     /// The state was pulled and compared with others: it has what they hold.
     case joined
+    /// By the corrected clock, this start was an ordinary restart (Downtime.swift).
+    case downtimeRefuted
     /// Links are chosen by the overlay from now on, or no more: there were, or are no longer, too
     /// many nodes for a link between each two.
     case overlaid(Bool)

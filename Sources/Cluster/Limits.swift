@@ -57,6 +57,8 @@ public enum Limits {
     /// Nanoseconds for which a voter in the dark waits for links to all others before it asks to be
     /// bound anew: a dial a second, and what they hold.
     public static let darkPatienceNanos: UInt64 = 5_000_000_000
+    /// Milliseconds by which a clock may be set back without a doubt.
+    package static let clockSlackMillis: UInt64 = 10_000
     /// Nanoseconds between two words of a voter that it is in the dark.
     public static let darkWordNanos: UInt64 = 1_000_000_000
     /// Nodes whose latest writes a testimony names: 36 bytes each, and more than ever write.

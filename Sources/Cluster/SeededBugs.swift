@@ -41,6 +41,24 @@ public struct SeededBugs: Equatable, Sendable {
         case voteBeforeDisk
         /// Who was off for long is believed at once.
         case darkBelieved
+        /// A returning voter counts a learner whose admission its disk does not remember.
+        case learnerAlwaysCounts
+        /// A returning voter counts a voter that has lost its disk.
+        case emptyVoterCounts
+        /// A copy asks for readmission although its epoch is below its slot's.
+        case outdatedCopyReadmitted
+        /// A node repeats the downtime test as soon as its own clock changes.
+        case ownClockSuffices
+        /// The clocks of voters that confirm no lease count for the downtime test.
+        case returningClocksCount
+        /// A replica on a copied disk clears its doubt before it has a lease.
+        case doubtEndsWithoutLease
+        /// A lease that is kept across a change of voters gets the time of that change.
+        case keptLeaseRestamped
+        /// A kept lease includes the confirmation of a readmitted or replaced voter.
+        case keptLeaseCountsReplaced
+        /// A lease is kept across a recovery.
+        case keptLeaseSurvivesRecovery
         /// Each life of a node has the epoch of the one before.
         case epochReused
         /// The numbers of the log begin anew with each life.

@@ -256,7 +256,7 @@ extension FakeNode: ClusterControl {
 extension FakeNode: RecoveryState, NodeMonitor, HistoryReader {
     var isClosed: Bool { catalog.eras.closed != nil }
     var isHeld: Bool { false }
-    var isStuck: Bool { false }
+    var distrust: Distrust? { nil }
     var isJoining: Bool { false }
     var dark: DarkTime? { nil }
     var wholeMillis: UInt64 { 0 }

@@ -165,7 +165,7 @@ private func words(_ effects: [Effect]) -> [Word] {
         #expect(words(effects).contains(.acknowledge))
     }
 
-    @Test("a later generation of the voters voids the lease and counts receipts anew")
+    @Test("a later generation of the voters counts receipts anew")
     func generation() {
         var stage = Stage()
         _ = stage.ask()
@@ -179,7 +179,7 @@ private func words(_ effects: [Effect]) -> [Word] {
             )
         }
         let said = stage.step(.voters(VoterSet(generation: 2, slots: slots)))
-        #expect(said.contains(.vouch(.void)))
+        #expect(said.contains(.vouch(.void)), "there was no lease to keep")
         #expect(!words(stage.receipt(from: 1)).contains(.acknowledge), "of generation 1")
         #expect(words(stage.step(.voters(VoterSet(generation: 1, slots: [])))).isEmpty)
     }

@@ -88,6 +88,40 @@ struct DarkTests {
         #expect(cluster.members[1].core.isSeated && cluster.members[2].core.isSeated)
     }
 
+    @Test("a lease that is kept across a change of voters serves reads and no removal")
+    func keptLease() throws {
+        var cluster = trio(5, voters: 3)
+        let before: Lease = cluster.members[0].lease
+        cluster.drops = { _, _, message in
+            if case .confirm = message { true } else { false }
+        }
+        try cluster.change(0, 1, .add(["n4", "n5"]))
+        cluster.run(millis: 600)
+        let kept: Lease = cluster.members[0].lease
+        #expect(cluster.generations() == [2] && kept.isKept && kept.asOfNanos == before.asOfNanos)
+        #expect(kept.current == .void && !kept.isInContact(now: cluster.nanos))
+        var ignored: [Effect] = []
+        cluster.members[0].core.accuseVoters(into: &ignored)
+        #expect(cluster.members[0].core.readLease == .void, "a new doubt discards it")
+    }
+
+    @Test("a replica that cleared its doubt takes it back if it turns out to have been a voter")
+    func doubtReturns() throws {
+        var cluster = trio(4, voters: 3)
+        let earlier: VoterSet = try cluster.members[0].core.votersInForce.changed(
+            .replace(slot: "n3", by: "n4"),
+            among: cluster.candidates
+        )
+        cluster.stop(3)
+        cluster.start(3, counter: 2, restored: true)
+        cluster.run(millis: 1_000)
+        #expect(!cluster.members[3].core.isDoubted)
+        cluster.step(3, .voters(earlier))
+        cluster.run(millis: 200)
+        #expect(cluster.members[3].core.isDoubted)
+        #expect(cluster.members[3].notes[.doubt]?.bytes.isEmpty == false)
+    }
+
     @Test("copies of all voters go on as they are once an operator has bound them")
     func copies() throws {
         var cluster = trio()

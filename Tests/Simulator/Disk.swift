@@ -75,6 +75,8 @@ struct Disk {
     var isRestored = false
     /// Its node was off for long, and has not woken since.
     var isDark = false
+    /// In a `Drill`: the time of day of its node's last note.
+    var notedMillis: UInt64?
     /// Nobody has found it whole since it was empty.
     var isJoining = false
     /// The sketch of its marks, where this world repairs them.

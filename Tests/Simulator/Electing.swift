@@ -108,7 +108,12 @@ extension World {
             looksAtMajorities = true
             if core.isSeated { reach(.learnerSeated) }
         }
-        if shell.wasDoubted, !core.isDoubted { reach(.doubtedBoundAgain) }
+        if shell.wasDoubted, !core.isDoubted {
+            if core.ownSlot != nil { reach(.doubtedBoundAgain) }
+            // All that it holds counts for its slot from now on.
+            shell.counted = HeldSet()
+            looksAtMajorities = true
+        }
         shell.wasDoubted = core.isDoubted
         if shell.isOld, core.isDoubted, shell.disk.isRestored {
             shell.isOld = false

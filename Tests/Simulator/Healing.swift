@@ -1,5 +1,5 @@
-// How a run ends: everything is mended, the operator binds the slots of lost disks anew, and within
-// bounded time and bytes all must agree.
+// How a run ends: everything is mended, the operator replaces the voters that the nodes name, and
+// within bounded time and bytes all must agree.
 
 import Suppression
 
@@ -36,8 +36,7 @@ extension World {
             run(until: now + 500 * millisecond)
             if ledger.violation != nil { return }
             if difference() == nil { return healed(after: round, since: generation) }
-            tend(round: round)
-            if round % 4 == 0 { restartOutdated() }
+            replaceAsNamed(at: shells[round % shells.count])
             // A damaged node may have to wait for a joiner, who pulls everything first.
             if round == Self.mendingRounds + pullRounds { replaceUnmended() }
         }
@@ -107,19 +106,6 @@ extension World {
         }
         let isWanted = wanted.contains { $0.generation > set.generation }
         return 30 * (open + (set.isJoint ? 1 : 0) + (isWanted ? 2 : 0))
-    }
-
-    /// A voter that was put back from a copy twice may count its lives no higher than the binding
-    /// asks; no generation can bind such a life. The operator starts it again.
-    private func restartOutdated() {
-        for shell in shells {
-            guard let core = shell.core, core.isDoubted,
-                let slot = core.voters.slot(of: shell.disk.node),
-                core.voters.slots[slot].lowestEpoch > shell.origin.epoch
-            else { continue }
-            crash(shell)
-            timeline.at(now + 50 * millisecond, .start(shell.index, life: shell.life))
-        }
     }
 
     /// All agree: what must be true now, and what it may have cost.

@@ -65,7 +65,7 @@ extension World {
         else { return }
         trace.add(UInt64(to))
         if isHealing { shell.healingBytes += bytesCount(of: message) }
-        if cuts[from][to] { return }
+        if cuts[from][to] || drops?(message, from, to) == true { return }
         let lossy = !isHealing
         if lossy, shell.wire.thousandths(swarm.lossThousandths) { return }
         let copies = lossy && shell.wire.thousandths(swarm.repeatThousandths) ? 2 : 1
@@ -146,7 +146,12 @@ extension World {
         let isDoubted = shell.disk.isRestored
         switch message {
         case .confirm:
-            if isDoubted { ledger.fail("doubted: \(shell.name) confirms") }
+            // `recover accept` trusts the disk before the end of the doubt is stored.
+            let isAccepted: Bool =
+                shell.core.map { core in
+                    core.isBoundAsIs && core.ownSlot.map { core.voters.slots[$0].since } == 1
+                } ?? false
+            if isDoubted, !isAccepted { ledger.fail("doubted: \(shell.name) confirms") }
         case .promised(let generation, let ballot, _), .accepted(let generation, let ballot):
             let slot = shell.core?.voters.slots.first { $0.node == shell.disk.node }
             if isDoubted, slot?.lowestEpoch != shell.origin.epoch {

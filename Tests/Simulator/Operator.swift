@@ -134,7 +134,7 @@ extension World {
     }
 
     /// The nodes that an asked node knows: itself and those that are linked.
-    private func candidates(of shell: Shell) -> [Candidate] {
+    func candidates(of shell: Shell) -> [Candidate] {
         let own = Candidate(name: shell.name, origin: shell.origin, zone: shell.zone)
         let peers = shell.core?.spread.peers ?? []
         return [own] + peers.map { Candidate(name: $0.name, origin: $0.origin, zone: $0.zone) }
@@ -148,7 +148,8 @@ extension World {
         } catch { return reach(.commandRefused) }
         // What the Core cannot know yet: whether a disk was lost a moment ago. Once everything is
         // mended no more are lost.
-        guard isHealing || setsAtHand().allSatisfy({ isSound($0) }) && isSound(next) else { return }
+        guard isHealing || isDrill || setsAtHand().allSatisfy({ isSound($0) }) && isSound(next)
+        else { return }
         wants(next)
         let ticket = Ticket(raw: nextTicket)
         nextTicket += 1
@@ -158,7 +159,37 @@ extension World {
         step(shell, .proposed(ticket, next))
     }
 
-    /// Once everything works: a slot whose disk is lost is bound to the node that has its name now.
+    /// What a node tells its operator; peers' announcements and reports arrive at once.
+    func distrust(at shell: Shell) -> Distrust? {
+        guard let core: Core = shell.core else { return nil }
+        var diagnosis: Diagnosis = Diagnosis(name: shell.name)
+        for other in shells where shell.links[other.index] != nil {
+            guard let theirs: Core = other.core else { continue }
+            if theirs.isDoubted { diagnosis.waiting.insert(theirs.own.node) }
+            diagnosis.isVoting[theirs.own.node] = theirs.isSeated && theirs.voters == core.voters
+        }
+        diagnosis.hasLease = core.lease.permitsAllow(
+            now: shell.instant(now).bootNanos,
+            boundNanos: swarm.boundMillis * millisecond
+        )
+        return diagnosis.distrust(of: core)
+    }
+
+    /// Runs `quell voters replace` at a node, if that node names it.
+    func replaceAsNamed(at shell: Shell) {
+        guard case .replace(let name)? = distrust(at: shell)?.exit,
+            shell.core?.votersInForce == newestVoters,
+            shells.allSatisfy({ $0.core?.choosing.proposal == nil })
+        else { return }
+        run(.replace(slot: name, by: name), at: shell)
+    }
+
+    /// Runs `quell voters` at a node.
+    func run(_ change: VoterChange, at shell: Shell) {
+        propose(change, at: shell, among: candidates(of: shell))
+    }
+
+    /// During a siege: a slot whose disk is lost is bound to the node that has its name now.
     func tend(round: Int) {
         let set = newestVoters
         guard

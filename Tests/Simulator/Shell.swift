@@ -145,6 +145,9 @@ final class Shell {
     var hearing = Hearing()
     /// Nil unless the node has a witness file.
     var witnessDisk: WitnessDisk?
+    /// In a `Drill`: the downtime before this run, and the voters' clocks.
+    var downtime: Downtime?
+    var clocks: MajorityClock = MajorityClock()
     var wasDoubted = false
     var wasSeatPending = false
     var knownSeat: UInt64?

@@ -146,6 +146,7 @@ private func report(_ seed: UInt64, _ outcome: Outcome) {
         var campaign = Campaign()
         let isNarrow = environment["QUELL_SIM_CORRUPTION"] != nil
         var skipped = 0
+        var drills: Int = 0
         while ContinuousClock.now < end, campaign.violations.count < 20 {
             let seed = first + UInt64(campaign.seeds + skipped)
             if isNarrow, !Swarm(seed: seed).corrupts {
@@ -155,8 +156,15 @@ private func report(_ seed: UInt64, _ outcome: Outcome) {
             let outcome = simulate(seed: seed)
             campaign.add(outcome)
             report(seed, outcome)
+            guard !isNarrow, seed % 2 == 0 else { continue }
+            drills += 1
+            guard let violation: String = Drill.random(seed: seed).violation else { continue }
+            campaign.violations.append(violation)
+            Issue.record(
+                "\(violation)\nagain: QUELL_DRILL_SEEDS=\(seed):1, with --filter ExitTests"
+            )
         }
-        print(campaign.summary)
+        print(campaign.summary + "\ndrills: \(drills)")
         #expect(isNarrow || campaign.unreached.isEmpty)
     }
 

@@ -77,6 +77,10 @@ final class World {
     var ledgerBeforeRestore: Ledger?
     /// The write IDs of acknowledged requests, kept only if a `Subscribers` has set this.
     var acknowledgements: [Ticket: DotRange]?
+    /// Whether nodes test their downtime and announce their doubt, as in a `Drill`.
+    var isDrill: Bool = false
+    /// Whether to drop a message, by sender and receiver.
+    var drops: ((Message, Int, Int) -> Bool)?
     private var effects: [Effect] = []
 
     init(seed: UInt64, _ swarm: Swarm, _ trim: Trim = Trim()) {
@@ -160,7 +164,7 @@ final class World {
         case .tick(let index, let life):
             if swarm.hasRunningClocks { shells[index].clock.tick(shells[index].kernelNanos(now)) }
             step(shells[index], .ticked)
-            testify(at: shells[index])
+            if isDrill { tickDowntime(of: shells[index]) } else { testify(at: shells[index]) }
             tickWitness(of: shells[index])
             tickRepair(shells[index])
             hold(shells[index], .ticked)
@@ -230,7 +234,7 @@ final class World {
         boot.bounds = swarm.bounds
         boot.notes = Array(shell.disk.state.notes.values)
         boot.isJoining = shell.disk.isJoining
-        boot.isDark = shell.disk.isDark
+        boot.isDark = isDrill ? testDowntime(of: shell) : shell.disk.isDark
         boot.bugs = SeededBugs(swarm.bugs)
         shell.core = Core(boot)
         openWitness(of: shell)

@@ -121,9 +121,13 @@ extension World {
         guard wait(for: { isFit() ? shell : nil }) != nil else {
             return ledger.fail("recover: \(shell.name) does not run")
         }
-        ledger.forgive(outside: shell.disk.truth.held)
         let own = Candidate(name: shell.name, origin: shell.origin, zone: shell.zone)
-        let set = VoterSet.alone(own, in: Era(number: 1_700_000_000))
+        recover(as: VoterSet.alone(own, in: Era(number: 1_700_000_000)), at: shell)
+    }
+
+    /// Signs a voter list at a node, and accepts the loss of all that this node lacks.
+    func recover(as set: VoterSet, at shell: Shell) {
+        ledger.forgive(outside: shell.disk.truth.held)
         let register = Register(
             name: Setting.votersName,
             generation: set.generation,
@@ -138,12 +142,12 @@ extension World {
         }
     }
 
-    private func takeAway(_ shell: Shell) {
+    func takeAway(_ shell: Shell) {
         crash(shell)
         shell.isGone = true
     }
 
-    private func bringBack(_ shell: Shell) {
+    func bringBack(_ shell: Shell) {
         shell.isGone = false
         timeline.at(now, .start(shell.index, life: shell.life))
     }
@@ -181,7 +185,7 @@ extension World {
 
 extension Ledger {
     /// An operator accepts that all but these writes may be lost.
-    fileprivate mutating func forgive(outside held: HeldSet) {
+    mutating func forgive(outside held: HeldSet) {
         for at in optOuts.indices where !held.contains(optOuts[at].dot) {
             let lost = optOuts[at]
             optOuts[at] = OptOut(dot: lost.dot, key: lost.key, suppression: lost.suppression)

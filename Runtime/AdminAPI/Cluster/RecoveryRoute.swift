@@ -1,6 +1,7 @@
 // What a restored cluster may lack, and the word of an operator that lets it go on.
 //
 //     GET  /v1/recovery    {"closed","held","stuck","damaged","whole_until","recovery_keys",
+//                           "distrust":{"state","problem","next","command","absent"},
 //                           "admin_keys":[{"id","name"}],
 //                           "keys":[{"tenant","name","scopes"}],
 //                           "lost":{"voters","wait_seconds","missing","whole_until"}}
@@ -36,6 +37,8 @@ extension AdminService {
             json.field("held", recovery.isHeld)
             json.field("stuck", recovery.isStuck)
             json.field("damaged", repairs.isStranded)
+            json.key("distrust")
+            json.distrust(recovery.distrust)
             json.key("lost")
             json.lost(self)
             json.moment("whole_until", mayLackSinceMillis)
@@ -203,9 +206,9 @@ extension AdminService {
         return try confirm([Setting.accept(latest).registerName], by: admin, exchange, reply)
     }
 
-    /// The voters that are there, each in its present life.
+    /// The voters that are there, each in its present life, even if that is older than its slot's.
     private var presentVoters: [Candidate] {
-        candidates.filter { cluster.voters.slot(of: $0.origin) != nil }
+        candidates.filter { cluster.voters.slot(of: $0.origin.node) != nil }
     }
 
     /// Who would allow without having heard all that somebody here knows.
@@ -215,9 +218,7 @@ extension AdminService {
         var present = SlotMask()
         for (at, slot) in voters.slots.enumerated() {
             let isHere = slot.node == cluster.origin.node
-            let isLinked = linked.contains { peer in
-                voters.slot(of: Origin(node: peer.node, epoch: peer.epoch)) == at
-            }
+            let isLinked = linked.contains { $0.node == slot.node }
             guard isHere ? cluster.isSeated || recovery.isStuck : isLinked else { continue }
             let lack: UInt64 = recovery.lackingWritesCount(of: slot.node)
             guard lack == 0 else {
@@ -234,7 +235,26 @@ extension AdminService {
     }
 }
 
+extension RecoveryState {
+    /// No majority will confirm a lease until an operator acts.
+    fileprivate var isStuck: Bool { distrust?.isStuck ?? false }
+}
+
 extension JSONWriter {
+    fileprivate mutating func distrust(_ distrust: Distrust?) {
+        guard let distrust else { return null() }
+        beginObject()
+        field("state", distrust.state.rawValue)
+        field("problem", distrust.problem)
+        field("next", distrust.next)
+        field("command", distrust.command)
+        key("absent")
+        beginArray()
+        for name in distrust.absent { string(name) }
+        endArray()
+        endObject()
+    }
+
     /// The voters that are missing, where they are too many, and what goes with them.
     fileprivate mutating func lost(_ service: AdminService) {
         guard let lost = service.lostMajority else { return null() }
@@ -255,6 +275,6 @@ private func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8
 extension Era {
     /// Whether accepting it lets a node go on that was started at a moment.
     package func covers(_ startedMillis: UInt64) -> Bool {
-        UInt64(number) * 1_000 + Limits.clockSlackMillis >= startedMillis
+        UInt64(number) * 1_000 + Cluster.Limits.clockSlackMillis >= startedMillis
     }
 }

@@ -102,7 +102,7 @@ final class HealthWatch {
         } else {
             whole = ClusterHealth(voters: node.voters, members: members(with: reports))
                 .report(nowMillis: node.now().wallMillis)
-            whole.findings += settingsFindings
+            whole.findings += settingsFindings + node.distrustFindings
         }
         whole.findings = HealthWatch.ordered(whole.findings)
         return whole
@@ -169,6 +169,7 @@ final class HealthWatch {
     private func explain(_ cause: Unready) -> (why: String, next: String) {
         let parts: [Substring] = cause.words.split(separator: ";", maxSplits: 1)
         let why: String = String(parts[0])
+        if let next: String = node.nextStep(for: cause) { return (why, next) }
         if parts.count == 2, parts[1].contains("`") { return (why, String(parts[1].dropFirst())) }
         let next: String =
             switch cause {

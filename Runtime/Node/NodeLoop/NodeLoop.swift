@@ -588,9 +588,9 @@ final class NodeLoop: Turn {
 
     /// The Core vouches; what nobody has accepted yet stands between that and the checks.
     private func proved(_ lease: Lease) {
-        proof = lease
+        proof = lease.current
         let gate = leaseGate(suspectsLostWrites: witnesses.judgeAccusations())
-        if let asOf = lease.asOfNanos, gate.provesDiskComplete {
+        if let asOf = proof.asOfNanos, gate.provesDiskComplete {
             let now = now()
             let age = (now.bootNanos - min(now.bootNanos, asOf)) / 1_000_000
             provenMillis = now.wallMillis - min(now.wallMillis, age)

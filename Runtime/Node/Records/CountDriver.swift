@@ -78,7 +78,7 @@ final class CountDriver {
         }
         guard node.holders == nil else { return }
         // With a lease, the node has also compared its clock with those of a majority.
-        if expiredDay != today, node.lease.asOfNanos != nil, !node.clocks.isDisputed {
+        if expiredDay != today, node.lease.current.asOfNanos != nil, !node.clocks.isDisputed {
             expiredDay = today
             node.store.change(counts: .expire)
         }

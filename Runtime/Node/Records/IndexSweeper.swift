@@ -47,7 +47,7 @@ final class IndexSweeper {
     func tick(now: UInt64) {
         // An erased write is a part of format 4, and a node without a lease may lack records.
         guard now >= dueNanos, node.holders == nil, node.catalog.has(.indexErasure),
-            node.lease.permitsAllow(now: now, boundNanos: node.config.stalenessBoundNanos)
+            node.lease.current.permitsAllow(now: now, boundNanos: node.config.stalenessBoundNanos)
         else { return }
         do {
             if pass == nil { try begin(now: now) }

@@ -62,7 +62,7 @@ final class RetentionSweeper {
     private func retentionTick(now: UInt64) {
         guard now >= expiresNanos, !node.clocks.isDisputed,
             addressesSequence == 0 || (try? node.view.shows(addressesSequence)) == true,
-            node.lease.permitsAllow(now: now, boundNanos: node.config.stalenessBoundNanos)
+            node.lease.current.permitsAllow(now: now, boundNanos: node.config.stalenessBoundNanos)
         else { return }
         expiresNanos = now + Limits.expiryEveryNanos
         let all: [TenantID: [Reason: UInt64]] = node.catalog.horizons(

@@ -19,8 +19,10 @@ struct Absences {
     private var seenNanos: [NodeID: UInt64] = [:]
     private var waitingNanos: [NodeID: UInt64] = [:]
     private var saidNanos: UInt64 = 0
-    private var stuckNanos: UInt64?
-    private var isStuckSaid = false
+    /// The command that the node has named since a time, and whether the log has it.
+    private var advice: (command: String, nanos: UInt64, isLogged: Bool)?
+    /// The node has found out whether most voters were offline with it.
+    var hasComparedDowntime: Bool = false
 
     /// Begins to watch.
     init(beganNanos: UInt64) { self.beganNanos = beganNanos }
@@ -52,17 +54,13 @@ struct Absences {
         waitingNanos.keys.contains { isWaiting($0, now: now) }
     }
 
-    /// Whether the log has to say now that nobody but an operator can help.
-    mutating func isStuckNews(_ isStuck: Bool, now: UInt64) -> Bool {
-        guard isStuck else {
-            stuckNanos = nil
-            isStuckSaid = false
+    /// Whether it is time to log a command, because the node has needed it for a while.
+    mutating func isAdviceDue(_ command: String?, now: UInt64) -> Bool {
+        if command != advice?.command { advice = command.map { ($0, now, false) } }
+        guard let advice, !advice.isLogged, now >= advice.nanos + Limits.stuckNanos else {
             return false
         }
-        let since = stuckNanos ?? now
-        stuckNanos = since
-        guard !isStuckSaid, now >= since + Limits.stuckNanos else { return false }
-        isStuckSaid = true
+        self.advice?.isLogged = true
         return true
     }
 
@@ -85,34 +83,12 @@ extension NodeLoop {
             present.formUnion(memberRows.filter { $0.state == .alive }.map(\.record.node))
         }
         absences.saw(present, of: voters, now: now)
-        if absences.isStuckNews(isStuck && !witnesses.isOverdue, now: now) {
-            log.warning(
-                "no majority confirms this node's data: start all voters, or run `quell recover`",
-                ["voters.missing": "\(voters.slots.count { !present.contains($0.node) })"]
-            )
-        }
+        logDistrust(now: now)
         let isInDoubt = core.isDoubted && !core.isDark  // then the Core says so
         let isWaiting: Bool = life.isHeld || isInDoubt || witnesses.isOverdue
         guard isWaiting, absences.isWordDue(now: now) else { return }
         let own = Origin(node: identity.nodeID, epoch: identity.epoch)
         for node in linked { peers.send(.doubted(own), to: node) }
-    }
-
-    /// Whether the voters have vouched for what is shown here a moment ago.
-    private var hasProof: Bool {
-        proof.permitsAllow(
-            now: Clock.bootNanoseconds(),
-            boundNanos: config.stalenessBoundNanos
-        )
-    }
-
-    /// No majority vouches, and some of those that are there may not before an operator has looked.
-    var isStuck: Bool {
-        if witnesses.hearing.upheld != nil { return true }
-        guard !config.isCache, !hasProof else { return false }
-        let now = Clock.bootNanoseconds()
-        return core.isDoubted || life.isHeld || witnesses.isOverdue
-            || core.votersInForce.slots.contains { absences.isWaiting($0.node, now: now) }
     }
 
     /// What leases have proved in this life, unless they may have come from disks that went back.

@@ -23,7 +23,7 @@ final class ClockWatch {
     private var saidNanos: UInt64 = 0
     /// This life is over.
     private(set) var hasLostTime = false
-    private var majority = MajorityClock()
+    private(set) var majority = MajorityClock()
     /// Peers whose first clock message on the current connection has yet to arrive.
     private var unanswered: Set<NodeID> = []
     /// The times of day differ, and no majority agrees.

@@ -27,10 +27,7 @@ import Wire
 struct DowntimeGuard {
     /// The last note of the life before; nil for none.
     let last: LifeNote?
-    /// When this life began.
-    let beganMillis: UInt64
-    /// Whether it began long after that note, or before it.
-    let wasOff: Bool
+    private var downtime: Downtime
     /// Nobody is allowed before an operator has looked.
     private(set) var isHeld: Bool
     /// The absences that nobody has accepted, of this life and of those before: from the begin of
@@ -46,31 +43,63 @@ struct DowntimeGuard {
     /// - Parameters:
     ///   - last: the last note of the life before.
     ///   - nowMillis: the wall clock.
+    ///   - kernelNanos: `Clock.kernelNanoseconds` at that moment.
     ///   - holds: the configuration's `after_dark`.
     ///   - isAlone: there is one voter; whoever reboots it answers for it.
     ///   - darkNanos: the configuration's `dark_after`.
     init(
         last: LifeNote?,
         nowMillis: UInt64,
+        kernelNanos: UInt64 = 0,
         holds: Bool,
         isAlone: Bool,
         darkNanos: UInt64 = 600_000_000_000
     ) {
         self.last = last
-        beganMillis = nowMillis
+        downtime = Downtime(
+            notedMillis: last?.wallMillis,
+            limitMillis: darkNanos / 1_000_000,
+            wallMillis: nowMillis,
+            nowNanos: kernelNanos
+        )
         // A restart must find a note that is younger.
         noteNanos = min(NodeShared.Limits.noteNanos, darkNanos / 4)
-        wasOff =
-            last.map {
-                nowMillis > $0.wallMillis + darkNanos / 1_000_000
-                    || nowMillis + AdminAPI.Limits.clockSlackMillis < $0.wallMillis
-            } ?? false
-        isHeld = holds && wasOff && !isAlone
+        isHeld = holds && downtime.isLong && !isAlone
+        recordDowntime()
+    }
+
+    /// When this life began.
+    var beganMillis: UInt64 { downtime.beganMillis }
+
+    /// Whether it began long after the last note, or before it.
+    var wasOff: Bool { downtime.isLong }
+
+    private mutating func recordDowntime() {
         dark = last?.dark
-        if wasOff, let last {
-            let wholeMillis = last.dark?.wholeMillis ?? last.wholeMillis
-            dark = DarkTime(wholeMillis: wholeMillis, endedMillis: nowMillis)
-        }
+        guard wasOff, let last else { return }
+        let wholeMillis = last.dark?.wholeMillis ?? last.wholeMillis
+        dark = DarkTime(wholeMillis: wholeMillis, endedMillis: beganMillis)
+    }
+
+    /// Repeats the downtime test if the machine's clock was corrected; true if it was.
+    mutating func retest(
+        wallMillis: UInt64,
+        kernelNanos: UInt64,
+        clocks: MajorityClock,
+        core: Core
+    ) -> Bool {
+        guard
+            downtime.correct(
+                wallMillis: wallMillis,
+                nowNanos: kernelNanos,
+                clocks: clocks,
+                core: core
+            )
+        else { return false }
+        isHeld = isHeld && wasOff
+        // An operator may have accepted the downtime already.
+        if dark != nil { recordDowntime() }
+        return true
     }
 
     /// How long the node was off; 0 for a restart.
@@ -124,7 +153,7 @@ extension NodeLoop {
     func lifeBegins() {
         guard life.wasOff, let last = life.last else { return }
         log.warning(
-            "offline for long; if disks were restored from snapshots, run `quell recover hold`",
+            "offline for long; see `quell recover`",
             [
                 "off.from": Timestamp.text(millis: last.wallMillis),
                 "off.until": Timestamp.text(millis: life.beganMillis),
@@ -147,6 +176,7 @@ extension NodeLoop {
             absences = Absences(beganNanos: Clock.bootNanoseconds())
         }
         guard !config.isCache else { return }
+        retestDowntime()
         absencesTick(now: Clock.bootNanoseconds())
         guard !core.isDark, !clocks.hasLostTime else { return }
         // The next start compares the note with the machine's clock, before it hears any peer.
@@ -157,5 +187,20 @@ extension NodeLoop {
             checkpointed: checkpointed
         )
         if let note { store.keep(note) }
+    }
+
+    private func retestDowntime() {
+        guard life.wasOff else { return }
+        let isCorrected: Bool = life.retest(
+            wallMillis: Clock.machineMilliseconds(),
+            kernelNanos: Clock.kernelNanoseconds(),
+            clocks: clocks.majority,
+            core: core
+        )
+        guard isCorrected else { return }
+        life.learn(catalog.eras)
+        guard !life.wasOff else { return }
+        log.notice("by the corrected clock, the node was not offline for long", [:])
+        step(.downtimeRefuted)
     }
 }

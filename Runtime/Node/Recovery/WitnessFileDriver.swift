@@ -44,10 +44,8 @@ final class WitnessFileDriver {
     /// requests, so the others cannot complete their own proof.
     var corroboratesLoss: Bool {
         guard decision.lacksWrites, node.core.isDoubted, !node.core.isDark else { return false }
-        let now: UInt64 = Clock.bootNanoseconds()
-        let slots: [VoterSlot] = node.core.votersInForce.slots
-        let others: Int = slots.count { node.absences.isWaiting($0.node, now: now) }
-        return 2 * (others + 1) > slots.count
+        let others: Int = node.waitingVoters(now: Clock.bootNanoseconds()).count
+        return 2 * (others + 1) > node.voters.slots.count
     }
 
     /// Judges the latest content of the file, and tells the Core whether it may confirm leases.
@@ -132,7 +130,7 @@ final class WitnessFileDriver {
             } else if reading != .foreign {
                 reading = .foreign
                 let help: String =
-                    "if disks were rolled back, run `quell recover hold`; the file is kept as "
+                    "if all disks were rolled back, run `quell recover hold`; the file is kept as "
                     + "*.unknown"
                 node.log.warning(
                     "ignoring a witness file that is damaged or from another cluster or restore",

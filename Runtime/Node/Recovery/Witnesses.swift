@@ -119,7 +119,7 @@ final class Witnesses {
             lookedNanos = now
             return node.accuseVoters()  // some link later
         }
-        guard node.lease.asOfNanos != nil, hearing.isQuiet else { return }
+        guard node.lease.current.asOfNanos != nil, hearing.isQuiet else { return }
         lookedNanos = now
         let (before, present) = (said, testimony)
         guard present.era != before?.era || present.durable != before?.durable,

@@ -252,6 +252,10 @@ extension AdminRoute: DescribedRoutes {
                 "Get the recovery state, including the time from which opt-outs may be missing.",
                 answer: .object([
                     "closed": .flag, "held": .flag, "stuck": .flag, "damaged": .flag,
+                    "distrust": Shape.object([
+                        "state": .text, "problem": .text, "next": .text,
+                        "command": Shape.text.orNull, "absent": .list(.text),
+                    ]).orNull,
                     "lost": Shape.object([
                         "voters": .list(.text), "wait_seconds": .count, "missing": .count,
                         "whole_until": Shape.time.orNull,

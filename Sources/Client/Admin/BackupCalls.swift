@@ -59,6 +59,23 @@ public struct LostVoters: Sendable {
     }
 }
 
+/// A state in which a node or its voters are not trusted, and the way out of it.
+package struct DistrustReport: Sendable {
+    package let problem: String
+    package let next: String
+    /// The voters that are stopped or unreachable.
+    package let absent: [String]
+
+    fileprivate init?(_ json: JSONValue) {
+        guard let problem = json["problem"]?.string, let next = json["next"]?.string else {
+            return nil
+        }
+        self.problem = problem
+        self.next = next
+        absent = json["absent"]?.array?.compactMap(\.string) ?? []
+    }
+}
+
 /// What a node says of restores.
 public struct RecoveryState: Sendable {
     /// Nobody is allowed before an operator has accepted the restore.
@@ -67,6 +84,8 @@ public struct RecoveryState: Sendable {
     public let isStuck: Bool
     /// Nor because every node has lost records to corruption.
     public let isDamaged: Bool
+    /// Nil if all is trusted, and from a node of 0.4.0 or earlier.
+    package let distrust: DistrustReport?
     /// Nil while a majority of the voters is there.
     public let lost: LostVoters?
     /// Opt-outs from this moment on may be missing; nil: not known, or never restored.
@@ -123,6 +142,7 @@ extension QuellClient {
             isClosed: isClosed,
             isStuck: json["stuck"]?.bool ?? false,
             isDamaged: json["damaged"]?.bool ?? false,
+            distrust: json["distrust"].flatMap(DistrustReport.init),
             lost: json["lost"].flatMap(LostVoters.init),
             wholeUntil: json["whole_until"]?.string,
             locksCount: json["recovery_keys"]?.integer ?? 0,

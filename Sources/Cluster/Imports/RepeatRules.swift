@@ -148,7 +148,7 @@ package struct RepeatRules: Sendable {
 
     /// Whether a lease is newer than the moment at which notes and bases were known to be durable.
     package func isCurrent(_ lease: Lease, notedNanos: UInt64) -> Bool {
-        guard let asOf = lease.asOfNanos else { return false }
+        guard let asOf = lease.current.asOfNanos else { return false }
         return asOf >= notedNanos || bug == .skipsUnderOldLease
     }
 

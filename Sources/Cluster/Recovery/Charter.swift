@@ -33,7 +33,8 @@ extension VoterSet {
     /// Returns the voter list for a recovery that keeps the same voters, and trusts their disks as
     /// they are now.
     ///
-    /// A voter that is not in `present` becomes a learner. The caller must ensure that each present
+    /// A voter is found in `present` by its node ID, whatever its epoch, and otherwise becomes a
+    /// learner. The caller must ensure that each present
     /// voter holds every write that any of them holds.
     public func again(among present: [Candidate], in era: Era) -> VoterSet {
         let generation = era.base + 1

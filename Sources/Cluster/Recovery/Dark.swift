@@ -2,9 +2,11 @@
 // them.
 //
 // A voter that starts after a long downtime is dark. Its confirmations, votes and acknowledgments
-// do not count, even after a restart, until one of three things happens:
+// do not count, even after a restart, until one of four things happens:
 // - The voter connects to every other voter, dark or not, and merges their writes. Any majority
-//   that continued must have included one of those voters.
+//   that continued must have included one of those voters. A learner counts only if this disk
+//   remembers its admission.
+// - The clock is corrected, and shows that the downtime was short (Downtime.swift).
 // - A majority of active voters readmits the voter, which then catches up (Seat.swift).
 // - An operator accepts the possible loss, and signs a new voter list (Charter.swift).
 //
@@ -28,6 +30,8 @@ struct Dark: Sendable {
     private var companions: [Companion] = []
     /// When this node next tells the voters that it has returned from a long downtime.
     var tellNanos: UInt64 = 0
+    /// The vote that was on the disk when the node started.
+    var storedVote: Acceptor?
 
     /// Records that another voter has also returned from a long downtime.
     mutating func met(_ life: Origin) {
@@ -52,10 +56,27 @@ struct Dark: Sendable {
     /// Forgets a voter whose connection has closed.
     mutating func left(_ node: NodeID) { companions.removeAll { $0.life.node == node } }
 
-    /// Whether the given voter also returned from a long downtime, and this node has all the writes
-    /// that it reported.
-    func hasMerged(_ life: Origin) -> Bool {
-        companions.contains { $0.life == life && $0.isDark && $0.missing?.isEmpty == true }
+    /// Whether this node has all the writes that a voter reported, and that voter either returned
+    /// from a long downtime too or is a learner that counts.
+    func hasMerged(_ life: Origin, isCountedLearner: Bool) -> Bool {
+        companions.contains {
+            $0.life == life && ($0.isDark || isCountedLearner) && $0.missing?.isEmpty == true
+        }
+    }
+
+    /// Whether a slot was admitted as a learner by `recover accept`, or before this disk's last
+    /// vote.
+    ///
+    /// The learner's former disk may have held the only other copy of a write. A returning voter
+    /// cannot vote, so its stored vote proves that its own disk is no snapshot from before that
+    /// loss. Its stored voter list proves nothing, because peers update it.
+    func knowsAdmission(of slot: VoterSlot) -> Bool {
+        guard slot.since > 1 else { return false }
+        if slot.since == Era(of: slot.since).base + 1 { return true }
+        guard let storedVote else { return false }
+        let accepted: [VoterSlot] = storedVote.accepted?.voters.slots ?? []
+        return storedVote.generation > slot.since
+            || accepted.contains { $0.on(slot.side) == slot }
     }
 
     private mutating func index(of life: Origin) -> Int {
@@ -86,28 +107,35 @@ extension Core {
         if voters.slot(of: life) != nil { dark?.told(set, by: life, held: gate.held) }
     }
 
-    /// Tells the other voters that this node returned from a long downtime, and resumes voting once
-    /// it has heard from all of them.
+    /// Tells its peers that this node returned from a long downtime, and resumes voting once
+    /// it has heard from all other voters.
     ///
     /// Called on every tick.
     mutating func wakeTogether(now: Instant, into effects: inout [Effect]) {
         guard let tellNanos = dark?.tellNanos else { return }
         if now.bootNanos >= tellNanos {
             dark?.tellNanos = now.bootNanos + Limits.darkWordNanos
-            for slot in voters.slots where slot.node != own.node {
-                effects.append(.send(to: slot.node, .doubted(own)))
-            }
+            for node in spread.holders { effects.append(.send(to: node, .doubted(own))) }
         }
         dark?.advance(held: gate.held)
-        let isEverybody = voters.slots.indices.allSatisfy { at in
-            let node = voters.slots[at].node
-            guard node != own.node else { return true }
-            guard let life = spread.peer(node)?.origin, voters.slot(of: life) == at,
-                !lives.isDoubted(life)
-            else { return false }
-            return freshness.confirmed.contains(at) || dark?.hasMerged(life) ?? false
+        guard voters.slots.indices.allSatisfy(hasHeard) || bugs.has(.darkBelieved) else { return }
+        resumeVoting(into: &effects)
+    }
+
+    /// Whether a returning voter has all that it needs from the voter in a slot.
+    private func hasHeard(_ at: Int) -> Bool {
+        let slot: VoterSlot = voters.slots[at]
+        guard let dark, slot.node != own.node else { return true }
+        guard let life = spread.peer(slot.node)?.origin else {
+            return bugs.has(.emptyVoterCounts) && spread.peers.contains { $0.name == slot.name }
         }
-        guard isEverybody || bugs.has(.darkBelieved) else { return }
+        guard voters.slot(of: life) == at, !lives.isDoubted(life) else { return false }
+        let counts: Bool = dark.knowsAdmission(of: slot) || bugs.has(.learnerAlwaysCounts)
+        return freshness.confirmed.contains(at) || dark.hasMerged(life, isCountedLearner: counts)
+    }
+
+    /// Ends the wait of a returning voter.
+    mutating func resumeVoting(into effects: inout [Effect]) {
         wake(into: &effects)
         // Tell the peers again which writes this node has. While the node could not vote, those
         // messages carried no voter list version, so peers did not count them as acknowledgments.
@@ -135,5 +163,33 @@ extension Core {
         } else if dark != nil, slot == nil {
             wake(into: &effects)
         }
+    }
+
+    /// Clears the stored doubt of a node that is no voter, once a lease proves that it has every
+    /// acknowledged write.
+    mutating func endDoubtOfReplica(into effects: inout [Effect]) {
+        guard isDoubted, voters.slot(of: own.node) == nil,
+            lease.asOfNanos != nil || bugs.has(.doubtEndsWithoutLease), pendingDoubt == nil
+        else { return }
+        hasClearedDoubt = true
+        persist(OwnNote(.doubt, []), into: &effects)
+    }
+
+    /// Restores that doubt if a later voter list shows that the node was a voter before this start,
+    /// because its disk may then have lost votes.
+    mutating func renewDoubtOfVoter(into effects: inout [Effect]) {
+        guard hasClearedDoubt, voters.slot(of: own.node) != nil else { return }
+        hasClearedDoubt = false
+        guard !isBoundAsIs else { return }
+        isDoubted = false
+        becomeDoubted(into: &effects)
+    }
+
+    /// The newest note about the doubt that is on its way to the log.
+    var pendingDoubt: OwnNote? {
+        for one in pending.reversed() {
+            if case .own(let note) = one.change.body, note.kind == .doubt { return note }
+        }
+        return nil
     }
 }

@@ -71,6 +71,12 @@ public struct MajorityClock: Sendable {
         return verdict
     }
 
+    /// The voters whose clocks agree with this machine's, which shows `wallMillis` at `nowNanos`.
+    func agreeing(withMillis wallMillis: UInt64, nowNanos: UInt64) -> [NodeID] {
+        let mine: Int64 = Int64(wallMillis) - Int64(nowNanos / 1_000_000)
+        return origins.filter { !MajorityClock.isFar($0.value - mine) }.map(\.key)
+    }
+
     private static func isFar(_ millis: Int64) -> Bool {
         millis.magnitude > Limits.clockToleranceMillis
     }

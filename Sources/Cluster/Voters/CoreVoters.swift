@@ -109,7 +109,7 @@ extension Core {
     private var ownWish: VoterSet? {
         if let accepted = choosing.acceptor.accepted { return accepted.voters }
         if isDoubted, !isDamaged, let at = voters.slot(of: own.node),
-            voters.slots[at].lowestEpoch < own.epoch
+            voters.slots[at].lowestEpoch < own.epoch || bugs.has(.outdatedCopyReadmitted)
         {
             let slot = voters.slots[at]
             let again = Candidate(name: slot.name, origin: own, zone: slot.zone)
@@ -348,14 +348,14 @@ extension Core {
 
     // MARK: adopting
 
-    /// A later generation of the voters: what was said under the one before counts no more.
+    /// A later generation of the voters: what was said under the one before serves only reads.
     mutating func adopt(_ next: VoterSet, now: Instant, into effects: inout [Effect]) {
         guard next.generation > voters.generation, !hasFailed else { return }
         endDoubt(by: next, into: &effects)
         voters = next
         if next.hasFounder(own) { isJoining = false }
         gate.adopt(next, into: &effects)
-        freshness.adopt(next)
+        freshness.advance(to: next, nowNanos: now.bootNanos)
         asking.reset()
         catchingUp = CatchingUp()
         choosing.complete = SlotMask()
@@ -371,7 +371,8 @@ extension Core {
             choosing.acceptor = laterVote
         }
         lives.adopt(next)
-        effects.append(.vouch(.void))
+        renewDoubtOfVoter(into: &effects)
+        effects.append(.vouch(readLease))
         if let proposal = choosing.proposal { overtaken(proposal, now: now, into: &effects) }
         // Their receipts name the generation that they have persisted.
         for node in spread.holders {

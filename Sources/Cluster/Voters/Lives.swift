@@ -92,6 +92,7 @@ extension Core {
         lives.doubt(life)
         gate.forget(life)
         freshness.forget(life.node)
+        freshness.discardKept()
         effects.append(.vouch(lease))
         effects.append(.send(to: life.node, .doubted(life)))
     }
@@ -107,6 +108,8 @@ extension Core {
     mutating func becomeDoubted(into effects: inout [Effect]) {
         // Bound as it is, it has caught up, or will: whoever says so has not heard of that.
         guard !isDoubted || dark != nil, !isBoundAsIs else { return }
+        // The doubt returns by itself if a later voter list names this node.
+        guard !hasClearedDoubt else { return }
         isDoubted = true
         dark = nil
         if !bugs.has(.doubtedLifeReceipts) { gate.becomeDoubted() }

@@ -111,7 +111,7 @@ extension Core {
         switch note.kind {
         case .ballot, .local: break
         case .doubt:
-            guard note.bytes.isEmpty else { break }
+            guard note.bytes.isEmpty, pendingDoubt?.bytes.isEmpty != false else { break }
             isDoubted = false
             dark = nil
         case .seat:

@@ -170,6 +170,19 @@ extension VoterSet {
         )
     }
 
+    /// The voters that a later list readmits or replaces, perhaps because their disks went back.
+    ///
+    /// A voter that is merely removed is not among them, nor is a single voter, which has chosen
+    /// its successor itself.
+    func replaced(in next: VoterSet) -> [NodeID] {
+        func has(_ set: VoterSet, _ slot: VoterSlot, unless side: VoterSlot.Side) -> Bool {
+            set.slots.contains { $0.side != side && $0.node == slot.node && $0.since == slot.since }
+        }
+        guard outgoing.count > 1, next.slots.contains(where: { !has(self, $0, unless: .joining) })
+        else { return [] }
+        return slots.filter { !has(next, $0, unless: .leaving) }.map(\.node)
+    }
+
     /// The slots that another set binds anew.
     func rebinds(in next: VoterSet) -> [Int] {
         guard next.slots.count >= slots.count else { return [] }

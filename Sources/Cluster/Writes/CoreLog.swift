@@ -187,7 +187,8 @@ extension Core {
                 sentNanos: now.bootNanos
             )
         }
-        effects.append(.vouch(lease))
+        effects.append(.vouch(readLease))
+        endDoubtOfReplica(into: &effects)
     }
 
     /// One nonce a round to every linked voter; the lease counts from the moment it leaves.

@@ -6,6 +6,9 @@
 // node can vouch for: any write durable before it sits on a majority, two majorities share a slot,
 // so some confirmation contained it (S2). Time is CLOCK_BOOTTIME, which also counts while a machine
 // sleeps.
+//
+// A lease states a fact about the past, so it stays true when the voters change. Checks keep using
+// it, with its original time, until the new voters have confirmed another.
 
 public import Suppression
 
@@ -15,6 +18,8 @@ public struct Lease: Equatable, Sendable {
     public let asOfNanos: UInt64?
     /// The voters generation that the confirmations were given under.
     public let generation: UInt64
+    /// Whether the voters have changed since, so that the lease serves only reads.
+    public fileprivate(set) var isKept: Bool = false
 
     /// Vouches for everything before a moment.
     public init(asOfNanos: UInt64, generation: UInt64) {
@@ -29,6 +34,9 @@ public struct Lease: Equatable, Sendable {
 
     /// Proves nothing.
     public static let void = Lease()
+
+    /// The lease for anything other than reads: void unless the current voters confirmed it.
+    public var current: Lease { isKept ? .void : self }
 
     /// Age of the proof; nil when there is none.
     public func stalenessNanos(now bootNanos: UInt64) -> UInt64? {
@@ -48,7 +56,7 @@ public struct Lease: Equatable, Sendable {
 
     /// Whether the lease is so recent that the node takes its own settings for current.
     public func isInContact(now bootNanos: UInt64) -> Bool {
-        permitsAllow(now: bootNanos, boundNanos: Limits.contactNanos)
+        !isKept && permitsAllow(now: bootNanos, boundNanos: Limits.contactNanos)
     }
 }
 
@@ -59,6 +67,8 @@ public struct Freshness: Sendable {
     private var confirmedNanos: [UInt64?]
     /// The same for answers that count toward no lease, because the voter waits for its witness.
     private var listedNanos: [UInt64?]
+    /// The confirmations of an earlier voter list, until this one grants a lease; at most one.
+    private var kept: [Freshness] = []
     private let bugs: SeededBugs
 
     /// Begins with nothing confirmed.
@@ -78,6 +88,7 @@ public struct Freshness: Sendable {
     public mutating func confirmed(by voter: Origin, generation: UInt64, sentNanos: UInt64) {
         guard generation == voters.generation, let slot = voters.slot(of: voter) else { return }
         confirmedNanos[slot] = max(confirmedNanos[slot] ?? 0, sentNanos)
+        if !kept.isEmpty, lease.asOfNanos != nil { discardKept() }
     }
 
     /// Notes that this node shows all writes of a voter that waits for its witness.
@@ -95,13 +106,39 @@ public struct Freshness: Sendable {
         return oldest
     }
 
-    /// Forgets every confirmation: after a restore, an epoch change, a new generation.
+    /// Forgets every confirmation: after a restore, an epoch change, a refused write.
     public mutating func adopt(_ voters: VoterSet) {
         self = Freshness(voters: voters, bugs: bugs)
     }
 
+    /// Begins to collect under a later voter list, and keeps the present lease for reads.
+    mutating func advance(to next: VoterSet, nowNanos: UInt64) {
+        var earlier: Freshness = kept.first ?? self
+        adopt(next)
+        let isSameEra: Bool = Era(of: earlier.voters.generation) == Era(of: next.generation)
+        guard isSameEra || bugs.has(.keptLeaseSurvivesRecovery) else { return }
+        if !bugs.has(.keptLeaseCountsReplaced) {
+            for node in earlier.voters.replaced(in: next) { earlier.forget(node) }
+        }
+        if bugs.has(.keptLeaseRestamped) {
+            earlier.confirmedNanos = earlier.confirmedNanos.map { $0 == nil ? nil : nowNanos }
+        }
+        kept = [earlier]
+    }
+
+    /// Gives up the lease of an earlier voter list, because of a new doubt about some disk.
+    mutating func discardKept() { kept = [] }
+
+    /// The lease for checks: that of the current voters, or else the one that was kept.
+    var readLease: Lease {
+        guard var earlier: Lease = kept.first?.lease, earlier.asOfNanos != nil else { return lease }
+        earlier.isKept = true
+        return earlier
+    }
+
     /// Forgets what a node confirmed: it is another life now.
     public mutating func forget(_ node: NodeID) {
+        for at in kept.indices { kept[at].forget(node) }
         for slot in voters.slots.indices where voters.slots[slot].node == node {
             confirmedNanos[slot] = nil
             listedNanos[slot] = nil

@@ -27,7 +27,7 @@ public struct LeaseWait: Sendable {
 
     /// Looks at the node's lease; the timeout starts with the first look.
     public mutating func step(_ lease: Lease, now: RunningTime) -> Outcome {
-        if let asOf = lease.asOfNanos, asOf > newestNanos {
+        if let asOf = lease.current.asOfNanos, asOf > newestNanos {
             if asOf >= askedNanos { return .current }
             newestNanos = asOf
             deadline = nil

@@ -182,6 +182,10 @@ extension RecoveryState {
                 "NO MAJORITY: these voters are missing, so no check returns allow: \(names)",
                 piped: "NO MAJORITY: \(names) missing; nobody is allowed"
             )
+            // A voter with a new disk is missing, although its node is running.
+            if let distrust, distrust.absent.sorted() != lost.names {
+                return print("Next: \(distrust.next).", piped: distrust.next)
+            }
             return print(
                 "Start them again. If they are permanently lost, run `quell recover --from "
                     + "NAME` with the name of a surviving voter.",
@@ -206,19 +210,20 @@ extension RecoveryState {
                     + "witness knows of; nobody is allowed"
             )
             print("opt-outs from \(moment) on may be missing")
-            print(
-                "Start any stopped voter. To import the missing opt-outs, first run `quell "
-                    + "recover hold`.",
-                piped: "start all voters; to import the missing opt-outs, first: quell recover hold"
-            )
+            let next: String = distrust?.next ?? "run `quell recover accept`"
             return print(
-                "To continue with the running voters and without those opt-outs, run `quell "
-                    + "recover accept`.",
-                piped: "to go on with those that run, and without it: quell recover accept"
+                "Next: \(next).",
+                piped: (distrust.map { $0.next + "\n" } ?? "")
+                    + "to go on with those that run, and without it: quell recover accept"
             )
         }
         guard isClosed else {
-            return print("The cluster needs no recovery.", piped: "nothing waits to be accepted")
+            let idle: String = "nothing waits to be accepted"
+            guard let distrust else { return print("The cluster needs no recovery.", piped: idle) }
+            return print(
+                "Note: \(distrust.problem).\nNext: \(distrust.next).",
+                piped: "\(idle)\n\(distrust.problem): \(distrust.next)"
+            )
         }
         print(
             "PAUSED: no check returns allow, because opt-outs since \(moment) may be " + "missing.",
