@@ -88,7 +88,7 @@ extension Drill {
         return [accept, "quell voters replace n2"]
     }
 
-    /// Only n1 and n2 store some opt-outs, and both lose them. No peer remembers the newer disk.
+    /// Only n1 and n2 store some opt-outs, both lose them, and no peer remembers the newer disk.
     fileprivate func snapshotBesideLearner() -> [String] {
         let snapshot: Disk = self[1].disk
         world.drops = { message, from, to in message.hasData && (from > 1) != (to > 1) }
@@ -144,8 +144,7 @@ extension Drill {
         return []
     }
 
-    /// n3 has continued alone. An hour later n1 and n2 return, and both set their clocks an hour
-    /// back.
+    /// An hour after n3 has continued alone, n1 and n2 return and set their clocks an hour back.
     fileprivate func sharedWrongClock() -> [String] {
         stop(0, 1)
         run(millis: 3_000)

@@ -66,6 +66,7 @@ extension AdminService {
         json.beginObject()
         json.field("generation", voters.generation)
         json.field("joint", voters.isJoint)
+        json.field("confirmed", store.provenNanos != nil)
         json.key("voters")
         json.beginArray()
         for (at, slot) in voters.slots.enumerated() {

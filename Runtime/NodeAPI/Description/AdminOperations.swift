@@ -633,7 +633,7 @@ extension Shape {
         "rtt_ms": number.orNull,
     ]).named("Member")
     fileprivate static let voters = object([
-        "generation": count, "joint": flag,
+        "generation": count, "joint": flag, "confirmed": flag,
         "voters": list(
             object([
                 "name": text, "node_id": id, "lowest_epoch": id, "zone": text, "since": count,

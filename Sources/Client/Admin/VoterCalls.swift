@@ -40,6 +40,8 @@ public struct VoterListing: Sendable {
     public let generation: Int64
     /// A change is under way: two parties must agree.
     public let isJoint: Bool
+    /// These voters have granted the node a lease; always true for a node of 0.4.0 or earlier.
+    package let isConfirmed: Bool
     /// The slots.
     public let rows: [VoterRow]
     /// The node's answer as one line of JSON.
@@ -82,6 +84,7 @@ extension QuellClient {
         return VoterListing(
             generation: generation,
             isJoint: isJoint,
+            isConfirmed: json["confirmed"]?.bool ?? true,
             rows: listing.rows,
             json: listing.json
         )

@@ -39,7 +39,9 @@ struct Voters: ParsableCommand {
             let isComplete: Bool = voters.generation >= change.generation ?? 0 && !voters.isJoint
             // A node that waits for an operator, as after a restore, gets no lease by waiting.
             let needsOperator: Bool = node.why?.contains("`quell recover`") == true
-            if needsOperator || (isComplete && node.isLeaseValid) { return isComplete }
+            // The lease of the previous voters serves only reads.
+            let hasLease: Bool = node.isLeaseValid && voters.isConfirmed
+            if needsOperator || (isComplete && hasLease) { return isComplete }
             Thread.sleep(forTimeInterval: 0.05)
         }
         note("the change is stored, but not all nodes are ready yet; see `quell status`")

@@ -90,6 +90,7 @@ def test_replace_returns_once_the_node_has_a_lease(three):
     status = three.node.status()
     assert (done.returncode, done.stdout) == (0, "n2 is bound to n2, which catches up now\n")
     assert status["lease"]["valid"] or "not all nodes are ready yet" in done.stderr, status
+    assert listing(three)["confirmed"] or "not all nodes are ready yet" in done.stderr
 
 
 def test_remove_and_add_return_once_the_change_is_complete(three):
